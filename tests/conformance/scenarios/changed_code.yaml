@@ -47,6 +47,14 @@ scenarios:
           notes: [ada, ada, ada]
           warnings: ""
 
+  - name: a digest covers neither a step's code nor its options
+    steps:
+      - submit: {as: workflow, actions: [*old, *pause]}
+      - *suspended
+      - deploy: {actions: [{step: {name: old, max_attempts: 7, timeout_ms: 60000, actions: [{note: new}]}}, *pause]}
+      - *go
+      - expect: {state: completed, notes: [old], warnings: ""}
+
   - name: steps of one name are told apart by their arguments
     steps:
       - submit:
@@ -248,6 +256,14 @@ scenarios:
       - request: [POST, "/tasks/${again}/signals/go", {value: go}]
       - expect: {parking: {contains: last}}
       - expect: {task: again, parking: {contains: last}}
+
+  - name: a workflow that fails for good with an unasked entry is parked
+    steps:
+      - submit: {as: workflow, actions: [*last, *pause]}
+      - *suspended
+      - deploy: {actions: [{fail: {message: a new check}}]}
+      - *go
+      - expect: {parking: {contains: last}}
 
   - name: a workflow whose changed code no longer catches a failed entry is parked
     steps:

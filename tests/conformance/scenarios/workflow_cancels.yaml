@@ -169,6 +169,22 @@ scenarios:
       - *cancel
       - expect: {state: canceled, notes: [refund], children: [], warnings: {contains: first}}
 
+  - name: a restart does not undo a workflow's cancel
+    steps:
+      - submit: {as: workflow, actions: [{try: {actions: [*pause]}}, {restart: true}, {shield: [*last]}]}
+      - expect: {reason: suspended}
+      - *cancel
+      - expect: {state: canceled, notes: []}
+
+  - name: a bug in the cleanup parks a workflow, and the fix completes the cancel
+    steps:
+      - submit: {as: workflow, actions: [{try: {actions: [*pause], catch: [{throw: a typo}]}}]}
+      - expect: {reason: suspended}
+      - *cancel
+      - expect: {parking: {contains: a typo}, is_stopping: true}
+      - deploy: {actions: [{try: {actions: [*pause], catch: [{shield: [*refund]}]}}]}
+      - expect: {state: canceled, notes: [refund]}
+
   - name: a plain task meets a cancel once, and can complete
     steps:
       - submit: {actions: [{try: {actions: [*pause]}}, *last]}
@@ -240,6 +256,11 @@ scenarios:
                     max_attempts: 2
                     actions: [{note: try}, {fail: {message: bounced, is_retryable: true}}]
       - expect: {state: failed, message: {contains: bounced}, notes: [try, try]}
+
+  - name: a workflow's restart awaits a forgotten step
+    steps:
+      - submit: {as: workflow, actions: [{start: {as: forgotten, action: *first}}, {restart: true}, *last]}
+      - expect: {state: completed, notes: [first, last]}
 
   - name: a workflow's restart runs the cleanup around it, which may suspend
     steps:
