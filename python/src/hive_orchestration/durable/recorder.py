@@ -47,8 +47,10 @@ class Recorder:
             record["is_quiet"] = True
         else:
             record["known_number"] = journal.ledger.known_number
-        with journal.lock:
-            untold = self._untold_signals() if journal.waits.signals_taken else None
+        untold = None
+        if journal.waits.signals_taken:
+            with journal.lock:
+                untold = self._untold_signals()
         report = self._report(record, _note(untold) if untold else None)
         if "value" in body.get("step", ()):
             renew_for_journal(journal.context, report)
@@ -132,7 +134,10 @@ class Recorder:
             with journal.lock:
                 self._loud_records -= not is_quiet
                 journal.heed(journal.ledger.add_answer(item.get("journal", {}), is_quiet=is_quiet), wakes=False)
-                journal.release(work)
+                if work is None or not work.go_on():
+                    journal.release(work)
+                elif journal.ledger.last_number > journal.ledger.known_number:
+                    self.catch_up()
             return
         with journal.lock:
             self._loud_records -= not is_quiet

@@ -26,6 +26,7 @@ from .link import in_background
 from .outside import GEVENT_TIMEOUT_TEXT, is_outer_gevent_timeout
 from .places import in_step
 from .renames import remark_on
+from .turns import turns_of
 from .values import encoded
 from .work import WITHDRAW, Call, Work
 
@@ -53,7 +54,7 @@ class Step(Work):
         self._step = step
         self._began_at = 0.0
         self._is_canceled = self._is_timed_out = self._is_asked_to_stop = False
-        self._is_refused = self._has_ended = False
+        self._is_refused = self._has_ended = self._is_opening = self._is_opened = False
         self._task: asyncio.Future[Any] | None = None
         self._stop: Context | None = None
         self._alarm: Any = None
@@ -72,6 +73,11 @@ class Step(Work):
             self._end(self._failed(failure), blocks=True)
         else:
             self._end(self._completed(value), blocks=True)
+
+    def go_on(self) -> bool:
+        journal, is_opening, self._is_opening = self.journal, self._is_opening, False
+        self._is_opened = is_opening and not (journal.is_halted or journal.ledger.has_closed(self.key))
+        return self._is_opened
 
     def interrupt(self) -> None:
         if not self._is_canceled:
@@ -102,7 +108,7 @@ class Step(Work):
     def after_refusal(self, message: str) -> Mapping[str, Any] | None:
         if self._is_refused:
             return None
-        self._is_refused = True
+        self._is_refused, self._is_opening = True, False
         return self._record(_final(message))
 
     def _ask_to_stop(self) -> None:
@@ -153,7 +159,7 @@ class Step(Work):
             self._task = None
 
     def _begin(self, *, blocks: bool) -> bool:
-        """Whether the body is to run. Otherwise the entry is closed by a cancel, or must be opened first."""
+        """Whether the body is to run. Otherwise the entry is closed by a cancel, or is still being opened."""
         journal = self.journal
         self._began_at = time.monotonic()
         with journal.lock:
@@ -166,7 +172,7 @@ class Step(Work):
                 return False
             if may_run:
                 journal.running.add(self)
-                if blocks and journal.has_waits:  # a thread that waits beside this step must now watch the node
+                if journal.has_waits:  # code that waits beside this step must now watch the node
                     journal.wake()
                 if self._step.timeout_seconds:
                     self._set_alarm(self._step.timeout_seconds, self._time_out)
@@ -174,10 +180,9 @@ class Step(Work):
         if is_stopped:
             journal.recorder.send(self, WITHDRAW if self.call.is_withdrawn else self._record(_STOPPED))
             return False
+        self._is_opening = True
         journal.recorder.send(self, {"open": {}}, is_quiet=True, blocks=blocks)
-        if self.agenda is None:  # the function may be busy, and not look at the journal for long
-            journal.start_work()
-        return False
+        return blocks and self._is_opened and self._begin(blocks=True)
 
     def _check_arguments(self) -> None:
         """Copying them at the call would break the programs that pass a list for the step to fill."""
@@ -276,6 +281,11 @@ class LoopStep(Step):
             task = self._step.variables.copy().run(self._create_task)
             _tasks.add(task)
             task.add_done_callback(self._forget)
+
+    def go_on(self) -> bool:
+        if is_opened := super().go_on():
+            turns_of(self._loop).add(lambda _: self.start())
+        return is_opened
 
     def _set_alarm(self, seconds: float, action: Callable[[], None]) -> None:
         if running_loop() is not self._loop:  # another thread has canceled the handle

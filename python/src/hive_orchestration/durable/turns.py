@@ -98,13 +98,13 @@ class Turns:
                 self._loop.call_soon_threadsafe(self._run, context=self.variables)
 
     def _run(self) -> None:
-        self._is_scheduled = False
         count = len(self._waiting)  # those that join later have made code ready since the queue was read
-        survey = Survey(self._loop)
         try:
+            survey = Survey(self._loop)
             for _ in range(count):
                 self._waiting.popleft()(survey)
         finally:
+            self._is_scheduled = False  # only now, so that the next turn follows all the code that this one has woken
             if self._waiting:
                 self._schedule()
 
@@ -114,7 +114,7 @@ _turns: weakref.WeakValueDictionary[int, Turns] = weakref.WeakValueDictionary()
 
 
 def turns_of(loop: asyncio.AbstractEventLoop) -> Turns:
-    """The turns of ``loop``. Call it on that loop."""
+    """The turns of ``loop``. Call it on that loop, unless that has a driver."""
     turns = _turns.get(id(loop))
     if turns is None:
         turns = _turns[id(loop)] = Turns(loop)

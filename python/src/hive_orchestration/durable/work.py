@@ -77,6 +77,10 @@ class Work:
         """Called without the lock, after :meth:`Journal.take_work` has counted it as busy."""
         self.journal.recorder.send(self, WITHDRAW if self.call.is_withdrawn else self.body, is_quiet=True)
 
+    def go_on(self) -> bool:
+        """The node has answered its record. Returns whether it stays busy, as a step does after its opening."""
+        return False
+
     def again(self) -> Work:
         """The next try of a step whose entry is still open."""
         return self
