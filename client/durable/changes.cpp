@@ -83,8 +83,6 @@ bool replayer::lies_ahead(std::uint32_t position, bool is_for_marker) const {
   // Unasked markers count only for markers. The position ignores inserted entries, so a deleted guard would otherwise
   // stop it for ever.
   if (!is_for_marker) return matcher_.has_work_from(position);
-  // A lost attempt that left no marker may have been old code, with a step of the old branch running.
-  if (page.has_lost_after_number() && page.lost_after_number() >= position) return true;
   // Another thread may have moved the position past the entries that this one is still to ask for.
   return matcher_.has_work_from(is_threaded_ ? 0 : position) || matcher_.has_marker_from(position);
 }

@@ -154,9 +154,6 @@ result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::
   page.set_first_new_number(status.journal().first_new_number());
   if (status.journal().has_suspended_position()) page.set_suspended_position(status.journal().suspended_position());
   if (status.journal().has_lost_after_number()) page.set_lost_after_number(status.journal().lost_after_number());
-  // An attempt that recorded nothing may still have begun a step.
-  if (status.run().has_lost_attempt() && !status.run().is_fixed() && status.journal().rerun_of_task_id() == 0)
-    page.set_lost_after_number(status.journal().last_number());
   page.set_is_cancel_pending(is_cancel_pending(status));
   page.set_now_unix_ms(now_unix_ms);
   std::uint64_t bytes = 0;

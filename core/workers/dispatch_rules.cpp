@@ -68,7 +68,7 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
   v1::TaskAssignment& message = made.message;
   message = std::move(described);
   begin_run_attempt(on, id, status, worker.spec(), message);
-  if (status.has_journal() || status.run().has_lost_attempt()) assign_journal(on, id, status, message);
+  if (status.has_journal()) assign_journal(on, id, status, message);
   to.bytes += size_of(made);
   message.set_must_confirm_start(status.reason() == v1::REASON_WORKER_LOST || status.workers_lost() > 0);
   take_lease(on, id, status, made.worker, v1::TASK_STATE_LEASED, v1::REASON_ASSIGNED);

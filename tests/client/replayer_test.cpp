@@ -242,11 +242,11 @@ TEST_CASE("old code that meets a newer run names the guard") {
   CHECK((names_in(journal).back() == "old") == !fails);
 }
 
-TEST_CASE("a guard is false where a lost attempt may have passed it, and true beyond that") {
+TEST_CASE("a lost attempt does not make a guard false") {
   fake_journal journal;
   journal.page().set_lost_after_number(0);
   const auto report = journal.run([](replayer& task) {
-    CHECK_FALSE(task.changed("tax"));
+    CHECK(task.changed("tax"));
     CHECK(run_step(task, "pay") == R"("seed/0/pay#1")");
     CHECK(task.changed("later"));
   });

@@ -150,15 +150,13 @@ TEST_CASE_METHOD(run_fixture, "an assignment says where an attempt was last lost
   CHECK(take_one().journal().lost_after_number() == 2);
 }
 
-TEST_CASE_METHOD(run_fixture, "an assignment says that an attempt was lost before its first record") {
+TEST_CASE_METHOD(run_fixture, "an attempt that was lost before its first record leaves no number") {
   join(GENERATE(false, true) ? with_workflow(newer("new")) : newer("new"));
   submit();
   CHECK_FALSE(take_one().has_journal());
   end_worker(/*is_lost=*/true);
   join(newer("new"));
-  const v1::JournalPage page = take_one().journal();
-  CHECK(page.has_lost_after_number());
-  CHECK(page.lost_after_number() == 0);
+  CHECK_FALSE(take_one().journal().has_lost_after_number());
 }
 
 TEST_CASE_METHOD(run_fixture, "a rerun keeps the kind of the entries that it copies, but no version") {
