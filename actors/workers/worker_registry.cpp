@@ -42,6 +42,27 @@ std::set<lease> leases_of(const core::table_reader& tables, worker_id worker) {
   return leases;
 }
 
+/// Sends one command that ends work. If it succeeds, `respond` makes the response of its outcome, in this actor.
+template <class Response, class Respond>
+caf::result<Response> change_workers(worker_registry_state& state, ledger_request_ptr work, std::uint64_t bytes,
+                                     Respond respond) {
+  if (auto admitted = admit(*state.context, *work, bytes, /*is_ending_work=*/true); !admitted)
+    return refuse(*state.context, worker_registry_state::name, admitted.failure());
+  auto promise = state.self->make_response_promise<Response>();
+  when_answered(
+      state.self, state.self->request(state.writer, caf::infinite, std::move(work)),
+      [promise, respond](ledger_reply_ptr& reply) mutable {
+        const v1::Outcome& outcome = reply->outcomes.front();
+        if (is_ok(outcome.status())) {
+          promise.deliver(respond(outcome));
+        } else {
+          promise.deliver(make_error(to_error(outcome.status())));
+        }
+      },
+      [promise](caf::error& failure) mutable { promise.deliver(std::move(failure)); });
+  return promise;
+}
+
 }  // namespace
 
 caf::result<v1::RegisterWorkerResponse> worker_registry_state::serve(v1::RegisterWorkerRequest& request) {
@@ -242,34 +263,22 @@ caf::result<v1::DrainWorkerResponse> worker_registry_state::serve(v1::DrainWorke
   auto& command = *work->commands.front().mutable_drain_worker();
   command.set_worker_id(request.worker_id());
   command.set_undrain(request.undrain());
-  if (auto admitted = admit(*context, *work, request.ByteSizeLong(), true); !admitted) {
-    return refuse(*context, name, admitted.failure());
-  }
-  auto promise = self->make_response_promise<v1::DrainWorkerResponse>();
-  when_answered(
-      self, self->request(writer, caf::infinite, std::move(work)),
-      [this, promise, worker = worker_id{request.worker_id()},
-       undrain = request.undrain()](ledger_reply_ptr& reply) mutable {
-        const auto& status = reply->outcomes.front().status();
-        if (!is_ok(status)) {
-          promise.deliver(make_error(to_error(status)));
-          return;
-        }
-        v1::DrainWorkerResponse response;
-        response.set_state(undrain ? v1::WORKER_STATE_ACTIVE : v1::WORKER_STATE_DRAINING);
-        const auto found = workers.find(worker);
-        if (found != workers.end() && !reply->outcomes.front().is_remembered()) {
-          found->second.state = response.state();
-          v1::DrainNotice notice;
-          notice.set_undrain(undrain);
-          if (found->second.actor) {
-            self->send(caf::actor_cast<worker_session_actor>(found->second.actor), std::move(notice));
-          }
-        }
-        promise.deliver(std::move(response));
-      },
-      [promise](caf::error& failure) mutable { promise.deliver(std::move(failure)); });
-  return promise;
+  const auto respond = [this, worker = worker_id{request.worker_id()},
+                        undrain = request.undrain()](const v1::Outcome& outcome) {
+    v1::DrainWorkerResponse response;
+    response.set_state(undrain ? v1::WORKER_STATE_ACTIVE : v1::WORKER_STATE_DRAINING);
+    const auto found = workers.find(worker);
+    if (found != workers.end() && !outcome.is_remembered()) {
+      found->second.state = response.state();
+      v1::DrainNotice notice;
+      notice.set_undrain(undrain);
+      if (found->second.actor) {
+        self->send(caf::actor_cast<worker_session_actor>(found->second.actor), std::move(notice));
+      }
+    }
+    return response;
+  };
+  return change_workers<v1::DrainWorkerResponse>(*this, std::move(work), request.ByteSizeLong(), respond);
 }
 
 caf::result<v1::DeregisterWorkerResponse> worker_registry_state::serve(v1::DeregisterWorkerRequest& request) {
@@ -278,25 +287,13 @@ caf::result<v1::DeregisterWorkerResponse> worker_registry_state::serve(v1::Dereg
   auto& command = *work->commands.front().mutable_end_worker();
   command.set_worker_id(request.worker_id());
   command.set_session(request.session());
-  if (auto admitted = admit(*context, *work, request.ByteSizeLong(), true); !admitted) {
-    return refuse(*context, name, admitted.failure());
-  }
-  auto promise = self->make_response_promise<v1::DeregisterWorkerResponse>();
-  when_answered(
-      self, self->request(writer, caf::infinite, std::move(work)),
-      [this, promise, worker = worker_id{request.worker_id()}](ledger_reply_ptr& reply) mutable {
-        const auto& outcome = reply->outcomes.front();
-        if (!is_ok(outcome.status())) {
-          promise.deliver(make_error(to_error(outcome.status())));
-          return;
-        }
-        if (!outcome.is_remembered()) forget(worker, {});
-        v1::DeregisterWorkerResponse response;
-        response.set_tasks_requeued(outcome.count());
-        promise.deliver(std::move(response));
-      },
-      [promise](caf::error& failure) mutable { promise.deliver(std::move(failure)); });
-  return promise;
+  const auto respond = [this, worker = worker_id{request.worker_id()}](const v1::Outcome& outcome) {
+    if (!outcome.is_remembered()) forget(worker, {});
+    v1::DeregisterWorkerResponse response;
+    response.set_tasks_requeued(outcome.count());
+    return response;
+  };
+  return change_workers<v1::DeregisterWorkerResponse>(*this, std::move(work), request.ByteSizeLong(), respond);
 }
 
 void worker_registry_state::forget(worker_id worker, const std::string& why) {
@@ -366,25 +363,13 @@ caf::result<v1::DrainVersionResponse> worker_registry_state::serve(v1::DrainVers
   auto& command = *work->commands.front().mutable_drain_version();
   command.set_version(request.version());
   command.set_undrain(request.undrain());
-  if (auto admitted = admit(*context, *work, request.ByteSizeLong(), true); !admitted) {
-    return refuse(*context, name, admitted.failure());
-  }
-  auto promise = self->make_response_promise<v1::DrainVersionResponse>();
-  when_answered(
-      self, self->request(writer, caf::infinite, std::move(work)),
-      [this, promise](ledger_reply_ptr& reply) mutable {
-        const v1::Outcome& outcome = reply->outcomes.front();
-        if (!is_ok(outcome.status())) {
-          promise.deliver(make_error(to_error(outcome.status())));
-          return;
-        }
-        v1::DrainVersionResponse response;
-        *response.mutable_version() = outcome.worker_version();
-        core::count_version_workers(*context->store->read(), *response.mutable_version());
-        promise.deliver(std::move(response));
-      },
-      [promise](caf::error& failure) mutable { promise.deliver(std::move(failure)); });
-  return promise;
+  const auto respond = [this](const v1::Outcome& outcome) {
+    v1::DrainVersionResponse response;
+    *response.mutable_version() = outcome.worker_version();
+    core::count_version_workers(*context->store->read(), *response.mutable_version());
+    return response;
+  };
+  return change_workers<v1::DrainVersionResponse>(*this, std::move(work), request.ByteSizeLong(), respond);
 }
 
 void worker_registry_state::on_leadership(leadership_changed changed) {
