@@ -136,6 +136,7 @@ int restore(const session& context, const backup_arguments& told) {
                                 {"bytes", restored->bytes},
                                 {"tasks", restored->tasks},
                                 {"plans", restored->plans},
+                                {"unfinished_runs", restored->unfinished_runs},
                                 {"has_checksum", restored->has_checksum},
                                 {"time_unix_ms", restored->time_unix_ms},
                                 {"rules_level", restored->rules_level},
@@ -168,6 +169,11 @@ int restore(const session& context, const backup_arguments& told) {
         "If the old cluster still works, do not use this folder for one of its members: see hivectl cluster replace "
         "--help");
   if (const std::string advice = store_advice(*restored, told); !advice.empty()) context.out.print_line(advice);
+  if (restored->unfinished_runs != 0)
+    context.out.print_line(
+        "The backup has " + plural(restored->unfinished_runs, "unfinished durable function") +
+        ". Steps that ran after the backup run again, and steps of one\n"
+        "name can get each other's keys if their order differs. Check such runs before you start their workers.");
   if (restored->is_paused)
     context.out.print_line(
         "The node will start no task, fire no schedule and send no webhook until you run hivectl hold release restore");

@@ -194,6 +194,16 @@ void clear(core::table_transaction& tables, core::table where) {
   }
 }
 
+std::uint64_t count_unfinished_runs(const core::table_reader& tables) {
+  std::uint64_t count = 0;
+  v1::TaskStatus status;
+  tables.scan(core::table::task_status, {}, [&](std::string_view, std::string_view row) {
+    if (status.ParseFromArray(row.data(), static_cast<int>(row.size())) && status.journal().is_active()) ++count;
+    return true;
+  });
+  return count;
+}
+
 result<restored_store> check_tables(const core::table_reader& tables) {
   const auto checked = core::check(tables);
   if (!checked.violations().empty()) {
@@ -205,6 +215,7 @@ result<restored_store> check_tables(const core::table_reader& tables) {
   restored_store facts;
   facts.tasks = checked.tasks();
   facts.plans = checked.plans();
+  facts.unfinished_runs = count_unfinished_runs(tables);
   facts.log_entries = tables.size(core::table::log);
   facts.was_member = tables.size(core::table::log_meta) > 0;
   core::machine rules;

@@ -20,7 +20,8 @@ struct restored_store {
   bool has_checksum = false;  // the backup has one, which is right
   std::uint64_t tasks = 0;
   std::uint64_t plans = 0;
-  std::uint64_t log_entries = 0;  // of the cluster that it was a member of; taken out
+  std::uint64_t unfinished_runs = 0;  // durable functions that have begun
+  std::uint64_t log_entries = 0;      // of the cluster that it was a member of; taken out
   bool was_member = false;
   std::int64_t time_unix_ms = 0;  // of the last change that it holds; 0: none
   std::uint32_t rules_level = 0;
