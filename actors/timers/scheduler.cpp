@@ -123,6 +123,7 @@ void scheduler_state::review() {
   });
   if (count < reviewed_max) reviewed.reset();
   if (!request->commands.empty()) return propose(std::move(request));
+  wakes_at = self->clock().now();  // otherwise on_wake() takes this message for a stale one
   self->send(self, caf::tick_atom::value);
 }
 

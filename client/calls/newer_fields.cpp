@@ -98,6 +98,8 @@ result<void> adapt_to_release_1_1(caf::message& request) {
       bulk != nullptr ? &bulk->change().filter() : dynamic_cast<const v1::ListTasksRequest*>(message);
   if (filter != nullptr && (filter->is_parked() || filter->has_journal())) return node_is_too_old();
   if ((filter != nullptr && !filter->version().empty()) || names_version(message)) return node_is_too_old();
+  const auto* const retry = dynamic_cast<const v1::RetryTasksRequest*>(message);
+  if (retry != nullptr && retry->keep_later_work()) return node_is_too_old();
   if (auto checked = check_registration(message); !checked) return checked;
   if (dynamic_cast<const v1::ListTasksRequest*>(message) != nullptr)
     move_label_search_to_labels(static_cast<v1::ListTasksRequest&>(edit_message(request)));

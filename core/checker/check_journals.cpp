@@ -3,6 +3,7 @@
 
 #include "core/checker/check_run.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/records/retry_scope.hpp"
 #include "core/records/signal_key_rows.hpp"
 #include "core/tables/scans.hpp"
 
@@ -48,7 +49,10 @@ void check_open_entry(journal_subject& on, const v1::JournalEntry& entry, const 
                                  (has_live_child(entry) && !entry.is_detached()) || on.has_cursor(journal_part::cancel);
   const bool is_cleanup = !is_cancel_final(on.status) &&
                           (!mark || open_mark::of(*mark).after_number >= on.status.journal().stop().first_number());
-  on.run.expect(is_left_by_cancel || is_cleanup, name, "is still open, although a cancel has reached the function");
+  const bool is_left_to_worker =
+      entry.key().kind() == v1::JournalKey::KIND_STEP && (entry.tries() == 0 || on.status.run().is_structured());
+  on.run.expect(is_left_by_cancel || is_left_to_worker || is_cleanup, name,
+                "is still open, although a cancel has reached the function");
   if (entry.due_unix_ms() != 0) {
     ++on.with_due_time;
     on.run.expect(on.run.has(table::journal_index, due_row(on.id, entry)), name, "is missing among the due times");
@@ -147,6 +151,23 @@ void check_summary(const journal_subject& on) {
             "its state and the copying of its journal contradict each other");
 }
 
+void check_retry_rows(const journal_subject& on) {
+  const auto is_closed_as = [&on](std::uint32_t number, v1::JournalEntry::Outcome outcome) {
+    const auto row = on.run.tables.get(table::journal_index, number_row(on.id, number));
+    return row && read_number(*row, 0, 1) == static_cast<std::uint64_t>(outcome);
+  };
+  scan_index(on.run.tables, on.id, journal_part::handled, {}, [&](std::string_view at, std::string_view) {
+    on.expect(is_closed_as(read_u32(at, 0), v1::JournalEntry::OUTCOME_FAILED), "has handled a failure that it lacks");
+    return !on.run.is_full();
+  });
+  const auto stop = read_ended_stop(on.run.tables, on.id);
+  if (!stop && !on.has_cursor(journal_part::later_work)) return;
+  on.expect(on.status.run().is_structured() && !on.status.journal().is_active(),
+            "has the terms of a retry, but is no workflow that has ended or waits to begin");
+  on.expect(!stop || stop->first_number == 0 || is_closed_as(stop->first_number, v1::JournalEntry::OUTCOME_CANCELED),
+            "has lost the entry that told it of its cancel");
+}
+
 void check_journal(check_run& run, std::uint64_t id, const v1::TaskStatus& status) {
   journal_subject on{run, journal_of(id, status), status, to_string(task_id{id})};
   const key prefix = journal_prefix(on.id);
@@ -155,6 +176,7 @@ void check_journal(check_run& run, std::uint64_t id, const v1::TaskStatus& statu
     return !run.is_full();
   });
   if (!run.is_full()) check_summary(on);
+  check_retry_rows(on);
 }
 
 /// Every row belongs to the present journal of a task, or is being purged.

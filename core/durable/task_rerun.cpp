@@ -191,7 +191,7 @@ v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command) {
   if (is_from_shielded && copy.before_number() != from_number) {
     return refuse(errc::failed_precondition,
                   "this entry follows the task's cancel, and a rerun would continue as if it had not been canceled: "
-                  "finish the cleanup with another task",
+                  "use hivectl task retry to repeat a workflow's failed cleanup",
                   "from");
   }
   if (command.dry_run()) {

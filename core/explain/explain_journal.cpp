@@ -6,6 +6,7 @@
 #include "base/time_text.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/retry_scope.hpp"
 
 namespace hive::core {
 namespace {
@@ -65,6 +66,17 @@ void explain_suspension(const table_reader& tables, task_id id, const v1::TaskSt
                      ".");
 }
 
+void explain_journal_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                           v1::ExplainTaskResponse& answer) {
+  const auto stop = read_ended_stop(tables, journal_of(id.value, status));
+  if (stop && stop->has_cleanup_left)
+    return answer.add_details("Its cleanup has not finished. hivectl task retry repeats only that.");
+  if (!may_have_undone(status.journal())) return;
+  answer.add_details("It may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.");
+  if (!stop && status.run().is_structured())
+    answer.add_details("If only other branches went on after the failure, use hivectl task retry --keep-later-work.");
+}
+
 }  // namespace
 
 void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now_unix_ms,
@@ -93,8 +105,8 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
     answer.add_details("Entries in its journal: " + std::to_string(summary.entries()) +
                        "; list them with hivectl task journal " + to_string(id) + ".");
   }
-  if (views::is_final_state(status.state()) && status.state() != v1::TASK_STATE_COMPLETED && may_have_undone(summary))
-    answer.add_details("It may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.");
+  if (views::is_final_state(status.state()) && status.state() != v1::TASK_STATE_COMPLETED)
+    explain_journal_retry(tables, id, status, answer);
   if (summary.rerun_of_task_id() != 0)
     answer.add_details("It is a rerun of " + to_string(task_id{summary.rerun_of_task_id()}) + ".");
   if (status.has_parent())

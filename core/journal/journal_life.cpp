@@ -7,6 +7,7 @@
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/signal_keys.hpp"
+#include "core/records/retry_scope.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/journal_purge.hpp"
@@ -14,10 +15,23 @@
 
 namespace hive::core {
 
+void keep_later_work(context& on, task_id id, const v1::TaskStatus& status) {
+  if (!may_have_undone(status.journal())) return;
+  on.tables.put(table::journal_index, index_prefix(journal_of(id.value, status), journal_part::later_work),
+                key{}.u32(status.journal().failed_number()));
+}
+
 void reopen_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from) {
   if (status.is_plan_parent() || status.is_array()) return;
   const bool has_failed = from == v1::TASK_STATE_FAILED || from == v1::TASK_STATE_CANCELED;
-  if (status.attempt() != 0 && (!has_failed || may_have_undone(status.journal()))) return renew_journal(on, id, status);
+  // A workflow keeps its failure or cancel instead, and ends in the same way again.
+  const bool starts_over = may_have_undone(status.journal()) && !status.run().is_structured();
+  if (status.attempt() != 0 && (!has_failed || starts_over)) return renew_journal(on, id, status);
+  // The retry of a plan or array cannot be refused, so it leaves such a cleanup as it is.
+  if (retry_scope scope = retry_scope::of(on.tables, id.value, status); scope.stop && scope.find_half_done_call()) {
+    scope.stop->has_cleanup_left = false;
+    on.tables.put(table::journal_index, index_prefix(scope.journal, journal_part::ended), scope.stop->row());
+  }
   forget_failures({on, id, status});
   status.mutable_journal()->clear_failed_number();
   status.mutable_journal()->clear_suspended_position();
@@ -61,6 +75,7 @@ void note_report(context& on, task_id id, v1::TaskStatus& status, const v1::Task
 }
 
 void assign_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskAssignment& message) {
+  if (status.run().is_structured() && status.has_rerun()) resume_stop({on, id, status});
   v1::GetJournalRequest first;
   first.set_task_id(id.value);
   *message.mutable_journal() = read_journal_page(on.tables, status, first, on.now).value();

@@ -94,6 +94,8 @@ void cancel_open_entries(const open_journal& journal);
 bool continue_cancel(const open_journal& journal);
 /// Turns a cancel that came before the function's first entry into one that lets it undo its work.
 void adopt_cancel(const open_journal& journal);
+/// Puts the ended_stop of a retried workflow back into force, if it has one, with a new grace period.
+void resume_stop(const open_journal& journal);
 
 // core/journal/retrying.cpp
 /// Begins to remove the failures that the function has not acted on, and the calls whose children were canceled with

@@ -6,6 +6,7 @@
 
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/records/retry_scope.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/tasks/array_task.hpp"
@@ -54,6 +55,12 @@ bool is_reached_by_cancel(const v1::TaskStatus& status, const v1::JournalKey& en
   return is_older && (is_waited_for || entry.kind() != v1::JournalKey::KIND_SIGNAL);
 }
 
+/// Only the worker can close a step whose body may be running, because that may still have its effect.
+bool may_be_running(const open_journal& journal, const v1::JournalEntry& entry) {
+  if (entry.key().kind() != v1::JournalKey::KIND_STEP || !is_held(journal.status.state())) return false;
+  return entry.tries() == 0 || (journal.status.run().is_structured() && entry.due_unix_ms() <= journal.on.now);
+}
+
 void cancel_batch(const open_journal& journal, std::string_view from) {
   // Decided first, because waking the task ends what it awaits.
   std::vector<v1::JournalKey> keys;
@@ -74,7 +81,7 @@ void cancel_batch(const open_journal& journal, std::string_view from) {
     if (&one != keys.data() && is_budget_spent(journal.on))
       return continue_later(journal, journal_part::cancel, pack_key(one));
     const v1::JournalEntry entry = journal.require(one);
-    if (has_live_child(entry) && !entry.is_detached()) continue;
+    if ((has_live_child(entry) && !entry.is_detached()) || may_be_running(journal, entry)) continue;
     close_stored(journal, entry, v1::JournalEntry::OUTCOME_CANCELED);
     if (was_pending) return;  // close_entry() has begun the sweep over all entries
   }
@@ -108,6 +115,24 @@ void adopt_cancel(const open_journal& journal) {
   // The run timeout had no effect if it passed while the cancel was requested.
   if (status.has_timeouts())
     arm_run_timeout(journal.on, journal.id, status, require_spec_without_payload(journal.on, journal.id));
+}
+
+void resume_stop(const open_journal& journal) {
+  context& on = journal.on;
+  const auto stop = read_ended_stop(on.tables, journal.name());
+  if (!stop) return;
+  on.tables.erase(table::journal_index, index_prefix(journal.name(), journal_part::ended));
+  const stored_text text =
+      stop->has_cleanup_left
+          ? hive_text(on, "a retry has repeated only its cleanup", "cleanup_repeated")
+          : hive_text(on, "a retry cannot continue a workflow that has cleaned up: start a new run", "cleaned_up");
+  set_stop(journal, {stop->state, stop->reason, text});
+  journal.summary().mutable_stop()->set_first_number(stop->first_number);
+  journal.summary().set_is_active(true);
+  end_grace_at(journal, due_after(on.now, structured_undo_grace_ms));
+  // The task may have ended before the cancel had reached all entries.
+  if (stop->first_number != 0 && journal.summary().open_entries() != 0)
+    continue_later(journal, journal_part::cancel, key{}.u8(v1::JournalKey::KIND_STEP));
 }
 
 bool begin_undo(context& on, task_id id, v1::TaskStatus& status, const ending& how, std::int64_t grace_ms) {

@@ -1,5 +1,6 @@
 #include "core/tasks/task_transitions.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -218,10 +219,13 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   HIVE_ASSERT(on, is_final(how.state));
   const bool was_held = is_held(status.state());
   if (how.is_revoked && was_held) abandon_attempt(on, id, status, how.reason);
+  const bool is_workflow = status.has_journal() && status.run().is_structured() && status.run().is_fixed();
+  const auto stop = is_workflow ? std::optional{status.journal().stop()} : std::nullopt;
   transition(on, id, status, how.state, how.reason, how.text);
   if (const std::uint32_t untaken = status.journal().untaken_signals(); untaken != 0 && how.text.empty())
     set_reason_text(status, hive_text(on, "signals that it never took: " + std::to_string(untaken), "untaken"));
   if (status.has_journal()) name_unfinished_work(on, id, status);
+  if (stop) note_workflow_end(on, id, status, *stop);
   forget_limits(on, status);
   if (status.has_run()) sign_for_end(on, status);
   release_signature_charge(on, id);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/records/journal_reader.hpp"
+#include "core/records/retry_scope.hpp"
 #include "core/tasks/child_links.hpp"
 
 namespace hive::core {
@@ -66,6 +67,26 @@ std::string list_keys(const unfinished_keys& keys) {
   return names;
 }
 
+void add_end_note(const context& on, v1::TaskStatus& status, const stored_text& note) {
+  const stored_text text = reason_text_of(status);
+  // A user's text can only stand at the end.
+  const bool goes_last = !text.empty() && text.user_part().empty();
+  const stored_text joined = goes_last ? text.followed_by("; ", note) : note.followed_by("; ", text);
+  set_reason_text(status, joined.cut(on.state.limits.reason_text_bytes_max));
+}
+
+/// Whether another attempt could get further with the cleanup of a workflow that has just ended.
+bool is_cleanup_left(const context& on, const v1::TaskStatus& status, const retry_scope& scope, bool has_met_cancel) {
+  if (status.journal().open_shielded() != 0 && !find_shielded(on, scope.journal, status.attempt()).empty()) return true;
+  const v1::TaskReport* const report = on.report;
+  // The status still shows a `cancel --now`, which may have stopped the function between two steps.
+  if (report == nullptr || report->task_id() != scope.journal.task || status.cancel_requested()) return has_met_cancel;
+  if (report->has_canceled() || report->has_completed() || report->has_restarted()) return false;
+  // An error of the code itself can be fixed by a deployment.
+  if (has_met_cancel && report->journal().failed_number() == 0) return true;
+  return scope.find_removed(&v1::JournalEntry::is_shielded).has_value();
+}
+
 }  // namespace
 
 void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status) {
@@ -79,11 +100,25 @@ void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status)
   const stored_text note = has_completed
                                ? hive_text(on, "unfinished when it returned: " + list_keys(keys), "unfinished")
                                : hive_text(on, "shielded work that was stopped: " + list_keys(keys), "shield_stopped");
-  const stored_text text = reason_text_of(status);
-  // A user's text can only stand at the end.
-  const bool goes_last = !text.empty() && text.user_part().empty();
-  const stored_text joined = goes_last ? text.followed_by("; ", note) : note.followed_by("; ", text);
-  set_reason_text(status, joined.cut(on.state.limits.reason_text_bytes_max));
+  add_end_note(on, status, note);
+}
+
+void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1::JournalStatus::Stop& stop) {
+  if (status.state() == v1::TASK_STATE_COMPLETED) return;
+  if (stop.state() == v1::TASK_STATE_UNSPECIFIED) {
+    if (!status.has_rerun() || !may_have_undone(status.journal())) return;
+    return add_end_note(
+        on, status,
+        hive_text(on, "it went on after this failure, which only hivectl task retry --keep-later-work repeats",
+                  "later_work"));
+  }
+  ended_stop ended{stop.state(), stop.reason(), stop.first_number(), /*has_cleanup_left=*/true};
+  const retry_scope scope{on.tables, journal_of(id.value, status), status.journal().worked_after_number(), 0, ended};
+  ended.has_cleanup_left = is_cleanup_left(on, status, scope, stop.first_number() != 0);
+  if (!ended.has_cleanup_left && !may_have_undone(status.journal())) return;
+  on.tables.put(table::journal_index, index_prefix(scope.journal, journal_part::ended), ended.row());
+  if (ended.has_cleanup_left)
+    add_end_note(on, status, hive_text(on, "hivectl task retry repeats the cleanup", "cleanup_left"));
 }
 
 }  // namespace hive::core

@@ -8,4 +8,8 @@ namespace hive::core {
 /// that is its unfinished steps and children, and for any other its shielded entries. Does not store.
 void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status);
 
+/// Internal to core: a workflow with this `stop`, which may be empty, has just ended. Keeps the stop if a retry must
+/// not take it back, and says in the task's message what a retry does. Does not store the status.
+void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1::JournalStatus::Stop& stop);
+
 }  // namespace hive::core

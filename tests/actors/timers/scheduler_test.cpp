@@ -62,6 +62,19 @@ TEST_CASE_METHOD(schedule_fixture, "a schedule makes a task at each of its times
   check_tables();
 }
 
+TEST_CASE_METHOD(schedule_fixture, "a new schedule fires on time just after the only other one was deleted") {
+  start();
+  set(schedule_every("rare", 24 * hour_ms));
+  advance(milliseconds(100));
+  v1::DeleteScheduleRequest removal;
+  removal.set_name("rare");
+  REQUIRE(ask<v1::DeleteScheduleResponse>(plans(), removal));
+  advance(milliseconds(100));
+  set(schedule_every("often", 1000));
+  advance(milliseconds(1'100));
+  CHECK_FALSE(fired().empty());
+}
+
 TEST_CASE_METHOD(schedule_fixture, "a new schedule with an earlier time is not overslept") {
   start();
   set(schedule_every("rare", 24 * hour_ms));

@@ -115,6 +115,7 @@ void task_model::spread_cancel(std::uint64_t id) {
   for (const auto& [key, entry] : journal.entries) {
     // A call closes when its child has ended.
     if (!entry.is_open() || entry.is_shielded || (entry.has_live_child && !entry.is_detached)) continue;
+    if (kind_of(key) == v1::JournalKey::KIND_STEP && entry.tries == 0 && is_held(tasks_.at(id).state)) continue;
     // Only an awaited entry can tell the function first. Closing it spreads the cancel to the others.
     if (first_number == 0 && awaited.contains(key)) return close(id, key, v1::JournalEntry::OUTCOME_CANCELED);
     const bool is_wanted = awaited.contains(key) || kind_of(key) != v1::JournalKey::KIND_SIGNAL;

@@ -41,6 +41,7 @@ void note_work(model_task& task, const v1::JournalRecord& record) {
   if (record.has_send() && journal.is_send(seen)) seen = journal.is_send(seen - 1) ? 0 : seen - 1;
   journal.worked_after = std::max(journal.worked_after, seen);
   journal.bugs = 0;
+  if (record.has_open()) return;
   task.failures = 0;
   task.workers_lost = 0;
   task.returns = 0;

@@ -1,0 +1,229 @@
+"""What an operator's retry does with a workflow that went on after a failure, or whose cleanup did not finish."""
+
+import asyncio
+import threading
+
+import pytest
+from durable_scene import only_async, outcomes, scene  # noqa: F401
+from file_rig import Rig
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import StepFailed, TaskError, TaskStoppedError, current_context
+
+# ruff: noqa: F811
+
+CANCELS = (TaskStoppedError, asyncio.CancelledError)
+
+
+class Bank:
+    """Refuses the bookings in ``down``."""
+
+    def __init__(self, *down):
+        self.down = set(down)
+        self.booked = []
+        self.keys = {}
+
+    def book(self, what):
+        self.keys.setdefault(what, set()).add(current_context().step_key)
+        if what in self.down:
+            raise TaskError(f"cannot book {what}", is_retryable=False)
+        self.booked.append(what)
+
+    def has_stable_keys(self):
+        return all(len(keys) == 1 for keys in self.keys.values())
+
+
+@pytest.fixture
+def rig(hive_server, tmp_path):
+    made = Rig([hive_server], tmp_path)
+    yield made
+    made.check_tables()
+
+
+def refusal(rig, *arguments):
+    ended = rig.try_ctl("task", "retry", *arguments)
+    assert ended.returncode != 0
+    return ended.stderr
+
+
+def define_payout(scene, bank):
+    """The branches pay in turn. Branch c has a fallback."""
+
+    @scene.workflow
+    async def payout(ctx, item=None):
+        async def branch(who):
+            await ctx.signal(who)
+            try:
+                await ctx.step("pay", bank.book, who)
+            except StepFailed:
+                if who != "c":
+                    raise
+                await ctx.step("check", bank.book, "check for c")
+            await ctx.step("mail", bank.book, f"mail to {who}")
+
+        scene.note(ctx.task_id)
+        for failure in await asyncio.gather(*map(branch, "abcd"), return_exceptions=True):
+            if failure:
+                raise failure
+
+    return payout
+
+
+def pay_in_turn(scene, rig, task_id):
+    def closed_payments():
+        entries = rig.json("task", "journal", task_id)["journal"].get("entries", [])
+        return sum(entry["key"]["name"] == "pay" and "outcome" in entry for entry in entries)
+
+    for count, who in enumerate("abcd", 1):
+        rig.ctl("task", "signal", task_id, who)
+        eventually(lambda count=count: closed_payments() == count, f"the payment to {who} has ended")
+    assert scene.client.get_task(task_id, wait=SECONDS).state == "failed"
+
+
+PAID_ONCE = ["a", "b", "check for c", "d", *(f"mail to {who}" for who in "abcd")]
+
+
+@only_async
+def test_keeping_later_work_repeats_only_the_failures_that_were_not_handled(scene, rig):
+    bank = Bank("a", "b", "c")
+    run = define_payout(scene, bank).submit()
+    scene.work()
+    pay_in_turn(scene, rig, run.task_id)
+    bank.down.clear()
+    said = refusal(rig, run.task_id)
+    assert "step pay#2" in said
+    assert "--keep-later-work" in said
+    rig.ctl("task", "retry", run.task_id, "--keep-later-work")
+    assert scene.ended(run).state == "completed"
+    assert sorted(bank.booked) == PAID_ONCE
+    assert bank.has_stable_keys()
+
+
+@only_async
+@pytest.mark.parametrize("is_item", [False, True])
+def test_the_retry_of_a_plan_does_not_start_its_workflow_over(scene, rig, is_item):
+    bank = Bank("a", "c")
+    payout = define_payout(scene, bank)
+    fan_out = ", foreach: [1]" if is_item else ""
+    path = rig.write_plan(f"steps:\n  - {{name: pay, type: {payout.task_type}{fan_out}}}\n")
+    plan = rig.json("plan", "submit", path)["plan_id"]
+    scene.work()
+    task_id = eventually(scene.notes, "the workflow has begun")[0]
+    pay_in_turn(scene, rig, task_id)
+    bank.down.clear()
+    booked = list(bank.booked)
+
+    def state_after_retry():
+        scene.client.get_task(plan, wait=SECONDS)
+        rig.ctl("plan", "retry", plan)
+        return scene.client.get_task(plan, wait=SECONDS).state
+
+    assert state_after_retry() == "failed"
+    assert bank.booked == booked
+    assert "--keep-later-work" in scene.client.get_task(task_id).message
+    assert "retry the plan" in rig.try_ctl("task", "retry", task_id, "--keep-later-work").stderr
+    assert state_after_retry() == "completed"
+    assert sorted(bank.booked) == PAID_ONCE
+    assert bank.has_stable_keys()
+
+
+def test_later_work_that_was_a_compensation_parks_the_run(scene, rig):
+    bank = Bank("ship")
+
+    @scene.workflow
+    def order(ctx):
+        yield ctx.step("charge", bank.book, "charge")
+        try:
+            yield ctx.step("ship", bank.book, "ship")
+        except StepFailed:
+            yield ctx.step("refund", bank.book, "refund")
+            raise
+
+    scene.work()
+    run = order.submit()
+    assert scene.ended(run).state == "failed"
+    bank.down.clear()
+    rig.ctl("task", "retry", run.task_id, "--keep-later-work")
+    assert "refund" in scene.wait_parked(run)
+    assert bank.booked == ["charge", "refund"]
+
+
+@only_async
+def test_a_restore_warns_of_unfinished_runs(scene, rig):
+    run = define_payout(scene, Bank()).submit()
+    scene.work()
+    scene.wait_suspended(run)
+    rig.ctl("backup", "copy")
+    assert "has 1 unfinished durable function." in rig.ctl("restore", "copy", "--data-dir", "restored")
+
+
+def test_only_a_named_workflow_can_keep_later_work(hive_server, rig):
+    task_id = hive_server.client.create_task("plain")
+    rig.ctl("task", "cancel", task_id)
+    assert "only the run of a workflow" in refusal(rig, task_id, "--keep-later-work")
+    assert "needs task ids" in refusal(rig, "--type", "plain", "--keep-later-work")
+
+
+@pytest.mark.parametrize("is_cut_short", [False, True])
+def test_a_retry_repeats_only_the_rest_of_the_cleanup(scene, rig, is_cut_short):
+    bank = Bank("refund")
+
+    @scene.workflow
+    def order(ctx):
+        try:
+            yield ctx.step("charge", bank.book, "charge")
+            yield ctx.signal("address")
+            yield ctx.step("ship", bank.book, "ship")
+        except CANCELS:
+            with ctx.shield():
+                yield ctx.step("release", bank.book, "release")
+                yield ctx.signal("account")
+                yield ctx.step("refund", bank.book, "refund")
+                yield ctx.step("mail", bank.book, "mail")
+            raise
+
+    scene.work()
+    run = order.submit()
+    run.wait_until_asked("address")
+    run.cancel()
+    run.wait_until_asked("account")
+    run.signal("address")
+    if is_cut_short:
+        rig.ctl("task", "cancel", run.task_id, "--now")
+    else:
+        run.signal("account")
+        assert "cannot book refund" in scene.ended(run).message
+    assert "hivectl task retry repeats the cleanup" in scene.ended(run).message
+
+    bank.down.clear()
+    rig.ctl("task", "retry", run.task_id)
+    if is_cut_short:
+        run.signal("account")
+    assert scene.ended(run).state == "canceled"
+    assert bank.booked == ["charge", "release", "refund", "mail"]
+    assert bank.has_stable_keys()
+    assert "may have undone" in refusal(rig, run.task_id)
+
+
+@only_async
+def test_a_step_that_returns_after_the_cancel_of_another_is_recorded_as_completed(scene):
+    may_return = threading.Event()
+
+    def charge():
+        scene.note("charging")
+        return may_return.wait(SECONDS)
+
+    @scene.workflow
+    async def order(ctx):
+        await asyncio.gather(
+            ctx.step("idle", asyncio.sleep, SECONDS), ctx.step("charge", charge), return_exceptions=True
+        )
+
+    scene.work()
+    run = order.submit()
+    scene.wait_note("charging")
+    run.cancel()
+    eventually(lambda: ("idle", "canceled") in outcomes(run), "the cancel has reached the function")
+    may_return.set()
+    assert scene.ended(run).state == "canceled"
+    assert ("charge", "completed") in outcomes(run)
