@@ -1,0 +1,49 @@
+"""The state of a workflow's run outlasts the leader of a cluster."""
+
+from contextlib import closing
+
+from api_document import Connection
+from cluster import Cluster
+from file_rig import Rig
+from journal_session import Session, entry_key
+
+WORKFLOWS = [{"type": "order", "is_structured": True, "keeps_limits": True}]
+
+
+def worker_of(api, version):
+    return Session(api, "order", name=version, version=version, journal_level=21, workflows=WORKFLOWS)
+
+
+def test_a_parked_run_keeps_its_version_and_its_limit_when_the_leader_is_killed(tmp_path):
+    with Cluster({"HIVE_WORKERS_GRACE_MS": "600000"}) as cluster:  # the sessions send no heartbeats
+        leader = cluster.leader()
+        others = [node for node in cluster.nodes if node is not leader]
+        rig = Rig(others, tmp_path)
+        rig.ctl("limit", "set", "account", "--max-running", "1")
+        with closing(Connection(leader.url)) as api:
+            old = worker_of(api, "v1")
+            api.ask("CreateTasks", {"type": "order", "limits": [{"name": "account"}]})
+            before = old.claim()
+            run = before["task_id"]
+            old.record(entry_key("step", "charge"), step={"outcome": "completed", "value": 1})
+            old.report(parked={"message": "KeyError: 'id'"})
+            api.ask("CloseSession", session_id=old.id)
+        second = rig.ctl("task", "create", "--type", "order", "--limit", "account").split()[0]
+
+        leader.kill()
+        free = rig.ctl("task", "create", "--type", "order", "--priority", "-1").split()[0]
+        assert "KeyError: 'id'" in rig.ctl("task", "list", "--parked")
+        assert run in rig.ctl("task", "list", "--version", "v1")
+        assert f"{run} (kept)" in rig.ctl("limit", "show", "account")
+        rig.ctl("task", "retry", run)
+        with closing(Connection(others[0].url)) as api:
+            new = worker_of(api, "v2")
+            assert new.claim()["task_id"] == free  # the pin and the limit hold back the two that come before it
+            new.report(completed={})
+            rig.ctl("task", "move", run, "--to-version", "v2")
+            after = new.claim()
+            assert (after["task_id"], after["step_key_prefix"]) == (run, before["step_key_prefix"])
+            assert [entry["key"]["name"] for entry in after["journal"]["entries"]] == ["charge"]
+            new.report(completed={})
+            assert new.claim()["task_id"] == second
+        rig.check_tables()
