@@ -13,7 +13,7 @@ _LOG_PIECE_MAX = 48 * 1024
 _encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=plain).encode
 # The same without its layers of Python, which cost more than the encoding of a small report. PyPy lacks it.
 _native_encoder = getattr(json.encoder, "c_make_encoder", None)
-_NATIVE_OPTIONS = (plain, json.encoder.encode_basestring, None, ":", ",", False, False, False)
+_NATIVE_OPTIONS = (plain, vars(json.encoder)["encode_basestring"], None, ":", ",", False, False, False)
 
 
 def name_of(attempt: Mapping[str, Any]) -> str:
