@@ -5,6 +5,7 @@
 
 #include "core/journal/journal.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/scope/array_rows.hpp"
 
 namespace hive::core {
 namespace {

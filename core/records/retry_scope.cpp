@@ -14,7 +14,7 @@ bool has_completed_part(const table_reader& tables, const v1::JournalEntry& call
   if (call.items().completed() != 0) return true;
   if (!child) return false;
   // One that is still stopping may yet complete something, and a plan's counts leave out nested work.
-  const bool has_parts = child->is_array() || child->has_journal();
+  const bool has_parts = child->is_array() || child->journal().is_active();
   if (call.is_plan() || child->state() == v1::TASK_STATE_COMPLETED || (has_parts && has_live_child(call))) return true;
   bool is_found = false;
   scan_closed(tables, journal_of(call.child_task_id(), *child), 0, [&](const closed_entry& entry) {

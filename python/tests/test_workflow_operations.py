@@ -10,7 +10,7 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import StepFailed, TaskError, TaskStoppedError, current_context
 
-# ruff: noqa: F811
+# ruff: noqa: F811 - the fixture is imported
 
 CANCELS = (TaskStoppedError, asyncio.CancelledError)
 
