@@ -9,11 +9,11 @@ export const nameOf = (key: JournalKey) => (key.count > 1 ? `${key.name}#${key.c
 export const fullNameOf = (key: JournalKey) => `${key.kind}:${key.name}#${key.count}`;
 
 /** The word that an entry's state is shown with. */
-export function stateOf({ outcome, key, is_rejected, is_withdrawing }: JournalEntry): string {
+export function stateOf({ outcome, key, is_rejected, is_withdrawing, due_at }: JournalEntry, isTaskRunning: boolean): string {
   if (is_rejected) return "rejected";
   if (outcome) return outcome;
   if (is_withdrawing) return "withdrawing";
-  return key.kind === "call" ? "running" : "waiting";
+  return key.kind === "call" || (key.kind === "step" && !due_at && isTaskRunning) ? "running" : "waiting";
 }
 
 export const kindOf = (entry: JournalEntry) => (entry.is_marker ? "marker" : entry.key.kind);

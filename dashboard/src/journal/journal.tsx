@@ -47,7 +47,7 @@ function Details({ task, entry }: { task: Task; entry: JournalEntry }) {
   return (
     <section class="details" aria-label={`Entry ${nameOf(entry.key)}`}>
       <h2>
-        {nameOf(entry.key)} <State state={stateOf(entry)} />
+        {nameOf(entry.key)} <State state={stateOf(entry, task.status.state === "running")} />
         {isFinal(task.status.state) && entry.outcome && <RerunButton id={id} from={entry.key} />}
       </h2>
       {remarksOn(entry).map((one) => (
@@ -80,7 +80,7 @@ function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
   // An entry that was copied from an earlier task has no place on this task's time axis.
   const track = (one: JournalEntry) => (
     <div class="track" aria-hidden="true">
-      {!one.is_copied && <i class={stateOf(one)} style={{ left: `min(${share(endOf(one) - lengthOf(one) - first)}%, 100% - 3px)`, width: `max(3px, ${share(lengthOf(one))}%)` }} />}
+      {!one.is_copied && <i class={stateOf(one, task.status.state === "running")} style={{ left: `min(${share(endOf(one) - lengthOf(one) - first)}%, 100% - 3px)`, width: `max(3px, ${share(lengthOf(one))}%)` }} />}
     </div>
   );
   const choice = (one: JournalEntry) => (
@@ -91,7 +91,7 @@ function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
   const columns: Column<JournalEntry>[] = [
     { name: "Entry", width: "minmax(5rem, 1.5fr)", cell: choice },
     { name: "Kind", width: "5rem", cell: kindOf, isExtra: true },
-    { name: "State", width: "6.5rem", cell: (one) => <State state={stateOf(one)} /> },
+    { name: "State", width: "6.5rem", cell: (one) => <State state={stateOf(one, task.status.state === "running")} /> },
     { name: "Timeline", width: "minmax(4rem, 3fr)", cell: track },
     { name: "Duration", width: "6rem", cell: (one) => (one.key.kind === "signal" || one.is_marker ? "" : duration(lengthOf(one))), isNumber: true, isExtra: true },
     { name: "Note", width: "minmax(6rem, 2fr)", cell: (one) => <Note entry={one} />, isExtra: true },
