@@ -178,26 +178,6 @@ describe("bugs", () => {
     expect(await (await start(code, "task")).result()).toBe(result);
   });
 
-  test("keepLaterWork retries only the failed branch", async () => {
-    const effects: string[] = [];
-    const pay = () => {
-      if (effects.push("pay") === 1) throw new TaskError("declined", { isRetryable: false });
-    };
-    const run = await start(async (ctx) => {
-      const paying = ctx.step("pay", pay);
-      const other = ctx.signal("go").then(() => ctx.step("mail", () => effects.push("mail")));
-      await other;
-      await Promise.all([paying, other]);
-    });
-    await run.waitUntilAsked("go");
-    await run.signal("go");
-    await expect(run.result()).rejects.toThrow("declined");
-    await expect(run.retry({ keepLaterWork: false })).rejects.toMatchObject({ code: "failed_precondition" });
-    await run.retry({ keepLaterWork: true });
-    await client.handle(run.id).result();
-    expect(effects).toEqual(["pay", "mail", "pay"]);
-  });
-
   test("a bug that the worker detects runs no cleanup", async () => {
     const run = await change(calling("a"), (ctx) => calling("b")(ctx).finally(() => ctx.step("undo", () => 1)));
     await bugOf(run);

@@ -5,6 +5,8 @@ x-actions:
   - &pause {signal: go}
   - &first {step: {name: first, actions: [{note: first}]}}
   - &last {step: {name: last, actions: [{note: last}]}}
+  - &declined {step: {name: pay, actions: [{fail: {message: declined}}]}}
+  - &paid {step: {name: pay, actions: [{note: paid}]}}
 
 scenarios:
   - name: failures that the code foresees do not park a workflow
@@ -50,37 +52,6 @@ scenarios:
       - open: end
       - deploy: {actions: [*kid, *first, *pause, {await: kid}]}
       - expect: {state: completed, result: [[], go, [kid]], notes: [first], failures: 0}
-
-  - name: a retry that keeps later work repeats only the failed step, and parks if that work was a compensation
-    steps:
-      - submit:
-          as: workflow
-          actions:
-            - start: {as: pay, action: &declined {step: {name: pay, actions: [{fail: {message: declined}}]}}}
-            - *pause
-            - *last
-            - await: pay
-      - expect: {reason: suspended, journal: [step pay failed]}
-      - *go
-      - expect: {state: failed, notes: [last]}
-      - deploy:
-          actions:
-            - start: {as: pay, action: &paid {step: {name: pay, actions: [{note: paid}]}}}
-            - *pause
-            - *last
-            - await: pay
-      - request: [POST, "/tasks/${main}/retry", {keep_later_work: true}]
-      - expect: {state: completed, notes: [last, paid]}
-      - submit:
-          as: workflow
-          task: undone
-          actions:
-            - start: {as: pay, action: *declined}
-            - &undo {try: {actions: [{await: pay}], catch: [*first, {await: pay}]}}
-      - expect: {task: undone, state: failed}
-      - deploy: {task: undone, actions: [{start: {as: pay, action: *paid}}, *undo]}
-      - request: [POST, "/tasks/${undone}/retry", {keep_later_work: true}]
-      - expect: {task: undone, parking: {contains: first}, notes: [last, paid, first]}
 
   - name: a retry of a canceled workflow resumes only its failed cleanup
     steps:

@@ -89,14 +89,9 @@ export class Handle<Result = unknown> {
     await this.#client.request("POST", `${this.#path}/cancel`, { body, isRepeatable: true });
   }
 
-  /**
-   * Runs a failed or canceled task again, or the failed items of an array. A parked task is retried now.
-   *
-   * `keepLaterWork` retries a workflow whose other branches went on after the failure. Only its failed entries run again.
-   */
-  async retry({ keepLaterWork, ...unknown }: { keepLaterWork?: boolean } = {}): Promise<void> {
-    refuseUnknown(unknown);
-    await this.#client.request("POST", `${this.#path}/retry`, { body: keepLaterWork ? { keep_later_work: true } : {} });
+  /** Runs a failed or canceled task again, or the failed items of an array. A parked task is retried now. */
+  async retry(): Promise<void> {
+    await this.#client.request("POST", `${this.#path}/retry`, { body: {} });
   }
 
   /** Changes the queue, priority, start time or worker version of a task that waits. */
