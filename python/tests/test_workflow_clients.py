@@ -141,22 +141,3 @@ def test_runs_stay_on_their_version_until_they_are_moved(scene):
     assert [client.get_demand(version=version).get("tasks", 0) for version in ("v1", "v2")] == [1, 0]
     client.start_bulk_change("move", version="v1", to_version="v2")
     assert moved_with_all.result(SECONDS) == "v2"
-
-
-def test_a_retry_can_keep_the_work_of_another_branch(scene):
-    @scene.workflow
-    async def function(ctx):
-        async def other():
-            await ctx.step("mail", scene.note, await ctx.signal("go"))
-
-        return await ctx.all([ctx.step("pay", lambda: 1 / (scene.count("pay") - 1), max_attempts=1), other()])
-
-    scene.work()
-    run = function.submit()
-    scene.wait_suspended(run)
-    run.signal("go", "mail")
-    assert scene.ended(run).state == "failed"
-    with pytest.raises(FailedPreconditionError):
-        scene.client.retry_task(run.task_id)
-    scene.client.retry_task(run.task_id, keep_later_work=True)
-    assert (scene.ended(run).state, scene.notes()) == ("completed", ["pay", "mail", "pay"])

@@ -289,14 +289,9 @@ class TaskCalls(Calls):
             change("POST", f"/tasks/{in_path(task_id, 'task_id')}/cancel", body, is_repeatable=True), TaskChange.of
         )
 
-    def retry_task(self, task_id: str, *, expected_revision: str = "", keep_later_work: bool = False) -> TaskChange:
-        """Queues a task anew that failed or was canceled. A parked task is retried now.
-
-        ``keep_later_work`` retries a workflow whose other branches went on after the failure. Only its failed entries
-        run again."""
-        body: Dict[str, Any] = texts_of(expected_revision=expected_revision)
-        if keep_later_work:
-            body["keep_later_work"] = True
+    def retry_task(self, task_id: str, *, expected_revision: str = "") -> TaskChange:
+        """Queues a task anew that failed or was canceled. A parked task is retried now."""
+        body = texts_of(expected_revision=expected_revision)
         return self.ask(change("POST", f"/tasks/{in_path(task_id, 'task_id')}/retry", body), TaskChange.of)
 
     def move_task(
