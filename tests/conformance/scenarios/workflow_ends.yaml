@@ -146,3 +146,14 @@ scenarios:
             - try: {actions: [{step: {name: pay, actions: [{note: paid}]}}], catch: [{shield: [*last, *refund]}]}
       - *retry
       - expect: {state: completed, notes: [last, refund], journal: {contains: step pay failed}}
+
+  - name: a retry resumes a branch after an error that the workflow itself has raised
+    steps:
+      - submit: {as: workflow, actions: [*other, *pause, {fail: {message: sold out}}]}
+      - *debited
+      - *go
+      - expect: {state: failed}
+      - deploy: {actions: [*other, *pause, {await: other}]}
+      - *retry
+      - *confirm
+      - expect: {state: completed, notes: [debit, last]}

@@ -7,10 +7,9 @@ import type { Journal } from "./journal.js";
 import { JOURNAL_LEVEL } from "./link.js";
 import { Restart } from "./restart.js";
 import type { Scope } from "./scope.js";
-import { Refused, Signal, Single, type Wait } from "./waits.js";
+import { REFUSALS_MAX } from "./unwinding.js";
+import { Never, Refused, Signal, Single, type Wait } from "./waits.js";
 import type { Origin, Work } from "./work.js";
-
-const REFUSALS_MAX = 1000;
 
 export interface Request {
   kind: Kind;
@@ -53,16 +52,11 @@ export class Call {
 
   cancel(from: Scope): void {
     const { journal, work } = this;
-    if (work.wait.number || work.wait.isWithdrawn || !this.scope.isReachedFrom(from)) return;
+    if (work.wait.number > 0 || work.wait.isWithdrawn || !this.scope.isReachedFrom(from)) return;
     const { origin } = journal;
     work.wait.isWithdrawn = true;
     this.whenMatched(() => journal.withdraw(work, origin));
   }
-}
-
-/** A wait that never ends. */
-export function never(): Wait {
-  return new Single(new Key("sleep", "#never", 0), () => undefined);
 }
 
 export class Caller {
@@ -70,7 +64,7 @@ export class Caller {
   #calls = 0;
   /** Whether a plain task has restarted, and no call has been skipped since. */
   #warnsOfSkip = false;
-  /** How many calls were refused, by the journal's cancel or the branch that refused them. */
+  /** How many calls were refused, by the journal's cancel, the function's end or the branch that refused them. */
   readonly #refusals = new Map<object, number>();
 
   constructor(readonly journal: Journal) {
@@ -117,7 +111,7 @@ export class Caller {
     const work = request.work(wait, origin);
     const call = new Call(journal, work, scope);
     for (const branch of scope.branches) branch.calls.push(call);
-    journal.noteCall(work);
+    journal.noteCall(call);
     if (!request.isUnrecorded) call.whenMatched(() => journal.addWork(work));
     const args = journal.history.hasDigests && (kind === "call" || about) ? fingerprintOf(request.args) : undefined;
     const ask = () => {
@@ -156,24 +150,25 @@ export class Caller {
     if (!scope.shield && !journal.takesCalls) {
       if (this.#warnsOfSkip) journal.link.warn(`${what} is skipped, because it comes after ctx.restart`);
       this.#warnsOfSkip = false;
-      return never();
+      return new Never();
     }
     const cancel = !scope.shield && journal.link.assignment.is_structured ? journal.cancel : undefined;
     const isReached = (from: Scope) => scope.isReachedFrom(from);
-    const cause = cancel ?? scope.branches.find(({ canceledFrom }) => [...canceledFrom].some(isReached));
+    const end = scope.shield || cancel ? undefined : journal.unwinding;
+    const cause = cancel ?? end ?? scope.branches.find(({ canceledFrom }) => [...canceledFrom].some(isReached));
     if (!cause) return undefined;
     const count = (this.#refusals.get(cause) ?? 0) + 1;
     this.#refusals.set(cause, count);
     if (count === 1 && !journal.isReplaying) {
-      const why = `${cancel ? "the task" : "its branch"} was canceled`;
+      const why = end ? "the function has ended" : `${cancel ? "the task" : "its branch"} was canceled`;
       journal.link.reporter.log(`hive: ${what} does not start, because ${why}; cleanup needs ctx.shield`, "stderr");
     }
-    if (count <= REFUSALS_MAX) {
+    if (end || count <= REFUSALS_MAX) {
       const message = cancel?.wait.entry?.message || "the task was canceled";
       return new Refused(cancel ? new TaskStoppedError(message) : withdrawal(what));
     }
     if (cancel) journal.leave("failure", { canceled: {} });
     else journal.bug(`a canceled branch has made ${REFUSALS_MAX} more calls; it must not catch TaskCanceledError`);
-    return never();
+    return new Never();
   }
 }

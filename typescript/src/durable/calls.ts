@@ -3,14 +3,14 @@ import { HiveError, invalid, TaskStoppedError } from "../base/errors.js";
 import * as options from "../base/options.js";
 import { isWorkflow, type Target, type TaskRef } from "../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
-import { type Caller, never, type Request } from "./caller.js";
+import type { Caller, Request } from "./caller.js";
 import { type ArrayCounts, type ChildArray, type ChildOptions, type ChildPlan, childOf } from "./children.js";
 import * as entries from "./entries.js";
 import { Pending, Started, startBranch, startPromise } from "./handles.js";
 import { Restarting } from "./restart.js";
 import { type Activity, Scope, type StepTry } from "./scope.js";
 import { Step } from "./step.js";
-import { Group, type Wait } from "./waits.js";
+import { Group, Never, type Wait } from "./waits.js";
 import { Change, type RecordBody, Work } from "./work.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
@@ -235,6 +235,7 @@ export class DurableCalls {
     const placeOf = ({ winner }: Group) => promises.indexOf(calls[waits.indexOf(winner as Wait)]);
     const group: Group = new Group(waits, false, () => won(placeOf(group), () => group.winner?.value()));
     if (calls.length === promises.length) return new Pending(caller, group, calls);
+    for (const promise of promises) if (promise instanceof Promise) caller.journal.link.activity.watchCleanup(promise);
     // The group is given up when another promise wins. In a journal that release 1.1.0 began, its signals were taken.
     const isGrouped = calls.length > 0 && caller.journal.history.hasDigests;
     const ends = promises.flatMap((promise, index) => {
@@ -266,7 +267,7 @@ export class DurableCalls {
     const { value, contentType = JSON_TYPE } = encode(input, "payload");
     const { caller } = this.#source;
     const report = { restarted: { payload: value, content_type: contentType } };
-    return caller.beginRestart(report) ?? new Pending(caller, never());
+    return caller.beginRestart(report) ?? new Pending(caller, new Never());
   }
 
   #call(given: Parameters<typeof childOf>): Promise<unknown> {

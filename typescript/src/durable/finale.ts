@@ -5,16 +5,18 @@ import { failedNumber, firstOf, type Key, stepOutcome, unfitSignal } from "./ent
 import type { Ledger } from "./ledger.js";
 import type { End, Link } from "./link.js";
 import { Step } from "./step.js";
+import type { Cancelable } from "./unwinding.js";
 import type { Work } from "./work.js";
 
 export class Finale {
   /** An error that replaces the function's result or restart. */
   raised: { error: unknown } | undefined;
-  /** Whether the unfinished steps have been sorted into those to await and those to cancel. */
-  hasBegun = false;
+  /** Whether the end has been compared with the journal. */
+  isJudged = false;
   isOver = false;
+  #hasSettledSteps = false;
   /** The steps that nobody has awaited. */
-  #unawaited: Work[] = [];
+  readonly #unawaited: Work[] = [];
   /** The work that must end first. Some of it may have ended. */
   readonly #duties: Work[] = [];
 
@@ -46,16 +48,35 @@ export class Finale {
     }
   }
 
-  /** Takes the steps of a structured function. Returns those to cancel. */
-  begin(steps: readonly Work[]): Work[] {
-    this.hasBegun = true;
-    if (this.how === "retry") return []; // the next attempt needs their results
-    const isKept = ({ wait }: Work) => this.how === "return" && !wait.isAwaited;
-    const live = steps.filter(({ wait }) => !wait.isWithdrawn);
-    this.#unawaited = live.filter(isKept);
-    for (const work of this.#unawaited) this.#duties.push(work);
-    const unfinished = live.filter((work) => work instanceof Step && !this.ledger.hasEnded(work.key));
-    return unfinished.filter((work) => !isKept(work) && !work.wait.isShielded);
+  /** Sorts the unfinished steps of a structured function into those to await and those to cancel. */
+  settleSteps(calls: Iterable<Cancelable>): void {
+    if (this.#hasSettledSteps || this.how === "retry") return; // the next attempt needs their results
+    this.#hasSettledSteps = true;
+    for (const call of calls) {
+      const { work } = call;
+      const { key, wait } = work;
+      if (key.kind !== "step" || !work.isNew || wait.isWithdrawn) continue;
+      if (this.how === "return" && !wait.isAwaited) {
+        this.#unawaited.push(work);
+        this.#duties.push(work);
+      } else if (work instanceof Step && !wait.isShielded && !this.ledger.hasEnded(key)) {
+        // A loser of ctx.first has no listener. Any other step may have been meant to finish.
+        const text = `hive: the step ${key} is canceled, because the function has ended before it`;
+        if (wait.listeners.size > 0 && this.how === "return") this.link.reporter.log(text, "stderr");
+        call.cancel(this.link.activity.root);
+      }
+    }
+  }
+
+  /** A run that keeps limits cancels and awaits its children, so that the next run cannot overlap their cleanup. */
+  settleChildren(calls: Iterable<Cancelable>): void {
+    const { activity, assignment, task } = this.link;
+    if (!task.config.keepLimits || !assignment.spec.limits?.length || !this.finalAct) return;
+    for (const call of calls) {
+      if (call.work.key.kind !== "call" || call.work.isDetached) continue;
+      call.cancel(activity.root);
+      this.#duties.push(call.work);
+    }
   }
 
   addDuties(shielded: readonly Work[]): void {

@@ -121,6 +121,7 @@ export function startPromise<Value>(activity: Activity, promise: Promise<Value>,
   promise.catch((error) => {
     if (!isHandled && !isCancel(error)) activity.noteRejection(promise, error);
   });
+  activity.watchCleanup(promise);
   const onResult = () => {
     isHandled = true;
     activity.unhandled.delete(promise);

@@ -13,6 +13,7 @@ import { patienceMs } from "./patience.js";
 import { Recorder } from "./recorder.js";
 import { unscoped } from "./scope.js";
 import { Step, Tries } from "./step.js";
+import { type Cancelable, Unwinding } from "./unwinding.js";
 import { type Awaiting, Single, type Wait, Waits } from "./waits.js";
 import { type Origin, Withdrawal, type Work } from "./work.js";
 
@@ -40,12 +41,14 @@ export class Journal {
   takesCalls = true;
   /** How many async functions are running in shields. */
   openShields = 0;
+  /** Set once a structured function has ended for good. */
+  unwinding: Unwinding | undefined;
   readonly #judge: Judge;
   /** What the function is waiting for. */
   readonly #roots = new Set<Wait>();
   readonly #queue = new Set<Work>();
-  /** The steps of a structured function. */
-  readonly #steps: Work[] = [];
+  /** The calls of a structured function. */
+  readonly #calls = new Map<Wait, Cancelable>();
   /** The markers that may not have been handed over yet. */
   readonly #markers = new Set<Work>();
   /** The shielded steps and children that the finale has not taken yet. */
@@ -113,12 +116,13 @@ export class Journal {
   }
 
   /** The function has made a call, which may not have its entry yet. */
-  noteCall(work: Work): void {
+  noteCall(call: Cancelable): void {
+    const { work } = call;
     const { key, wait } = work;
     this.#calledAt = performance.now();
     this.#hasWaits ||= key.kind !== "step";
     if (!work.isNew) this.#markers.add(work);
-    if (key.kind === "step" && work.isNew && this.link.assignment.is_structured) this.#steps.push(work);
+    if (this.link.assignment.is_structured) this.#calls.set(wait, call);
     if (wait.isShielded && (key.kind === "step" || (key.kind === "call" && !work.isDetached)))
       this.#shielded.push(work);
     this.#wake();
@@ -131,7 +135,7 @@ export class Journal {
   }
 
   /** Cancels the entry of this work. */
-  withdraw(work: Work, origin = this.origin): void {
+  withdraw(work: Work, origin: Origin): void {
     work.wait.isWithdrawn = true;
     work.withdraw();
     this.addWork(new Withdrawal(work, origin));
@@ -146,9 +150,11 @@ export class Journal {
   addRoot(wait: Wait, onResult: (result: Wait) => void): () => void {
     const listener = () => {
       this.#roots.delete(wait);
+      this.unwinding?.noteResult(wait);
       onResult(this.cancel?.roots.has(wait) && !wait.isShielded ? this.cancel.wait : wait);
     };
     this.#roots.add(wait);
+    this.unwinding?.noteRoot(wait);
     this.waits.listen(wait, listener);
     this.#wake();
     return () => {
@@ -173,8 +179,10 @@ export class Journal {
 
   /** Ends the function where it stands. Work that was asked for, such as a detached child, starts first. */
   leave(how: End, report: Body): void {
-    this.takesCalls = false;
-    this.#isFinishing = true;
+    if (how !== "return" || !this.link.assignment.is_structured) {
+      this.takesCalls = false;
+      this.#isFinishing = true;
+    }
     this.#endFunction(how, report);
   }
 
@@ -192,22 +200,24 @@ export class Journal {
   }
 
   /**
-   * After the function's end, waits for the work that it has left behind. Resolves with an error that replaces its
-   * result, if there is one.
+   * After the function's end, waits for the work that it has left behind. Resolves with the error that the
+   * attempt ends with, if there is one.
    */
   async finish(how: End, thrown?: { error: unknown }): Promise<{ error: unknown } | undefined> {
     const signal = unfitSignal(thrown?.error);
     if (signal) this.recorder.untake(signal);
+    const { unwinding } = this; // a restart elsewhere has canceled the function like a branch
+    if (thrown && unwinding?.isFailedCleanup(thrown.error)) this.link.activity.noteRejection(thrown, thrown.error);
     this.#endFunction(how, undefined, thrown);
     await new Promise<void>((resolve) => {
       this.#onFinished = resolve;
     });
-    return this.#finale?.raised;
+    return this.#finale?.raised ?? (unwinding ? undefined : thrown);
   }
 
   /** The function is called again, by a hook that retries it. */
   reopen(): void {
-    this.#finale = this.#onFinished = undefined;
+    this.#finale = this.unwinding = this.#onFinished = undefined;
     this.#isFinishing = this.waits.isOnlyForShields = false;
     this.takesCalls = true;
   }
@@ -223,7 +233,7 @@ export class Journal {
   /** `Promise.all` passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup. */
   #endFunction(how: End, report?: Body, thrown?: { error: unknown }): void {
     this.#finale ??= new Finale(how, this.link, this.ledger, report, thrown);
-    this.#isFinishing ||= this.#finale.how !== "cancel";
+    this.#isFinishing ||= this.#finale.how !== "cancel" && !this.link.assignment.is_structured;
     this.#wake();
   }
 
@@ -277,12 +287,27 @@ export class Journal {
   #turn(): void {
     this.#isScheduled = false;
     clearTimeout(this.#timer);
-    if (this.#finale && this.#roots.size === 0) this.#isFinishing = true;
+    if (this.#finale) this.#isFinishing ||= this.ending !== undefined || !this.#awaitsBranches(this.#finale);
     const finale = this.#isFinishing ? this.#finale : undefined;
     if (!this.ending && !finale?.isOver) this.#advance(finale);
     if (this.#busy > 0) return;
-    if ((this.ending && this.#roots.size > 0) || (finale?.isOver && finale.report)) this.link.abandon();
+    if ((this.ending && this.#roots.size > 0) || (finale?.isOver && finale.report) || (this.ending && this.unwinding)) this.link.abandon();
     if (this.ending || finale?.isOver) this.#onFinished?.();
+  }
+
+  /** Whether branches go on after the function's end. They are canceled before any of them gets another result. */
+  #awaitsBranches(finale: Finale): boolean {
+    if (!this.unwinding) {
+      finale.raiseBranchError();
+      // A cancel that the function has not met may have come during the unwinding, which a replay must repeat.
+      const unwinds = this.link.assignment.is_structured && (finale.how === "cancel" ? !this.cancel : finale.finalAct);
+      if (!unwinds) return finale.how === "cancel" && this.#roots.size > 0;
+      this.unwinding = new Unwinding(this.link, this.waits, this.#roots, this.#calls);
+      finale.settleSteps(this.#calls.values());
+    }
+    this.unwinding.cancelWaits();
+    if (this.#roots.size > 0) return true;
+    return (this.unwinding.expectsCleanup || this.openShields > 0) && this.#waitsForOutsideWork();
   }
 
   #advance(finale: Finale | undefined): void {
@@ -351,19 +376,16 @@ export class Journal {
 
   /** Returns false if the end has to wait, or is a bug. */
   #prepareEnd(finale: Finale): boolean {
-    if (!finale.hasBegun) {
+    if (!finale.isJudged) {
       const act = this.#judge.isStrict && this.history.unasked.size > 0 && finale.finalAct;
       if (act) {
         if (!this.#waitsForOutsideWork()) this.#diverge(act);
         return false;
       }
       if (this.link.assignment.is_structured) this.takesCalls = false;
-      for (const step of finale.begin(this.#steps)) {
-        // A loser of ctx.first has no listener. Any other step may have been meant to finish.
-        const text = `hive: the step ${step.key} is canceled, because the function has ended before it`;
-        if (step.wait.listeners.size > 0 && finale.how === "return") this.link.reporter.log(text, "stderr");
-        this.withdraw(step);
-      }
+      finale.isJudged = true;
+      finale.settleSteps(this.#calls.values());
+      finale.settleChildren(this.#calls.values());
     }
     finale.addDuties(this.#shielded.splice(0));
     this.#catchUp();
@@ -414,7 +436,7 @@ export class Journal {
     if (markers.length === due.length || (isDiverging && markers.length > 0)) return markers;
     if (isDiverging && (this.#busy > 0 || this.#isWithholding)) return [];
     const lostGuard = history.skippedLostGuard(this.#position);
-    if (isDiverging) this.#diverge("starts new work");
+    if (isDiverging) this.#diverge((this.unwinding && this.#finale?.finalAct) ?? "starts new work");
     else if (lostGuard) this.#judge.lostGuard(lostGuard);
     if (lostGuard) history.forgetLostGuards();
     this.#hasBegunWork = true;

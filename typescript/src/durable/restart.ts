@@ -41,11 +41,11 @@ export class Restart {
     };
   }
 
-  /** Restarts without waiting for the function's end. */
+  /** Restarts before the function's end. The function is canceled like a branch. */
   force(why: string): void {
     const report = this.#take();
     if (!report) return;
-    this.journal.link.warn(`${why}, so the run restarts without its remaining finally blocks`);
+    this.journal.link.warn(`${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
     this.journal.leave("return", report);
   }
 

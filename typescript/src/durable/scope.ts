@@ -148,6 +148,8 @@ export class Activity {
       readonly isFunction: boolean;
       /** Gets an error that cannot be passed to the function. */
       logBranchError(error: unknown): void;
+      /** Whether the function has ended, and a branch's cleanup has then thrown this error. */
+      isFailedCleanup(error: unknown): boolean;
       /** A restart has ended a branch that nobody awaits. */
       noteStrayRestart(): void;
     },
@@ -181,6 +183,13 @@ export class Activity {
     this.unfollow();
     if (!isSuspended) for (const error of this.unhandled.values()) this.owner.logBranchError(error);
     this.unhandled.clear();
+  }
+
+  /** Makes a branch's failed cleanup count as unhandled, even if the branch has lost a race that ignores its errors. */
+  watchCleanup(branch: Promise<unknown>): void {
+    branch.catch((error) => {
+      if (this.owner.isFailedCleanup(error)) this.noteRejection(branch, error);
+    });
   }
 
   noteRejection(promise: object, error: unknown): void {

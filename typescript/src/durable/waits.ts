@@ -6,7 +6,7 @@ import { TaskStoppedError } from "../base/errors.js";
 import { type Entry, FIRST_CANCEL, Key, withdrawal } from "./entries.js";
 import { Heap } from "./heap.js";
 
-const AT_ONCE = -1; // the number of an empty group or a refused call
+const AT_ONCE = -1; // the number of an empty group, a refused call or a dropped wait
 
 export type Listener = (wait: Wait) => void;
 
@@ -29,6 +29,8 @@ export class Single extends Wait {
   entry: Entry | undefined;
   /** Whether the function has canceled it. */
   isWithdrawn = false;
+  /** Whether it ends as canceled, whatever becomes of its entry. */
+  isDropped = false;
 
   /** Until the call is matched with an entry, `key` is one that no entry has. */
   constructor(
@@ -39,6 +41,7 @@ export class Single extends Wait {
   }
 
   value(): unknown {
+    if (this.isDropped) throw withdrawal(`the wait for the ${this.key.kind} ${this.key}`);
     if (this.entry?.outcome === "canceled") throw new TaskStoppedError(this.entry.message || "the task was canceled");
     if (this.entry?.outcome === "withdrawn") {
       const { kind } = this.key;
@@ -60,6 +63,13 @@ export class Signal extends Single {
     readonly seenNumber: number,
   ) {
     super(key, outcome);
+  }
+}
+
+/** A wait that never ends. */
+export class Never extends Single {
+  constructor() {
+    super(new Key("sleep", "#never", 0), () => undefined);
   }
 }
 
@@ -142,6 +152,13 @@ export class Waits {
   unlisten(wait: Wait, listener: Listener): void {
     wait.listeners.delete(listener);
     if (wait instanceof Group && wait.listeners.size === 0) this.#release(wait);
+  }
+
+  /** Ends a wait without a record. It ignores the entry, which may have closed by the time of a replay. */
+  drop(wait: Single): void {
+    wait.isDropped = true;
+    wait.number = AT_ONCE;
+    this.#place(this.#turns++, wait);
   }
 
   /** Call this after an entry was added to `closed`, and after a wait with this key has got another. */

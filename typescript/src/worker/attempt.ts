@@ -1,4 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { Context } from "../authoring/context.js";
+import type { Handler } from "../authoring/task.js";
+import { hasCode, TaskStoppedError } from "../base/errors.js";
+import { stringify } from "../base/json.js";
+import { inputsOf } from "../base/markers.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
+import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
 import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
 import { Caller } from "../durable/caller.js";
 import { failedNumber, unfitSignal } from "../durable/entries.js";
@@ -6,24 +13,17 @@ import { hasHistory, Journal } from "../durable/journal.js";
 import { stallOf } from "../durable/judge.js";
 import { type End, JOURNAL_LEVEL, type Link } from "../durable/link.js";
 import { Activity, type StepTry } from "../durable/scope.js";
-import { hasCode, TaskStoppedError } from "../base/errors.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Query } from "../http/connection.js";
-import { stringify } from "../base/json.js";
-import { inputsOf } from "../base/markers.js";
-import type { Handler } from "../authoring/task.js";
-import { isWorkflow, type TaskRef } from "../base/target.js";
-import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
-import { Context } from "../authoring/context.js";
+import type { Answer } from "../reports/advice.js";
 import { type Failure, failureOf, finalFailure, TaskError } from "../reports/failures.js";
-import { describe } from "./failure_log.js";
+import { type Body, Reporter } from "../reports/reporter.js";
+import { completeAssignment, inputOf, isIncomplete, readJournal } from "./assignment.js";
+import { describe, messageOf } from "./failure_log.js";
 import { Folder, withoutData } from "./folder.js";
 import type { Around, Services } from "./services.js";
-import { completeAssignment, inputOf, isIncomplete, readJournal } from "./assignment.js";
-import type { Answer } from "../reports/advice.js";
-import { type Body, Reporter } from "../reports/reporter.js";
 
 const CANCEL_CHECK_MS = 250;
 const LEASE_CHECK_MS = 20;
@@ -311,6 +311,10 @@ export class Attempt implements Link {
     this.services.connection.logger.warn(`${text} ${describe(this.context)}: ${message}`);
   }
 
+  isFailedCleanup(error: unknown): boolean {
+    return this.#journal?.unwinding?.isFailedCleanup(error) ?? false;
+  }
+
   noteStrayRestart(): void {
     if (this.#invokedAt > 0) this.#caller?.restart.force("ctx.restart has ended a branch that nobody awaits");
   }
@@ -320,11 +324,10 @@ export class Attempt implements Link {
   }
 
   endAfter(error: unknown): End {
-    const { retryIf } = this.task.config;
     if (this.#isCancel(error)) return "cancel";
-    if (this.#parks && isBug(error, retryIf)) return "park";
+    if (this.#parks && isBug(error, this.task.config.retryIf)) return "park";
     if (this.#isCanceledForGood) return "cancel";
-    return this.isLast || isFinalFailure(error, retryIf) ? "failure" : "retry";
+    return this.isLast || this.#isFinal(error) ? "failure" : "retry";
   }
 
   renewFiles(value: unknown): Promise<void> | undefined {
@@ -400,7 +403,7 @@ export class Attempt implements Link {
     if (this.#caller) thrown = this.#caller.restart.conclude(thrown);
     if (this.#journal) {
       const how = thrown ? this.endAfter(thrown.error) : this.#isCanceledForGood ? "cancel" : "return";
-      thrown = (await this.#journal.finish(how, thrown)) ?? thrown;
+      thrown = await this.#journal.finish(how, thrown);
     }
     if (thrown) throw thrown.error;
     return value;
@@ -409,6 +412,11 @@ export class Attempt implements Link {
   /** Whether the task ends as canceled, whatever its function returns. */
   get #isCanceledForGood(): boolean {
     return this.assignment.is_structured && (this.#journal?.ledger.canceledNumber ?? 0) > 0;
+  }
+
+  /** Another attempt could not resume the branches that the function's end has canceled. */
+  #isFinal(error: unknown): boolean {
+    return this.#journal?.unwinding?.hasBranches || isFinalFailure(error, this.task.config.retryIf);
   }
 
   /** Whether a durable function has let its cancel pass. */
@@ -466,7 +474,7 @@ export class Attempt implements Link {
     const note = signal && { rejected_signal: signal.toJSON() };
     if (this.#parks && isBug(error, retryIf)) return { parked: failed, journal: note };
     if (!this.#journal) return { failed };
-    if (isFinalFailure(error, retryIf)) failed.is_retryable = false;
+    if (this.#isFinal(error)) failed.is_retryable = false;
     return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
   }
 
@@ -489,11 +497,4 @@ export class Attempt implements Link {
       return await this.#withOutputs(this.#failed(error), folder);
     }
   }
-}
-
-/** Why a task has failed after this last report. */
-function messageOf({ failed, parked, returned }: Body): string {
-  return (
-    (failed ?? parked)?.message ?? (returned ? "the node failed the task after this attempt" : "the task timed out")
-  );
 }

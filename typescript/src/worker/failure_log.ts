@@ -1,5 +1,6 @@
 import type { Context } from "../authoring/context.js";
 import type { Logger } from "../http/settings.js";
+import type { Body } from "../reports/reporter.js";
 
 /**
  * Runs once when the node has failed a task after an attempt of this worker. It must make no journal calls. An error
@@ -52,4 +53,11 @@ export class FailureLog {
       // Printing a thrown value can throw, and the report of the failure must still be sent.
     }
   }
+}
+
+/** Why a task has failed after this last report. */
+export function messageOf({ failed, parked, returned }: Body): string {
+  return (
+    (failed ?? parked)?.message ?? (returned ? "the node failed the task after this attempt" : "the task timed out")
+  );
 }

@@ -1,0 +1,101 @@
+import { stat } from "node:fs/promises";
+import { type Context, TaskError } from "hive-orchestration";
+import { describe, expect, test } from "vitest";
+import { flows, listener, nameOf, outcomes } from "./flows.js";
+import { sharedNode } from "./scene.js";
+
+const { client } = await sharedNode();
+const decline = () => Promise.reject(new TaskError("declined", { isRetryable: false }));
+
+/** A branch that waits until it is canceled, and then refunds. */
+async function saga(ctx: Context, refund: () => unknown, wait: Promise<unknown> = ctx.sleep("nap", "1d")) {
+  try {
+    await wait;
+  } finally {
+    await ctx.shield(() => ctx.step("refund", refund));
+  }
+}
+
+describe.each([false, true])("with replayAlways %s", (replayAlways) => {
+  const start = flows(replayAlways);
+
+  test.each([
+    ["Promise.all", "failed", (ctx: Context, branch: unknown) => Promise.all([branch, ctx.step("pay", decline)])],
+    ["Promise.race", "completed", (ctx: Context, branch: unknown) => Promise.race([branch, ctx.step("pay", () => 1)])],
+  ])("a promise that %s leaves behind cleans up", async (_, state, join) => {
+    let refunds = 0;
+    const refund = () => ++refunds;
+    const run = await start((ctx) => join(ctx, saga(ctx, refund, ctx.all([ctx.signal("a"), ctx.call(listener)]))));
+    expect([(await run.ended()).status.state, refunds]).toEqual([state, 1]);
+  });
+
+  test("the failed cleanup of a promise that has lost ctx.first fails the workflow", async () => {
+    const run = await start((ctx) => ctx.first([saga(ctx, decline), ctx.step("pay", () => 1)]));
+    await expect(run.result()).rejects.toThrow("declined");
+  });
+
+  test("a detached child goes on, and a replay ignores its result", async () => {
+    const seen = new Set<unknown>();
+    const run = await start((ctx) => {
+      ctx.start(async () => {
+        seen.add(await ctx.call(listener, undefined, { detach: true }).catch(nameOf));
+        await ctx.shield(() => ctx.signal("confirm"));
+      });
+    });
+    await run.waitUntilAsked("confirm");
+    const child = client.handle((await run.journal()).find(({ key }) => key.kind === "call")?.child_task_id ?? "");
+    await child.signal("word", "done");
+    expect(await child.result()).toBe("done");
+    await run.signal("confirm");
+    await run.result();
+    expect([...seen]).toEqual(["TaskCanceledError"]);
+  });
+
+  test("a branch that swallows cancels holds up neither the end nor another branch", async () => {
+    const run = await start((ctx) => {
+      void (async () => {
+        for (;;) await ctx.signal("next").catch(() => {});
+      })();
+      const refused = ctx.sleep("nap", "1d").catch(() => ctx.step("unshielded", () => 1));
+      void saga(ctx, () => 1, refused);
+    });
+    await run.result();
+    expect(await outcomes(run)).toEqual(["next withdrawn", "nap withdrawn", "refund completed"]);
+  });
+
+  test("the end waits for I/O between a cancel and its cleanup", async () => {
+    const run = await start((ctx) => {
+      const wait = ctx.signal("never").finally(() => stat(".").then(() => stat(".")));
+      void saga(ctx, () => 1, wait);
+    });
+    await run.result();
+    expect(await outcomes(run)).toContain("refund completed");
+  });
+
+  test("calls that no branch awaits are not withdrawn", async () => {
+    const run = await start((ctx) => ctx.first([ctx.signal("never"), ctx.step("pay", () => 1)]));
+    await run.result();
+    expect(await outcomes(run)).toEqual(["pay completed"]);
+  });
+
+  test("a failure that is retried cleans up only after the last attempt", async () => {
+    let refunds = 0;
+    const run = await start(async (ctx) => {
+      void saga(ctx, () => ++refunds);
+      await ctx.step("first", () => 1);
+      throw new TaskError("busy");
+    });
+    expect([(await run.ended()).status.state, refunds]).toEqual(["failed", 1]);
+  });
+
+  test("a restart in an unawaited branch lets the function clean up, and a failure there replaces it", async () => {
+    let refunds = 0;
+    const code = (refund: () => unknown) => (ctx: Context) => {
+      ctx.start(() => ctx.sleep("round", 1).then(() => ctx.restart(-1)));
+      return saga(ctx, refund);
+    };
+    await (await start(code(() => ++refunds))).result();
+    expect(refunds).toBe(1);
+    await expect((await start(code(decline))).result()).rejects.toThrow("declined");
+  });
+});
