@@ -143,11 +143,11 @@ def test_several_tasks_can_wrap_one_call():
 def test_step_timeout_goes_to_a_function_that_declares_it_and_is_checked_otherwise():
     ctx = Context()
     assert ctx.step("declared", lambda step_timeout: step_timeout, step_timeout=-1) == -1
-    assert ctx.step("any", lambda **given: given, step_timeout=HOUR, timeout=5) == {"timeout": 5}
-    assert ctx.step("none", dict, step_timeout=None) == {}
+    assert ctx.step("other", lambda timeout: timeout, step_timeout=HOUR, timeout=5) == 5
+    assert ctx.step("none", lambda: 1, step_timeout=None) == 1
     for wrong in (0, -1, "1s", float("nan")):
         with pytest.raises(InvalidArgumentError) as failure:
-            ctx.step("wrong", int, step_timeout=wrong)
+            ctx.step("wrong", lambda: 1, step_timeout=wrong)
         assert failure.value.field == "step_timeout"
 
 

@@ -39,6 +39,18 @@ def test_a_timeout_stops_only_its_own_step(scene):
     assert scene.notes() == ["try", "try", "failed"]
 
 
+@pytest.mark.parametrize(("kind", "given"), [("task", {"step_timeout": HOUR}), ("workflow", {})])
+def test_only_a_plain_task_passes_step_timeout_to_a_function_that_takes_any_keyword(scene, kind, given):
+    def function(ctx):
+        own = yield ctx.step("own", lambda **keywords: keywords, step_timeout=HOUR)
+        return own, (yield ctx.step("built-in", dict, step_timeout=HOUR))
+
+    run = getattr(scene, kind)(function).submit()
+    scene.work()
+    assert run.result(SECONDS) == [given, given]
+    assert scene.log(run).count("step_timeout is no time limit") == len(given)
+
+
 @in_all_modes
 def test_a_canceled_step_is_withdrawn_unless_it_returns_a_result(scene):
     @scene.workflow

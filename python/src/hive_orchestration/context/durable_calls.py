@@ -40,7 +40,8 @@ class DurableCalls:
         ``backoff_max`` and ``backoff_jitter``. After the last try this raises :class:`StepFailed`.
 
         ``step_timeout`` limits each try to so many seconds. The body is interrupted like a canceled task, and the try
-        fails with the type ``StepTimeout``. All other keywords go to the function."""
+        fails with the type ``StepTimeout``. A function that declares ``step_timeout`` gets the keyword instead, and in
+        a plain task so does one with ``**kwargs``. All other keywords go to the function."""
         return self._front().step(name, function, args, kwargs, waits=True)
 
     def sleep(self, name: str, duration: Duration | datetime) -> Any:
@@ -95,8 +96,7 @@ class DurableCalls:
         return self._front().shield()
 
     def changed(self, name: str) -> Any:
-        """False in runs that had passed this point before the call was added, or may have in an attempt that was lost.
-        True in all others."""
+        """False in runs that had passed this point before the call was added. True in all others."""
         return self._front().changed(name)
 
     def restart(self, payload: Any = None, /, **arguments: Any) -> NoReturn:

@@ -18,7 +18,8 @@ from .work import Call
 
 class Closing:
     """Awaits shielded work. For a structured function, it also awaits the steps that nobody has awaited, and cancels
-    the other steps. The caller holds the journal's lock, and drives the journal as for any other wait."""
+    the other steps, and the children that would outlast its limits. The caller holds the journal's lock, and drives
+    the journal as for any other wait."""
 
     def __init__(
         self, journal: Journal, failure: BaseException | None, fate_of: Callable[[BaseException], Fate]
@@ -26,16 +27,22 @@ class Closing:
         is_restart = failure is not None and journal.restart is not None and journal.restart.explains(failure)
         self.failure = None if is_restart else failure
         """The function's exception, or the one that has taken the place of its result."""
+        self.last_withdrawn = journal.progress.last_withdrawn
+        """As of the function's end, which withdraws more."""
         self.has_begun = False
         self._journal = journal
         self._fate_of = fate_of
-        self._unawaited: list[Call] = []
+        self._unawaited: dict[Call, None] = {}
+        self._cut: list[Call] = []
         self._waits = 0
 
     def add_branch_errors(self, errors: Iterable[BaseException]) -> None:
-        """These exceptions have ended branches of the function, and nobody has handled them."""
-        for error in errors:
-            if self.failure is None and self._journal.rules.is_structured:
+        """These exceptions have ended branches of the function, and nobody has handled them. A call that has failed
+        before the end could cancel it does not fail the function, which had no more use for it."""
+        unwanted = {call.wait.number for call in self._cut if call.wait.number}
+        for error in {id(error): error for error in errors}.values():
+            is_wanted = failed_number(error, with_causes=False) not in unwanted
+            if self.failure is None and self._journal.rules.is_structured and is_wanted:
                 self.failure = error
             else:
                 self._journal.warn(f"nobody has handled the error of a branch: {_text_of(error)}")
@@ -66,6 +73,16 @@ class Closing:
             journal.add_root(group, self._note_closed, agenda)
         return not self._waits
 
+    def cut_short(self, call: Call) -> bool:
+        """Cancels a call that an unfinished branch awaits. Returns False if it goes on, so that only the wait ends."""
+        if call.wait.number or call.is_marker or call in self._unawaited:
+            return True
+        if call.is_detached or call.shield is not None:
+            return call.is_withdrawn or _is_own_work(call)
+        self._cut.append(call)
+        self._journal.withdraw(call)
+        return True
+
     def conclude(self) -> None:
         """Call when nothing is left to wait for."""
         journal = self._journal
@@ -88,10 +105,10 @@ class Closing:
 
     def _is_foreseen_end(self, failure: BaseException) -> bool:
         if isinstance(failure, TaskError):
-            return not failure.is_retryable or self._is_final
+            return not failure.is_retryable or self.is_final
         if failed_number(failure, with_causes=False):
             return True
-        return self._journal.rules.parks and not self._journal.ledger.canceled_number and self._is_final
+        return self._journal.rules.parks and not self._journal.ledger.canceled_number and self.is_final
 
     def _excuse_other_branches(self) -> None:
         """A failed entry can end a replay before a slower branch has asked for its entries. Only the calls that were
@@ -108,24 +125,28 @@ class Closing:
         journal, key = self._journal, call.wait.key
         is_unawaited = key.kind == STEP and (call.is_forgotten or not call.wait.was_awaited) and not call.is_withdrawn
         if is_unawaited and self.failure is None and journal.rules.is_structured:
-            self._unawaited.append(call)
+            self._unawaited[call] = None
             return True
         if call.shield is not None:
-            return key.kind == STEP or (key.kind == CALL and not call.is_detached)
-        if key.kind != STEP or key in journal.ledger.closed or not journal.rules.is_structured:
-            return False
-        if self.failure is not None and not self._is_final:
+            return _is_own_work(call)
+        must_end = _is_own_work(call) if journal.rules.keeps_limits else key.kind == STEP
+        if not must_end or key in journal.ledger.closed or not journal.rules.is_structured or not self.is_final:
             return False
         journal.withdraw(call)
         return True
 
     @functools.cached_property
-    def _is_final(self) -> bool:
+    def is_final(self) -> bool:
+        """Whether the function returns, restarts or fails for good."""
         return self.failure is None or self._fate_of(self.failure) is Fate.FINAL
 
     def _note_closed(self, group: Wait) -> None:
         self._waits -= 1
         self._journal.remove_root(group, self._note_closed)
+
+
+def _is_own_work(call: Call) -> bool:
+    return call.wait.key.kind in (STEP, CALL) and not call.is_detached
 
 
 def _text_of(failure: BaseException) -> str:

@@ -122,7 +122,11 @@ def _attempt(
         return function.function(**function.signature.call_arguments(context, context.payload, context.inputs))
 
     def fate_of(failure: BaseException) -> Fate:
-        return Fate.PARKED if is_bug(failure, function.no_retry_on) else Fate.RETRIED
+        if is_bug(failure, function.no_retry_on):
+            return Fate.PARKED
+        # Only a final failure lets unfinished branches ask for their recorded cleanup.
+        has_cleanup = any(entry.fields.get("is_shielded") for entry in journal.unasked.values())
+        return Fate.FINAL if has_cleanup else Fate.RETRIED
 
     async def call_async() -> tuple[Any, BaseException | None]:
         front.main = asyncio.current_task()

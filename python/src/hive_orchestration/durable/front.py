@@ -7,6 +7,7 @@ import contextvars
 import functools
 import json
 import threading
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
@@ -28,10 +29,11 @@ from .children import child_of
 from .closing import Closing
 from .digests import fingerprint
 from .direct import DirectCalls
+from .findings import kind_text
 from .handles import Handle
 from .journal import Journal
 from .looping import LoopDriver
-from .outcomes import Restarted
+from .outcomes import Restarted, Suspended
 from .pending import Pending, PendingCall
 from .places import in_step
 from .renames import checked_outcome
@@ -47,6 +49,7 @@ if TYPE_CHECKING:
     from ..authoring.signatures import Signature
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
+_LATE_CALLS_MAX = 1000  # of one branch, after the function's end
 _NO_ARGUMENTS = fingerprint((), {})
 
 
@@ -64,6 +67,8 @@ class Front:
         self._thread = thread or threading.get_ident()
         self._drivers: dict[asyncio.AbstractEventLoop, LoopDriver] = {}
         self._direct: DirectCalls | None = None
+        self._late_calls: Counter[object] | None = None
+        self._has_passed_timeout = False
 
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
@@ -103,7 +108,7 @@ class Front:
             )
         hint = kwargs.pop("result_type", None)
         retry = _retry(*(kwargs.pop(option, 0) for option in _RETRY_OPTIONS)) if kwargs else {}
-        timeout = _take_timeout(function, kwargs) if "step_timeout" in kwargs else 0.0
+        timeout = self._take_timeout(name, function, kwargs) if "step_timeout" in kwargs else 0.0
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
         journal, driver = self.journal, self._driver()
         outcome = functools.partial(values.step_outcome, codec)
@@ -310,7 +315,7 @@ class Front:
         if journal.restart is not None and closing.failure is None and not is_canceled:
             journal.end("restarted", journal.restart.report, functools.partial(Restarted, journal.restart.payload))
         journal.log_warnings()
-        failure, withdrawn = closing.failure, journal.progress.last_withdrawn
+        failure, withdrawn = closing.failure, closing.last_withdrawn
         if isinstance(failure, asyncio.CancelledError) and withdrawn is not None and not journal.ledger.canceled_number:
             return values.withdrawal(withdrawn).with_traceback(failure.__traceback__)
         return failure
@@ -350,8 +355,39 @@ class Front:
                 return not journal.is_recorded(call.wait.key)
         except CancelReached:
             pass
+        if journal.is_closing and journal.rules.is_structured:
+            self._note_late_call(call.wait.key)
         journal.log_warnings()
         raise _cancel_in(driver)
+
+    def _note_late_call(self, key: Key) -> None:
+        """Unwinds a branch that keeps swallowing the cancel of the function's end."""
+        if self._late_calls is None:
+            self._late_calls = Counter()
+            if not self.journal.is_replaying:
+                what = f"the {kind_text(key.kind)} {key.name!r}"
+                self.journal.warn(f"the function has ended, so {what} does not start; put cleanup inside ctx.shield()")
+        self._late_calls[branch_here()] += 1
+        if self._late_calls[branch_here()] >= _LATE_CALLS_MAX:
+            raise Suspended
+
+    def _take_timeout(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
+        """Removes ``step_timeout``, unless it goes to the function. Returns it in seconds; 0 for none."""
+        journal = self.journal
+        try:
+            parameters = dict(signature_of(function).parameters)
+        except (TypeError, ValueError):  # many built-in functions have no signature
+            parameters = None
+        if parameters and "step_timeout" in parameters:
+            return 0.0
+        takes_any = parameters is None or any(one.kind is one.VAR_KEYWORD for one in parameters.values())
+        if takes_any and not (journal.rules.is_workflow or journal.rules.is_structured):  # as in release 1.1.0
+            if not self._has_passed_timeout and not journal.is_replaying:
+                self._has_passed_timeout = True
+                problem = f"step_timeout is no time limit for the step {name!r}, because it goes to the function"
+                journal.warn(f"{problem}; for a limit, use @workflow or a function without **kwargs")
+            return 0.0
+        return _timeout_seconds(kwargs.pop("step_timeout"))
 
     def _wait(self, wait: Single, body: Mapping[str, Any] | None, waits: bool) -> Any:
         driver, call = self._driver(), Call(wait)
@@ -429,13 +465,8 @@ def _cancel_in(driver: LoopDriver | None) -> BaseException:
     return TaskStoppedError() if driver is None else asyncio.CancelledError()
 
 
-def _take_timeout(function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
-    """Removes ``step_timeout``, unless the function declares it. Returns it in seconds; 0 for none."""
-    try:
-        is_declared = "step_timeout" in signature_of(function).parameters
-    except (TypeError, ValueError):  # many built-in functions have no signature
-        is_declared = False
-    if is_declared or (timeout := kwargs.pop("step_timeout")) is None:
+def _timeout_seconds(timeout: Duration | None) -> float:
+    if timeout is None:
         return 0.0
     if (limit_ms := _milliseconds(timeout, "step_timeout")) <= 0:
         raise InvalidArgumentError(f"must be more than 0 seconds, got {timeout!r}", field="step_timeout")

@@ -12,6 +12,7 @@ from . import branches
 from .closing import Closing
 from .findings import described
 from .journal import Journal
+from .leftovers import Leftovers
 from .outcomes import Restarted, Suspended
 from .outside import OutsideWork
 from .pending import Pending
@@ -48,6 +49,9 @@ class LoopDriver:
         self._timer: asyncio.TimerHandle | None = None
         self._unwind_timer: asyncio.TimerHandle | None = None
         self._closing: Closing | None = None
+        self._closer: asyncio.Task[Any] | None = None
+        self._leftovers: Leftovers | None = None
+        self._late: list[Pending] = []  # awaited by leftovers, and not yet cut short
         self._awaits_cleanup = False
         self._finished: asyncio.Future[None] | None = None
         journal.agendas.add(self.agenda)
@@ -57,7 +61,9 @@ class LoopDriver:
         if pending not in self._listening:
             journal = self.journal
             self._listening[pending] = shield_here(journal) if journal.has_shields else None
-            pending.listener = self.note_caller()
+            pending.listener = self.note_caller() or pending.listener
+            if self._leftovers is not None and self._listening[pending] is None:
+                self._late.append(pending)
             with journal.lock:
                 if isinstance(journal.restart, StructuredRestart):
                     journal.restart.note_caller()
@@ -98,7 +104,7 @@ class LoopDriver:
 
         ``gather`` passes a cancel on as soon as one branch has ended. So after a cancel, or a branch's restart, the
         other tasks may first complete their cleanup."""
-        self.main = None
+        self.main, self._closer = None, asyncio.current_task()
         self._closing, self._awaits_cleanup = closing, is_canceled
         if isinstance(restart := self.journal.restart, StructuredRestart) and closing.failure is None:
             self._awaits_cleanup |= restart.origin is not asyncio.current_task()
@@ -162,12 +168,12 @@ class LoopDriver:
                 return False
             if journal.rules.on_change == "warn":
                 outside.note_racers(survey)
-        if self._closing is not None and self._close(self._closing):
-            return True
-        if journal.hand_over(self.agenda):
+        if self._closing is not None and not self._close(self._closing, survey):
+            return False
+        if not journal.is_finishing and journal.hand_over(self.agenda):
             self.wake()
             return False
-        if outside is None:
+        if outside is None or journal.is_finishing:
             return True
         if self._listening and survey.timers:
             outside.check_timers(survey)
@@ -189,24 +195,68 @@ class LoopDriver:
             self._look_again_after(seconds)
         return seconds is not None
 
-    def _close(self, closing: Closing) -> bool:
-        """Returns whether the function's end has nothing left to wait for."""
+    def _close(self, closing: Closing, survey: Survey) -> bool:
+        """Advances the function's end. Returns False if branches must run first; the driver is then woken again."""
         journal = self.journal
         if self._awaits_cleanup and self._listening:
+            return True
+        is_first = not closing.has_begun
+        if is_first and not self._begin_closing(closing):
+            return True
+        is_settled = closing.advance(self.agenda)
+        if self._leftovers is None:
+            for pending in self._unshielded():
+                self.withdraw(pending)
+        elif self._cancel_leftovers(closing, self._leftovers, is_first=is_first):
+            self.wake()
             return False
-        if not closing.has_begun:
+        if not is_settled or self._listening:
+            return True
+        is_cleaning = self._leftovers is not None and not all(task.done() for task in self.guards.by_task)
+        if is_cleaning and self._outside is not None and self._is_held(self._outside.hold(survey)):
+            return False
+        if journal.ending is None:
             closing.add_branch_errors(self._branch_errors())
-            if not closing.begin(has_branches=bool(self._tasks or branches.tasks_of(journal.context))):
-                return True
-            if journal.rules.is_structured and closing.failure is None:
-                self._warn_of_left_branches()
-        for pending in [pending for pending, shield in self._listening.items() if shield is None]:
-            self.withdraw(pending)
-        if not closing.advance(self.agenda) or self._listening:
-            return False
-        closing.add_branch_errors(self._branch_errors())
-        closing.conclude()
+            closing.conclude()
         return True
+
+    def _begin_closing(self, closing: Closing) -> bool:
+        """Returns False if the task is parked."""
+        journal = self.journal
+        self._awaits_cleanup &= not journal.rules.is_structured
+        closing.add_branch_errors(self._branch_errors())
+        if not closing.begin(has_branches=bool(self._tasks or branches.tasks_of(journal.context))):
+            return False
+        if journal.rules.is_structured and (tasks := self._unfinished()) and closing.is_final:
+            if closing.failure is None:
+                self._warn_of_left_branches()
+            self._leftovers = Leftovers(journal, tasks)
+            for pending in self._unshielded():
+                if self._leftovers.wants(pending):
+                    self._late.append(pending)
+                else:
+                    self.withdraw(pending)
+        return True
+
+    def _cancel_leftovers(self, closing: Closing, leftovers: Leftovers, *, is_first: bool) -> bool:
+        """Returns whether that may have woken a branch."""
+        late = [pending for pending in self._late if pending in self._listening]
+        for pending in late:
+            pending.cut_short(closing.cut_short)
+        # Looking at all branches before each result would take quadratic time.
+        tasks = (
+            self._unfinished() if is_first or not self._listening else [one.listener for one in late if one.listener]
+        )
+        has_canceled = leftovers.cancel(tasks)
+        self._late.clear()
+        return has_canceled or bool(late)
+
+    def _unshielded(self) -> list[Pending]:
+        return [pending for pending, shield in self._listening.items() if shield is None]
+
+    def _unfinished(self) -> list[asyncio.Task[Any]]:
+        tasks = (*branches.tasks_of(self.journal.context), *self._tasks)
+        return [task for task in tasks if not task.done() and task is not self._closer]
 
     def _warn_of_left_branches(self) -> None:
         """Canceling the loser of a race is expected. Canceling a branch that nobody has awaited may be a surprise."""
@@ -220,6 +270,7 @@ class LoopDriver:
     def _branch_errors(self) -> list[BaseException]:
         tasks = (*branches.tasks_of(self.journal.context), *self._tasks)
         unhandled = [task.exception() for task in tasks if branches.has_unhandled_error(task)]
+        unhandled += self._leftovers.errors() if self._leftovers else ()
         return [error for error in unhandled if error is not None and not isinstance(error, Suspended)]
 
     def _spread_cancel(self) -> None:

@@ -12,11 +12,13 @@ from .findings import USAGE, Finding, described
 from .handles import Handle
 from .outcomes import Suspended
 from .places import in_step
+from .shields import shield_here
 from .values import is_withdrawal
 from .waits import Agenda, CancelReached, Group, Wait
 
 if TYPE_CHECKING:
     from .looping import LoopDriver
+    from .work import Call
 
     _Future = asyncio.Future[Any]
 else:
@@ -34,6 +36,7 @@ class Pending(Handle, _Future):
     listener: asyncio.Task[Any] | None = None
     """The task that began to await it."""
     _polls: Agenda | None = None
+    _is_cut_short = False
 
     def __init__(self, driver: LoopDriver, wait: Wait) -> None:
         super().__init__(loop=driver.loop)
@@ -105,13 +108,25 @@ class Pending(Handle, _Future):
             return False  # asyncio then cancels the waiting task when the entry has closed
         with journal.lock:
             is_recorded = journal.rules.is_structured and journal.ending is None and not journal.is_finishing
-            if is_recorded and not _is_done(self):
+            if is_recorded and self._is_cut_short:
+                if shield_here(journal) is not None:  # only the cleanup can cancel what the end has spared
+                    self._withdraw()
+            elif is_recorded and not _is_done(self):
                 self._withdraw()
                 self._await_all_members()
         if is_recorded:
             return False
         self._driver.withdraw(self)
         return super().cancel(msg)
+
+    def cut_short(self, cut: Callable[[Call], bool]) -> None:
+        """The function has ended. ``cut`` deals with one call, and returns whether to wait for its outcome."""
+        self._is_cut_short = True
+        calls = list(self._calls())
+        ending = [call for call in calls if cut(call)]
+        is_race = isinstance(self.wait, Group) and not self.wait.is_all
+        if (is_race or len(ending) < len(calls)) and not self.wait.number:
+            self._cancel_after(ending)
 
     def resolve(self, _: object = None) -> None:
         """Takes the result that has been handed over."""
@@ -139,10 +154,12 @@ class Pending(Handle, _Future):
         race = self.wait
         if not isinstance(race, Group) or race.is_all or race.number:
             return
+        if calls := [call for call in self._calls() if call.is_withdrawn]:
+            self._cancel_after(calls)
+
+    def _cancel_after(self, calls: list[Call]) -> None:
         is_listening = self._driver.withdraw(self)
-        calls = [call for call in self._calls() if call.is_withdrawn]
-        if calls:
-            self.wait = Group([call.wait for call in calls], _raise_cancel, is_all=True)
+        self.wait = Group([call.wait for call in calls], _raise_cancel, is_all=True)
         if is_listening:
             self._driver.listen(self)
 

@@ -23,6 +23,8 @@ class Rules(NamedTuple):
     parks: bool = False
     is_workflow: bool = False
     """Mistakes that release 1.1.0 let pass are errors, such as a signal that does not fit its ``result_type``."""
+    keeps_limits: bool = False
+    """The task has limits, and keeps them while it waits."""
 
     @classmethod
     def of(cls, assignment: Mapping[str, Any], options: DurableOptions) -> Rules:
@@ -36,6 +38,7 @@ class Rules(NamedTuple):
             on_change=options.on_change,
             parks=parks(assignment, options),
             is_workflow=options.is_workflow,
+            keeps_limits=options.keep_limits and bool(assignment.get("spec", {}).get("limits")),
         )
 
     @classmethod

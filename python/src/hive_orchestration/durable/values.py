@@ -170,6 +170,12 @@ def failed_number(failure: BaseException, *, with_causes: bool) -> int:
     return min(filter(None, numbers), default=0)
 
 
+def nearest_failed_number(failure: BaseException) -> int:
+    """The same with causes, but without the failures that the function was handling when an entry failed."""
+    numbers = (vars(one).get("_entry_number") for one in _parts(failure, True, set(), ends_at_entries=True))
+    return failed_number(failure, with_causes=False) or min(filter(None, numbers), default=0)
+
+
 def note_earliest(failures: Sequence[BaseException]) -> None:
     """Has the first of several failures stand for all, so that a retry does them all anew."""
     numbers = [failed_number(failure, with_causes=False) for failure in failures]
@@ -181,14 +187,18 @@ def members_of(failure: BaseException) -> Sequence[BaseException]:
     return tuple(failure.args[1]) if type(failure).__name__.endswith("ExceptionGroup") else ()
 
 
-def _parts(failure: BaseException, with_causes: bool, seen: set[int]) -> Iterator[BaseException]:
+def _parts(
+    failure: BaseException, with_causes: bool, seen: set[int], *, ends_at_entries: bool = False
+) -> Iterator[BaseException]:
     if id(failure) in seen:
         return
     seen.add(id(failure))
     yield failure
+    if ends_at_entries and vars(failure).get("_entry_number"):
+        return
     for part in (*members_of(failure), *((failure.__cause__, failure.__context__) if with_causes else ())):
         if isinstance(part, BaseException):
-            yield from _parts(part, with_causes, seen)
+            yield from _parts(part, with_causes, seen, ends_at_entries=ends_at_entries)
 
 
 def standing_for(entry: Entry, failure: Failure) -> Failure:

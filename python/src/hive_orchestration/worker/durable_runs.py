@@ -11,7 +11,7 @@ from ..durable import branches
 from ..durable.bugs import Fate, is_bug
 from ..durable.rules import parks
 from ..durable.stalls import stalls
-from ..durable.values import failed_number, members_of, misfit_signal
+from ..durable.values import failed_number, members_of, misfit_signal, nearest_failed_number
 from ..reports.encoding import Report
 from ..reports.failures import failure_report
 
@@ -97,7 +97,9 @@ def _last_report(run: Run, journal: Journal, value: object, failure: BaseExcepti
         report = run._completed(value)
     else:
         report, rejected = run.failed(failure), misfit_signal(failure)
-        number = 0 if report.kind == "parked" else failed_number(failure, with_causes=True)
+        if report.kind != "parked":
+            is_structured = journal.rules.is_structured
+            number = nearest_failed_number(failure) if is_structured else failed_number(failure, with_causes=True)
     journal.stop()  # for threads and tasks that the function has left behind
     report.journal = journal.recorder.last_note(number, rejected if report.kind in ("failed", "parked") else None)
     return report
