@@ -10,6 +10,7 @@ A program has a `body`, and a `cleanup` that runs in a shield after a cancel. Bo
 | `race` | `id`, `calls`, `cancels` | The `winner`'s id, and the `values` of the calls that it has awaited |
 | `shield` | `body` | Its values |
 | `branches` | `bodies`, which run side by side if the function is async | Their values |
+| `leftover` | `id`, an endless `wait`, and the `body` that cleans up after it in a branch | Whether it has begun |
 | `guard` | `id`, `new`, `old` | The `branch` that it took, and its `values` |
 
 Every `id` is unique, and is the argument of its step or child. Steps and children are the effects. A step with
@@ -136,6 +137,14 @@ class _Generator:
         else:
             nodes.insert(place, self.call())
 
+    def add_leftover(self, programs):
+        """Adds the same branch to equal programs. Only their end or their cancel ends its wait."""
+        wait = self.call(["signal", "sleep", "child"])
+        node = {**wait, "op": "leftover", "wait": wait["op"], "never": True, "body": self.sequence(1)}
+        place = self.chance.randrange(len(programs[0]["body"]))
+        for program in programs:
+            program["body"].insert(place, node)
+
     def add_hanging_step(self, program):
         """Returns its id."""
         nodes = self.chance.choice([nodes for nodes, _ in self._places(program) if nodes is not program["cleanup"]])
@@ -177,4 +186,6 @@ def generate(seed, task_type, edit, *, is_tame=False, hangs=False):
     for program in (old, new):
         program["body"].append(LAST_STEP)  # it raises a cancel again that a race has caught
     is_canceled = task_type == "workflow" and generator.chance.random() < 0.25
+    for _ in range(generator.chance.randint(0, 2) if (task_type, edit) == ("workflow", "none") else 0):
+        generator.add_leftover((old, new))
     return Case(seed, task_type, edit, (old, new), is_canceled, hanging_id)

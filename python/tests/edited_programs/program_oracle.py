@@ -45,6 +45,9 @@ class _Model:
             untaken = node["old" if value["branch"] == "new" else "new"]
             self.forbidden |= {inner.get("id") for inner in nodes_of(untaken)}
             return self.fits(node[value["branch"]], value["values"])
+        if op == "leftover":
+            self.required |= _certain_ids(node["body"]) if value else set()
+            return True
         if op == "branches":
             return len(value) == len(node["bodies"]) and all(map(self.fits, node["bodies"], value))
         return self.fits(node["calls" if op == "all" else "body"], value)

@@ -104,6 +104,14 @@ class Run {
     return Promise.all(bodies.map((body) => this.sequence(body)));
   }
 
+  leftover(node) {
+    this.sequence([{ ...node, op: node.wait }]).catch((error) => {
+      if (error instanceof TaskCanceledError || error instanceof TaskStoppedError) return this.shield(node);
+      throw error;
+    });
+    return true;
+  }
+
   async guard(node) {
     const branch = (await this.ctx.changed(node.id)) ? "new" : "old";
     note(this.seed, "won", node.id, branch);

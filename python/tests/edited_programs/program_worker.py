@@ -127,6 +127,15 @@ class Run:
             return await asyncio.gather(*map(self.sequence, node["bodies"]))
         return [await self.sequence(body) for body in node["bodies"]]
 
+    async def do_leftover(self, node):
+        async def branch():
+            try:
+                await self.do_call({**node, "op": node["wait"]})
+            except asyncio.CancelledError:
+                await self.do_shield(node)
+
+        return IS_ASYNC and bool(asyncio.create_task(branch()))
+
     async def do_guard(self, node):
         branch = "new" if await settled(self.ctx.changed(node["id"])) else "old"
         note(self.seed, "won", node["id"], branch)
