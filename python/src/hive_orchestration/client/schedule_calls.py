@@ -70,8 +70,8 @@ class ScheduleCalls(Calls):
         ``catch_up``: none, last (default) or all of the times that were missed, at most ``catch_up_max`` (100) and none
         older than ``catch_up_window`` seconds (an hour). docs/use/schedules.md tells the rest.
 
-        With ``is_new`` another one of this name is an AlreadyExistsError; with ``expected_revision`` a change since is
-        a FailedPreconditionError.
+        With ``is_new`` a different schedule of this name is an AlreadyExistsError, and an identical one counts as a
+        replay. With ``expected_revision`` a change since is a FailedPreconditionError.
         """
         spec: Dict[str, Any] = {
             **texts_of(time_zone=time_zone, overlap=overlap, catch_up=catch_up),
