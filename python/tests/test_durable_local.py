@@ -101,8 +101,9 @@ def test_replay_checks_code_against_a_journal_and_runs_no_step(style, tmp_path):
         return values
 
     saved = tmp_path / "journal.json"
-    saved.write_text(json.dumps({"journal": {"entries": journal_of("a", "b")}}))
-    assert replay(function, saved, "ba") == Replay(is_finished=True, result=[2, 1])
+    for encoding in ("utf-16", "utf-8-sig", "utf-8"):
+        saved.write_text(json.dumps({"journal": {"entries": journal_of("a", "b")}}), encoding=encoding)
+        assert replay(function, saved, "ba") == Replay(is_finished=True, result=[2, 1])
     assert replay(function, journal_of("a"), "abc") == Replay(is_finished=False, next=("b",))
     for names in ("a", "acb"):
         with pytest.raises(DivergedError, match="does not ask for b"):

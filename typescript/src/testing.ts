@@ -166,8 +166,14 @@ export interface Replay<Result> {
 /** What `handle.journal()` returns, or the output of `hivectl task journal -o json`, parsed or as a path. */
 export type SavedJournal = readonly Api.JournalEntry[] | Api.JournalPage | Api.GetJournalResponse | string;
 
+/** Drops a byte order mark. Windows PowerShell redirects output as UTF-16. */
+function readText(path: string): string {
+  const bytes = readFileSync(path);
+  return new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8", { fatal: true }).decode(bytes);
+}
+
 function pageOf(saved: SavedJournal): Api.JournalPage {
-  const value = typeof saved === "string" ? parse(readFileSync(saved, "utf8")) : saved;
+  const value = typeof saved === "string" ? parse(readText(saved)) : saved;
   const page = Array.isArray(value) ? { entries: value } : isRecord(value) ? (value.journal ?? value) : undefined;
   if (!isRecord(page) || !Array.isArray(page.entries) || !page.entries.every((entry) => isRecord(entry?.key))) {
     throw invalid("journal", "must be a list of journal entries", "save one with hivectl task journal -o json");

@@ -179,8 +179,11 @@ test("replay() makes the same checks against a saved journal", async () => {
   await run.signal("n", 1);
   await run.result();
   const path = join(temporaryFolder(), "journal.json");
-  writeFileSync(path, JSON.stringify(await client.request("GET", `/tasks/${run.id}/journal`)));
-  expect(await replay(flow, path, 2)).toEqual({ isFinished: true, result: 5, next: [] });
+  const saved = JSON.stringify(await client.request("GET", `/tasks/${run.id}/journal`));
+  for (const content of [Buffer.from(`\ufeff${saved}`, "utf16le"), `\ufeff${saved}\r\n`, saved]) {
+    writeFileSync(path, content);
+    expect(await replay(flow, path, 2)).toEqual({ isFinished: true, result: 5, next: [] });
+  }
   await expect(replay(flow, path, 3)).rejects.toThrow("the call double was recorded with other arguments");
   await expect(replay(task("saved", code), path, 3)).rejects.toMatchObject({ code: "failed_precondition" });
   const failing = (_: number) => Promise.reject(new TaskError("no address", { isRetryable: false }));

@@ -52,7 +52,7 @@ def assignment_of(journal: Any, *, is_structured: bool = False) -> dict[str, Any
 
     ``is_structured`` applies to a bare list of entries, which does not say how its run began."""
     if isinstance(journal, (str, os.PathLike)):
-        journal = json.loads(Path(journal).read_text(encoding="utf-8"))
+        journal = json.loads(Path(journal).read_bytes())  # also reads UTF-16, and drops a byte order mark
     page = getattr(journal, "summary", {})
     if isinstance(journal, Mapping) and ("journal" in journal or "entries" in journal):
         page = journal.get("journal", journal)
