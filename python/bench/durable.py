@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures durable functions against a node on a temporary folder.
 
-    bench/durable.py [--rounds N]
+    bench/durable.py [--rounds N] [--workflow]
 
 HIVED names the node's program, and TMPDIR decides about the disk. Worker and caller share this process. Each figure is
 the median of the rounds.
@@ -19,11 +19,13 @@ from typing import Callable
 
 sys.path.insert(0, os.environ.get("BENCH_SOURCE", str(Path(__file__).resolve().parents[1] / "src")))
 
+import hive_orchestration
 from hive_orchestration import Context, Worker, set_client, task
 from hive_orchestration.testing import Server
 
 WINDOW = 32
 ENTRIES = 10_000
+durable = hive_orchestration.workflow if "--workflow" in sys.argv else task
 
 
 async def stamp() -> float:
@@ -31,21 +33,21 @@ async def stamp() -> float:
     return time.monotonic()
 
 
-@task
+@durable
 async def async_steps(ctx: Context, count: int) -> list[float]:
     """The times of the first and the last step."""
     stamps = [await ctx.step("stamp", stamp) for _ in range(count)]
     return [stamps[0], stamps[-1]]
 
 
-@task
+@durable
 def plain_steps(ctx: Context, count: int) -> list[float]:
     """The same as a plain function."""
     stamps = [ctx.step("stamp", time.monotonic) for _ in range(count)]
     return [stamps[0], stamps[-1]]
 
 
-@task
+@durable
 async def long_journal(ctx: Context) -> float:
     """Returns the time at which its replay has ended."""
     for _ in range(ENTRIES):
@@ -113,6 +115,7 @@ def main() -> None:
     """Runs what the arguments ask for."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--workflow", action="store_true", help="measure @workflow instead of @task")
     arguments = parser.parse_args()
     with Server() as server:
         set_client(server.client)
