@@ -50,7 +50,6 @@ class async_client {
   future<v1::ExplainTaskResponse> explain_task(task_id id);
   future<v1::Task> wait_task(task_id id, milliseconds timeout);
   future<task_change> cancel_task_now(task_id id, std::string message = {}, std::string expected_revision = {});
-  future<task_change> retry_task_keeping_later_work(task_id id, std::string expected_revision = {});
   future<v1::GetJournalResponse> journal(v1::GetJournalRequest request);
   future<v1::SignalTaskResponse> signal(v1::SignalTaskRequest request);
   future<v1::ApproveTaskResponse> approve(v1::ApproveTaskRequest request);
@@ -228,8 +227,6 @@ class client {
 
   /// As cancel_task, but a durable function gets no time to undo its work.
   result<task_change> cancel_task_now(task_id id, std::string message = {}, std::string expected_revision = {});
-  /// As retry_task, for a workflow whose other branches went on after its failure. failed_precondition for other tasks.
-  result<task_change> retry_task_keeping_later_work(task_id id, std::string expected_revision = {});
   /// One page of a task's journal.
   result<v1::GetJournalResponse> journal(v1::GetJournalRequest request);
   /// Sends a signal once: an idempotency key is generated if the request has none. failed_precondition if the task has

@@ -169,9 +169,8 @@ caf::result<v1::CancelTasksResponse> task_manager_state::serve(v1::CancelTasksRe
 }
 
 caf::result<v1::RetryTasksResponse> task_manager_state::serve(v1::RetryTasksRequest& request) {
-  return change_by_id<v1::RetryTasksResponse>(*this, request, false, [&](v1::Command& command, std::uint64_t id) {
+  return change_by_id<v1::RetryTasksResponse>(*this, request, false, [](v1::Command& command, std::uint64_t id) {
     command.mutable_retry_task()->set_task_id(id);
-    command.mutable_retry_task()->set_keep_later_work(request.keep_later_work());
   });
 }
 

@@ -222,13 +222,6 @@ async_client::future<task_change> async_client::retry_task(task_id id, std::stri
   return change_task(*channel_, id, std::move(expected_revision), v1::RetryTasksRequest{});
 }
 
-async_client::future<task_change> async_client::retry_task_keeping_later_work(task_id id,
-                                                                              std::string expected_revision) {
-  v1::RetryTasksRequest request;
-  request.set_keep_later_work(true);
-  return change_task(*channel_, id, std::move(expected_revision), std::move(request));
-}
-
 async_client::future<task_change> async_client::move_task(task_id id, task_place to, std::string expected_revision) {
   v1::MoveTasksRequest request;
   request.set_queue(std::move(to.queue));

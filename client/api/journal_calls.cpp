@@ -21,9 +21,6 @@ async_client::future<v1::RerunTaskResponse> async_client::rerun(v1::RerunTaskReq
   return ask(*channel_, std::move(request), repeat::always);
 }
 
-result<task_change> client::retry_task_keeping_later_work(task_id id, std::string expected_revision) {
-  return async().retry_task_keeping_later_work(id, std::move(expected_revision)).get();
-}
 result<task_change> client::cancel_task_now(task_id id, std::string message, std::string expected_revision) {
   return async().cancel_task_now(id, std::move(message), std::move(expected_revision)).get();
 }

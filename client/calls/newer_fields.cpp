@@ -10,6 +10,7 @@
 #include "base/level_20_fields.hpp"
 #include "base/type_module.hpp"
 #include "hive/v1/bulk.pb.h"
+#include "hive/v1/journal.pb.h"
 #include "hive/v1/limit.pb.h"
 #include "hive/v1/plan.pb.h"
 #include "wire/messages/any_message.hpp"
@@ -98,8 +99,8 @@ result<void> adapt_to_release_1_1(caf::message& request) {
       bulk != nullptr ? &bulk->change().filter() : dynamic_cast<const v1::ListTasksRequest*>(message);
   if (filter != nullptr && (filter->is_parked() || filter->has_journal())) return node_is_too_old();
   if ((filter != nullptr && !filter->version().empty()) || names_version(message)) return node_is_too_old();
-  const auto* const retry = dynamic_cast<const v1::RetryTasksRequest*>(message);
-  if (retry != nullptr && retry->keep_later_work()) return node_is_too_old();
+  const auto* const journal = dynamic_cast<const v1::GetJournalRequest*>(message);
+  if (journal != nullptr && journal->only_asked()) return node_is_too_old();
   if (auto checked = check_registration(message); !checked) return checked;
   if (dynamic_cast<const v1::ListTasksRequest*>(message) != nullptr)
     move_label_search_to_labels(static_cast<v1::ListTasksRequest&>(edit_message(request)));

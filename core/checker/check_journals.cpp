@@ -60,9 +60,9 @@ void check_open_entry(journal_subject& on, const v1::JournalEntry& entry, const 
   }
   if (entry.key().kind() != v1::JournalKey::KIND_CALL) return;
   if (!has_live_child(entry)) {
-    on.run.expect(
-        on.status.journal().has_stop() || on.status.journal().is_reopening() || is_final_state(on.status.state()), name,
-        "is open, but its child has ended");
+    on.run.expect(on.status.journal().has_stop() || on.has_cursor(journal_part::ended) ||
+                      on.status.journal().is_reopening() || is_final_state(on.status.state()),
+                  name, "is open, but its child has ended");
     return;
   }
   const auto child = read_status(on.run.tables, entry.child_task_id());
@@ -140,8 +140,9 @@ void check_summary(const journal_subject& on) {
             "has ended, but its function has not");
   on.expect(!stored.has_stop() || on.has_timer(stored.stop().due_unix_ms()),
             "undoes its work without a timer for the grace period");
-  const bool is_swept =
-      is_marking || stored.is_reopening() || (stored.has_stop() && on.has_cursor(journal_part::cancel));
+  const bool is_retrying = stored.is_reopening() &&
+                           (on.status.state() == v1::TASK_STATE_QUEUED || !read_refused_retry(on.run.tables, on.id));
+  const bool is_swept = is_marking || is_retrying || (stored.has_stop() && on.has_cursor(journal_part::cancel));
   on.expect(!is_swept || on.run.has_timer_of(timer_kind::journal_due, on.id.task),
             "has no timer that continues its suspension, cancel or retry");
   on.expect(!stored.is_reopening() || (on.has_cursor(journal_part::retry) && !stored.is_active()),
@@ -156,12 +157,10 @@ void check_retry_rows(const journal_subject& on) {
     const auto row = on.run.tables.get(table::journal_index, number_row(on.id, number));
     return row && read_number(*row, 0, 1) == static_cast<std::uint64_t>(outcome);
   };
-  scan_index(on.run.tables, on.id, journal_part::handled, {}, [&](std::string_view at, std::string_view) {
-    on.expect(is_closed_as(read_u32(at, 0), v1::JournalEntry::OUTCOME_FAILED), "has handled a failure that it lacks");
-    return !on.run.is_full();
-  });
+  on.expect(!on.has_cursor(journal_part::replaced) || is_final_state(on.status.state()),
+            "runs, although another task has taken its place");
   const auto stop = read_ended_stop(on.run.tables, on.id);
-  if (!stop && !on.has_cursor(journal_part::later_work)) return;
+  if (!stop) return;
   on.expect(on.status.run().is_structured() && !on.status.journal().is_active(),
             "has the terms of a retry, but is no workflow that has ended or waits to begin");
   on.expect(!stop || stop->first_number == 0 || is_closed_as(stop->first_number, v1::JournalEntry::OUTCOME_CANCELED),

@@ -6,6 +6,7 @@
 #include "base/resources.hpp"
 #include "core/checker/check_run.hpp"
 #include "core/checker/check_sub_plans.hpp"
+#include "core/records/journal_use.hpp"
 #include "core/records/log_row.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/records/step_limits.hpp"
@@ -185,7 +186,7 @@ void check_times(const task_subject& on) {
     on.expect(on.run.has_timer(status.due_unix_ms(), timer_kind::cancel_grace, on.id),
               "has a cancel request without a timer for the grace period");
   }
-  if (state == v1::TASK_STATE_QUEUED && timeouts.queue_ms() > 0) {
+  if (state == v1::TASK_STATE_QUEUED && timeouts.queue_ms() > 0 && !has_begun_workflow(status)) {
     on.expect(on.run.has_timer_of(timer_kind::queue_timeout, on.id),
               "is queued without the timer of its queue timeout");
   }

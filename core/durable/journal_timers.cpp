@@ -60,9 +60,8 @@ void on_due_timer(context& on, task_id id) {
     how.is_revoked = true;
     return finish_task(on, id, *status, how);
   }
-  if (status->journal().is_reopening()) {
-    continue_forgetting(journal);
-  } else if (continue_awaiting(journal) || continue_cancel(journal)) {
+  if (status->journal().is_reopening()) return continue_retry(journal);
+  if (continue_awaiting(journal) || continue_cancel(journal)) {
     arm_timer(on, on.now, timer_kind::journal_due, id.value);  // for the waits that are due
   } else if (!close_due_entries(journal)) {
     return;

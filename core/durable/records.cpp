@@ -6,7 +6,6 @@
 
 #include "core/durable/calls.hpp"
 #include "core/durable/sends.hpp"
-#include "core/records/retry_scope.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/parked_index.hpp"
@@ -115,20 +114,12 @@ std::uint32_t seen_by_send(const open_journal& journal, std::uint32_t seen) {
   return is_send_number(journal, seen - 1) ? 0 : seen - 1;
 }
 
-/// Results reach a function one at a time, so work that it asks for right after a failure is its answer to that.
-void note_handled_failure(const open_journal& journal, std::uint32_t seen) {
-  const auto row = journal.on.tables.get(table::journal_index, number_row(journal.name(), seen));
-  if (row && read_number(*row, 0, 1) == v1::JournalEntry::OUTCOME_FAILED)
-    journal.on.tables.put(table::journal_index, handled_row(journal.name(), seen), {});
-}
-
 /// The function has made progress, so whatever went wrong before was no poison.
 void note_work(const open_journal& journal, const v1::JournalRecord& record) {
   v1::JournalStatus& summary = journal.summary();
   const std::uint32_t seen = std::min(record.seen_number(), summary.last_number());
   summary.set_worked_after_number(
       std::max(summary.worked_after_number(), record.has_send() ? seen_by_send(journal, seen) : seen));
-  if (journal.status.run().is_structured()) note_handled_failure(journal, seen);
   end_parking(journal.on, journal.id, journal.status);
   if (record.has_open()) return;  // this very step may be what kills its workers
   journal.status.set_failures(0);

@@ -9,6 +9,7 @@
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/entry_names.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/journal/retried_calls.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/tasks/task_rows.hpp"
@@ -113,6 +114,11 @@ v1::Outcome create_copy(context& on, const v1::RerunTaskRequest& command, const 
   return apply_create_task(on, create);
 }
 
+bool is_workflow_or_its_child(const context& on, const v1::TaskStatus& status) {
+  const auto parent = status.has_parent() ? load_status(on, task_id{status.parent().task_id()}) : std::nullopt;
+  return status.run().is_structured() || (parent && parent->run().is_structured());
+}
+
 /// True if that was the last batch.
 bool copy_batch(const open_journal& journal, journal_id source) {
   table_transaction& tables = journal.on.tables;
@@ -204,6 +210,7 @@ v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command) {
   outcome.MergeFrom(created);
   if (created.is_replay()) return outcome;
   const task_id id{created.id()};
+  if (is_workflow_or_its_child(on, *ended)) mark_replaced(on, earlier, id);
   v1::TaskStatus status = load_status(on, id).value();
   status.mutable_journal()->set_rerun_of_task_id(earlier.value);
   *status.mutable_journal()->mutable_copy() = copy;

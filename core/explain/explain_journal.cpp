@@ -68,13 +68,13 @@ void explain_suspension(const table_reader& tables, task_id id, const v1::TaskSt
 
 void explain_journal_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                            v1::ExplainTaskResponse& answer) {
+  if (const task_id other{read_replacement(tables, id.value, status)}; other.is_set())
+    return answer.add_details("It cannot be retried, because " + to_string(other) + " has taken over its work.");
   const auto stop = read_ended_stop(tables, journal_of(id.value, status));
   if (stop && stop->has_cleanup_left)
     return answer.add_details("Its cleanup has not finished. hivectl task retry repeats only that.");
   if (!may_have_undone(status.journal())) return;
   answer.add_details("It may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.");
-  if (!stop && status.run().is_structured())
-    answer.add_details("If only other branches went on after the failure, use hivectl task retry --keep-later-work.");
 }
 
 }  // namespace

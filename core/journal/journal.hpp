@@ -23,14 +23,11 @@ void note_report(context& on, task_id id, v1::TaskStatus& status, const v1::Task
 /// and nothing is changed, if the note names no signal that is still untaken.
 bool reject_signal(context& on, task_id id, v1::TaskStatus& status, const v1::JournalNote& note);
 
-/// failed_precondition if a retry cannot continue this journal: the function may have undone its steps, or has built on
-/// a child that the retry would replace.
-std::optional<error> check_journal_retry(const context& on, task_id id, const v1::TaskStatus& status,
-                                         bool keeps_later_work);
-/// Lets the next retry of this failed workflow remove its failure, although other work has followed it.
-void keep_later_work(context& on, task_id id, const v1::TaskStatus& status);
+/// failed_precondition if a retry cannot continue this journal: the function may have undone its steps, a child's work
+/// could be done twice, or another task has taken this one's place.
+std::optional<error> check_journal_retry(const context& on, task_id id, const v1::TaskStatus& status);
 /// Does not store. A task that had ended in the state `from` runs again: it continues its journal without the failures
-/// that ended it, or gets an empty one if it had ended well or is a plain task that cannot continue.
+/// that ended it, or gets an empty one if it had ended well or cannot continue.
 void reopen_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from);
 /// Does not store. Gives the task an empty journal, which keeps only the signals that were not taken.
 void renew_journal(context& on, task_id id, v1::TaskStatus& status);

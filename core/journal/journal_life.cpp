@@ -15,26 +15,15 @@
 
 namespace hive::core {
 
-void keep_later_work(context& on, task_id id, const v1::TaskStatus& status) {
-  if (!may_have_undone(status.journal())) return;
-  on.tables.put(table::journal_index, index_prefix(journal_of(id.value, status), journal_part::later_work),
-                key{}.u32(status.journal().failed_number()));
-}
-
 void reopen_journal(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from) {
+  if (read_replacement(on.tables, id.value, status) != 0)  // only a forced state gets here
+    on.tables.erase(table::journal_index, index_prefix(journal_of(id.value, status), journal_part::replaced));
   if (status.is_plan_parent() || status.is_array()) return;
   const bool has_failed = from == v1::TASK_STATE_FAILED || from == v1::TASK_STATE_CANCELED;
   // A workflow keeps its failure or cancel instead, and ends in the same way again.
   const bool starts_over = may_have_undone(status.journal()) && !status.run().is_structured();
   if (status.attempt() != 0 && (!has_failed || starts_over)) return renew_journal(on, id, status);
-  // The retry of a plan or array cannot be refused, so it leaves such a cleanup as it is.
-  if (retry_scope scope = retry_scope::of(on.tables, id.value, status); scope.stop && scope.find_half_done_call()) {
-    scope.stop->has_cleanup_left = false;
-    on.tables.put(table::journal_index, index_prefix(scope.journal, journal_part::ended), scope.stop->row());
-  }
-  forget_failures({on, id, status});
-  status.mutable_journal()->clear_failed_number();
-  status.mutable_journal()->clear_suspended_position();
+  begin_retry({on, id, status}, from);
 }
 
 void renew_journal(context& on, task_id id, v1::TaskStatus& status) {

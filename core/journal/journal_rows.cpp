@@ -3,7 +3,6 @@
 #include <array>
 
 #include "core/files/file_uses.hpp"
-#include "core/records/retry_scope.hpp"
 #include "core/tasks/task_transitions.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -115,7 +114,6 @@ void erase_entry(const open_journal& journal, const v1::JournalEntry& entry) {
   tables.erase(table::journal, entry_row(name, entry.key()));
   if (is_closed(entry)) {
     tables.erase(table::journal_index, number_row(name, entry.number()));
-    if (journal.status.run().is_structured()) tables.erase(table::journal_index, handled_row(name, entry.number()));
     if (entry.has_about_call()) tables.erase(table::journal_index, about_row(name, entry));
     return;
   }

@@ -97,11 +97,16 @@ void adopt_cancel(const open_journal& journal);
 /// Puts the ended_stop of a retried workflow back into force, if it has one, with a new grace period.
 void resume_stop(const open_journal& journal);
 
+// core/journal/retry_checks.cpp
+/// The part of check_journal_retry that looks into the journal of a structured run.
+std::optional<error> check_workflow_retry(const context& on, task_id id, const v1::TaskStatus& status);
+
 // core/journal/retrying.cpp
 /// Begins to remove the failures that the function has not acted on, and the calls whose children were canceled with
-/// it. A call takes the steps about its child with it.
-void forget_failures(const open_journal& journal);
-/// Does the next batch of that, while JournalStatus.is_reopening is set.
-void continue_forgetting(const open_journal& journal);
+/// it. A call takes the steps about its child with it. A structured run that cannot continue keeps its journal, and
+/// ends in the state `from` again once it is queued.
+void begin_retry(const open_journal& journal, v1::TaskState from);
+/// [stores] Does the next part of that, while JournalStatus.is_reopening is set.
+void continue_retry(const open_journal& journal);
 
 }  // namespace hive::core

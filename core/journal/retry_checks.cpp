@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/journal/journal.hpp"
+#include "core/journal/retried_calls.hpp"
 #include "core/records/retry_scope.hpp"
 #include "core/scope/array_rows.hpp"
 
@@ -19,19 +20,19 @@ std::string rerun_advice(task_id id, const v1::TaskStatus& status, const std::st
 }
 
 /// The first step about a child that a retry would replace, if the function has recorded work after it.
-std::optional<sent_step> find_send_in_use(const retry_scope& scope) {
+std::optional<sent_step> find_send_in_use(const context& on, const retry_scope& scope) {
   std::optional<sent_step> found;
   scan_sends(scope.tables, scope.journal, {}, [&](const sent_step& sent) {
     if (sent.number > scope.worked_after_number) return true;
     const auto call = read_entry(scope.tables, scope.journal, sent.call);
-    if (call && scope.removes(*call)) found = sent;
+    if (call && scope.removes(*call) && fate_of_call(on, *call) == call_fate::new_child) found = sent;
     return !found;
   });
   return found;
 }
 
 /// Names the first entry that the function asked for after this failure, if it is within a page's worth of entries.
-std::string name_later_work(const retry_scope& scope, std::uint32_t failed_number) {
+std::string name_next_entry(const retry_scope& scope, std::uint32_t failed_number) {
   std::string name;
   std::uint64_t bytes = 0;
   scan_closed(scope.tables, scope.journal, failed_number, [&](const closed_entry& closed) {
@@ -48,41 +49,71 @@ error undone_refusal(task_id id, const v1::TaskStatus& status) {
                        rerun_advice(id, status, "NAME"));
 }
 
-std::optional<error> check_workflow_retry(const context& on, task_id id, const v1::TaskStatus& status,
-                                          bool keeps_later_work) {
-  retry_scope scope = retry_scope::of(on.tables, id.value, status);
+/// `rerun` is the advice to rerun the parent, if that is possible.
+error child_refusal(const context& on, const v1::JournalEntry& call, const std::string& rerun) {
+  const task_id id{call.child_task_id()};
+  const std::string subject = to_string(id) + ", the child of " + describe_key(call.key()) + ", ";
+  const call_fate fate = fate_of_call(on, call);
+  if (fate == call_fate::child_is_live) return retry_refusal(subject + "has not ended: retry this run when it has");
+  const auto child = load_visible_status(on, id);
+  const auto without_retry = [&](const std::string& why) {
+    return retry_refusal(subject + why + ", and a new child could repeat its work" +
+                         (rerun.empty() ? "" : ": " + rerun));
+  };
+  if (!child) return without_retry("was purged");
+  if (const task_id other{read_replacement(on.tables, id.value, *child)}; other.is_set())
+    return without_retry("was rerun as " + to_string(other));
+  if (fate == call_fate::child_is_lost) return without_retry("has a result that does not fit into the journal");
+  if (may_have_undone(child->journal())) return without_retry("went on after its failure or cancel");
+  const std::string name = child->is_plan_parent() ? to_string(plan_id{id.value}) : to_string(id);
+  return retry_refusal(subject + "has begun work that a new child could repeat: retry " + name +
+                       " first, and then this run, which takes its result" + (rerun.empty() ? "" : "; or " + rerun));
+}
+
+std::optional<error> check_not_replaced(const context& on, task_id id, const v1::TaskStatus& status) {
+  const v1::ParentLink& link = status.parent();
+  if (const task_id other{read_replacement(on.tables, id.value, status)}; other.is_set()) {
+    const std::string what = other.value == link.task_id()
+                                 ? "a retry of its parent " + to_string(other) + " has replaced " + to_string(id)
+                                 : "the task was rerun as " + to_string(other);
+    return retry_refusal(what + ", so its work could be done twice: continue with " + to_string(other));
+  }
+  const auto parent = link.name().empty() ? std::nullopt : load_status(on, task_id{link.task_id()});
+  if (!parent || !parent->run().is_structured() || parent->journal().generation() != link.generation())
+    return std::nullopt;
+  const task_id rerun{read_replacement(on.tables, link.task_id(), *parent)};
+  if (!rerun.is_set()) return std::nullopt;
+  const auto call =
+      read_entry(on.tables, {rerun.value, 0}, make_journal_key(v1::JournalKey::KIND_CALL, link.name(), link.count()));
+  if (call && call->child_task_id() == id.value) return std::nullopt;
+  return retry_refusal("its parent was rerun as " + to_string(rerun) + ", which starts a child of its own");
+}
+
+}  // namespace
+
+std::optional<error> check_workflow_retry(const context& on, task_id id, const v1::TaskStatus& status) {
+  const retry_scope scope = retry_scope::of(on.tables, id.value, status);
   if (scope.stop && !scope.stop->has_cleanup_left) return undone_refusal(id, status);
-  if (scope.stop && keeps_later_work)
-    return retry_refusal(
-        "the workflow was canceled or timed out: retry without --keep-later-work to repeat its cleanup");
   if (!scope.stop && may_have_undone(status.journal())) {
-    scope.failed_number = status.journal().failed_number();
-    if (!keeps_later_work) {
-      return retry_refusal("the function went on" + name_later_work(scope, scope.failed_number) +
-                           " after it failed, and may have undone earlier steps: if that was the work of other "
-                           "branches, retry with --keep-later-work; otherwise " +
-                           rerun_advice(id, status, "NAME"));
-    }
+    return retry_refusal("the function went on" + name_next_entry(scope, status.journal().failed_number()) +
+                         " after it failed, and may have undone earlier steps: " + rerun_advice(id, status, "NAME"));
   }
-  if (const auto call = scope.find_half_done_call()) {
-    return retry_refusal("a retry would replace the child of " + describe_key(call->key()) +
-                         ", and could repeat work that it has completed: retry " +
-                         to_string(task_id{call->child_task_id()}) + " alone" +
-                         (scope.stop ? "" : ", or " + rerun_advice(id, status, "call:" + counted_name(call->key()))));
-  }
+  const auto is_obstacle = [&on](const v1::JournalEntry& entry) { return prevents_retry(fate_of_call(on, entry)); };
+  if (const auto call = status.has_children() ? scope.find_removed(is_obstacle) : std::nullopt)
+    return child_refusal(on, *call, scope.stop ? "" : rerun_advice(id, status, "call:" + counted_name(call->key())));
   // A workflow would take the later entries for changed code, and could never continue.
-  const auto sent = find_send_in_use(scope);
+  const auto sent = find_send_in_use(on, scope);
   if (!sent) return std::nullopt;
   return retry_refusal("a retry would replace the child of " + describe_key(sent->call) +
                        ", but the function went on after " + describe_key(sent->step) + ": " +
                        rerun_advice(id, status, "step:" + counted_name(sent->step)));
 }
 
-}  // namespace
-
-std::optional<error> check_journal_retry(const context& on, task_id id, const v1::TaskStatus& status,
-                                         bool keeps_later_work) {
-  if (status.run().is_structured()) return check_workflow_retry(on, id, status, keeps_later_work);
+std::optional<error> check_journal_retry(const context& on, task_id id, const v1::TaskStatus& status) {
+  const task_id owner = is_item(status) ? task_id{read_array(on.tables, status.array_id()).task_id()} : id;
+  if (auto replaced = check_not_replaced(on, owner, owner == id ? status : load_status(on, owner).value()))
+    return replaced;
+  if (status.run().is_structured()) return check_workflow_retry(on, id, status);
   // An item starts over instead.
   return may_have_undone(status.journal()) && !is_item(status) ? std::optional{undone_refusal(id, status)}
                                                                : std::nullopt;

@@ -7,8 +7,10 @@
 #include <vector>
 
 #include "core/journal/journal_rows.hpp"
+#include "core/journal/retried_calls.hpp"
 #include "core/records/retry_scope.hpp"
 #include "core/state/row_budget.hpp"
+#include "core/tasks/task_transitions.hpp"
 
 namespace hive::core {
 namespace {
@@ -66,52 +68,81 @@ bool forget_entry(const open_journal& journal, const v1::JournalEntry& entry) {
     }
   }
   erase_entry(journal, entry);
+  if (entry.child_task_id() != 0 && journal.status.run().is_structured())
+    mark_replaced(journal.on, task_id{entry.child_task_id()}, journal.id);
   if (entry.key().kind() == v1::JournalKey::KIND_SIGNAL) free_signal_place(journal, entry.key());
   return true;
 }
 
-void forget_later(const open_journal& journal, const retry_candidate& next) {
+void forget_later(const open_journal& journal, const key& cursor) {
   journal.summary().set_is_reopening(true);
-  continue_later(journal, journal_part::retry, next.cursor);
+  continue_later(journal, journal_part::retry, cursor);
 }
 
 void forget_batch(const open_journal& journal, std::string_view cursor) {
   context& on = journal.on;
   const std::size_t count_max = std::max(on.state.limits.sweep_steps_max, 1U);
   const retry_scope scope = retry_scope::of(on.tables, journal.id.value, journal.status);
-  const std::vector<retry_candidate> batch = read_candidates(journal, scope.last_kept_number(), cursor, count_max + 1);
+  const std::vector<retry_candidate> batch = read_candidates(journal, scope.worked_after_number, cursor, count_max + 1);
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i < batch.size(); ++i) {
     if (i == count_max || (i != 0 && (bytes >= forgotten_bytes_max || is_budget_spent(on))))
-      return forget_later(journal, batch[i]);
+      return forget_later(journal, batch[i].cursor);
     if (batch[i].is_completed && !is_behind_gap(journal, batch[i].name)) continue;
     const auto entry = journal.find(batch[i].name);
     if (!entry) continue;  // a step that has gone with its call
     bytes += size_of(*entry);
     if (batch[i].is_completed) {
       move_signal_up(journal, *entry);
-    } else if (scope.removes(*entry) && !forget_entry(journal, *entry)) {
-      return forget_later(journal, batch[i]);
+      continue;
+    }
+    if (!scope.removes(*entry)) continue;
+    const call_fate fate = scope.is_structured ? fate_of_call(on, *entry) : call_fate::new_child;
+    if (prevents_retry(fate)) return forget_later(journal, refused_retry{}.row());  // it changed between two batches
+    if (fate == call_fate::same_child) {
+      reattach_call(journal, *entry);
+      bytes += size_of(journal.require(entry->key()));
+    } else if (!forget_entry(journal, *entry)) {
+      return forget_later(journal, batch[i].cursor);
     }
   }
   journal.summary().clear_is_reopening();
-  if (scope.failed_number != 0)
-    on.tables.erase(table::journal_index, index_prefix(scope.journal, journal_part::later_work));
   // The timers of its waits may have passed while the task had ended.
   if (journal.summary().open_entries() != 0) arm_timer(on, on.now, timer_kind::journal_due, journal.id.value);
 }
-
-}  // namespace
 
 void forget_failures(const open_journal& journal) {
   // The task may have ended in the middle of either sweep.
   take_cursor(journal, journal_part::cancel);
   take_cursor(journal, journal_part::retry);
   forget_batch(journal, cursor_in(journal_part::open).u8(v1::JournalKey::KIND_CALL));
+  journal.summary().clear_failed_number();
+  journal.summary().clear_suspended_position();
 }
 
-void continue_forgetting(const open_journal& journal) {
-  forget_batch(journal, take_cursor(journal, journal_part::retry).value());
+}  // namespace
+
+void begin_retry(const open_journal& journal, v1::TaskState from) {
+  if (journal.status.run().is_structured() && check_workflow_retry(journal.on, journal.id, journal.status))
+    return forget_later(journal, refused_retry{from, journal.status.reason()}.row());
+  forget_failures(journal);
+}
+
+void continue_retry(const open_journal& journal) {
+  context& on = journal.on;
+  const auto refused = read_refused_retry(on.tables, journal.name());
+  // Its plan or array may not be ready for its end before. enter_ready() arms the timer again.
+  if (refused && journal.status.state() != v1::TASK_STATE_QUEUED) return;
+  const std::string cursor = take_cursor(journal, journal_part::retry).value();
+  if (!refused) {
+    forget_batch(journal, cursor);
+  } else if (const auto why = check_workflow_retry(on, journal.id, journal.status)) {
+    return finish_task(on, journal.id, journal.status,
+                       {refused->state, refused->reason, hive_text(on, "not retried: " + why->message, "not_retried")});
+  } else {
+    forget_failures(journal);
+  }
+  store_status(on, journal.id, journal.status);
 }
 
 }  // namespace hive::core

@@ -175,9 +175,6 @@ std::uint32_t by_content(const v1::Command& command) {
   return needs_level_19((command.*Part)()) ? level_19 : rules_level_min;
 }
 
-std::uint32_t level_of_retry(const v1::Command& command) {
-  return command.retry_task().keep_later_work() ? first_level_of(feature::journal_digests) : rules_level_min;
-}
 std::uint32_t level_of_move(const v1::Command& command) {
   return command.move_task().has_to_version() ? first_level_of(feature::worker_versions) : level_19;
 }
@@ -199,7 +196,7 @@ constexpr std::array kinds{
     command_kind{body::kReport, apply_report_of_worker, level_of_report},
     command_kind{body::kCancelTask, apply_part<&c::cancel_task, apply_cancel_task>, always, false,
                  about<&c::cancel_task, &v1::CancelTask::task_id>(table::task_status)},
-    command_kind{body::kRetryTask, apply_and_warn<&c::retry_task, apply_retry>, level_of_retry, false,
+    command_kind{body::kRetryTask, apply_and_warn<&c::retry_task, apply_retry>, always, false,
                  about<&c::retry_task, &v1::RetryTask::task_id>(table::task_status)},
     command_kind{body::kPurgeTask, apply_part<&c::purge_task, apply_purge_task>, always, false,
                  about<&c::purge_task, &v1::PurgeTask::task_id>(table::task_status)},

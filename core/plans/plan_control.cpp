@@ -2,6 +2,7 @@
 
 #include "core/admission/admission.hpp"
 #include "core/admission/kept_units.hpp"
+#include "core/journal/journal.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -86,6 +87,7 @@ v1::Outcome retry(context& on, plan_record& plan, const stored_text& message) {
     return refuse_action(plan, "retried");
   auto parent = load_status(on, plan.id);
   if (!parent) return refuse(no_such_plan(plan.id));
+  if (const auto replaced = check_journal_retry(on, plan.id, *parent)) return refuse(*replaced);
   if (const auto taken = retake_unique_key(on, plan.id, *parent)) return refuse(*taken);
   if (reopen_plan(on, plan, *parent, message)) {
     start_sweep(on, plan, v1::PlanStatus::SWEEP_RETRY);

@@ -35,15 +35,14 @@ enum class journal_part : std::uint8_t {
   about = 'b',       // packed key of a call | number -> packed key; the steps that read its child's id or signal it
   cancel = 'c',      // nothing -> the packed key at which a cancel goes on through the open entries
   ended = 'e',       // nothing -> ended_stop: the cancel that a retry of a workflow must not take back
-  handled = 'h',     // number -> ""; failed entries that a workflow has answered at once with new work
   signal_key = 'k',  // level 20 only: idempotency key -> the signal's count; stored under the NEXT generation
-  later_work = 'l',  // nothing -> the number of the failure that a retry removes although work has followed it
   number = 'n',      // number -> outcome | packed key; exactly the closed entries
   open = 'o',        // packed key -> open_mark; exactly the open entries
-  retry = 'r',       // nothing -> the part ('o' or 'n') and key at which a retry goes on removing entries
+  retry = 'r',       // nothing -> the part ('o' or 'n') and key at which a retry goes on, or refused_retry
   sent = 's',        // name -> the count of the last signal that was sent
   due = 't',         // due time | packed key -> ""; exactly the open entries that have a due time
   untaken = 'u',     // packed key -> number | size of the value; signals that the function has not received
+  replaced = 'x',    // nothing -> the rerun that has taken this task's place, or its parent if a retry of that did
 };
 inline key index_prefix(journal_id journal, journal_part part) {
   return journal_prefix(journal).u8(static_cast<std::uint8_t>(part));

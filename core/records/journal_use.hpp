@@ -8,6 +8,11 @@
 
 namespace hive::core {
 
+/// Such a run has no queue timeout, which would end it without its cleanup.
+inline bool has_begun_workflow(const v1::TaskStatus& status) {
+  return status.run().is_structured() && (status.run().is_fixed() || status.journal().is_active());
+}
+
 /// Whether the task's function has ever recorded, suspended or restarted. Signals do not count: others send them.
 inline bool has_used_journal(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status) {
   if (status.run().is_fixed() || status.journal().wakings() != 0 || status.reason() == v1::REASON_SUSPENDED)

@@ -20,29 +20,33 @@ struct ended_stop {
 };
 std::optional<ended_stop> read_ended_stop(const table_reader& tables, journal_id journal);
 
-inline key handled_row(journal_id journal, std::uint32_t number) {
-  return index_prefix(journal, journal_part::handled).u32(number);
-}
+/// The position of a retry that a plan or array has begun, but that must not run. It holds the run's earlier end.
+struct refused_retry {
+  v1::TaskState state = v1::TASK_STATE_FAILED;
+  v1::Reason reason = v1::REASON_HANDLER_ERROR;
+
+  [[nodiscard]] key row() const;
+};
+std::optional<refused_retry> read_refused_retry(const table_reader& tables, journal_id journal);
+
+/// The value of journal_part::replaced, or 0.
+std::uint64_t read_replacement(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status);
 
 /// Valid as long as `tables`.
 struct retry_scope {
   const table_reader& tables;
   journal_id journal;
   std::uint32_t worked_after_number = 0;
-  std::uint32_t failed_number = 0;  // a failure that goes although work has followed it; 0: none
+  bool is_structured = false;
   std::optional<ended_stop> stop;
 
   /// The scope of the retry that is under way, or of the next one.
   static retry_scope of(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status);
 
-  /// No closed entry up to this number is removed.
-  [[nodiscard]] std::uint32_t last_kept_number() const;
   [[nodiscard]] bool removes(const v1::JournalEntry& entry) const;
   /// The first entry that is removed and `is_wanted`.
   [[nodiscard]] std::optional<v1::JournalEntry> find_removed(
       const std::function<bool(const v1::JournalEntry&)>& is_wanted) const;
-  /// The first removed call whose child has completed a part of its work, which another child would repeat.
-  [[nodiscard]] std::optional<v1::JournalEntry> find_half_done_call() const;
 };
 
 }  // namespace hive::core

@@ -9,7 +9,6 @@
 #include "core/journal/journal.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_rules.hpp"
-#include "core/records/journal_reader.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/array_task.hpp"
@@ -120,37 +119,20 @@ void put_item_back(context& on, task_id id, v1::TaskStatus& item, bool is_array_
   emit_task(on, "task.blocked", id, item);
 }
 
-v1::Outcome retry_item(context& on, task_id id, v1::TaskStatus& item, bool keeps_later_work) {
-  if (const auto refused = check_journal_retry(on, id, item, keeps_later_work)) return refuse(*refused);
+v1::Outcome retry_item(context& on, task_id id, v1::TaskStatus& item) {
   const v1::Array row = read_array(on.tables, item.array_id());
   const task_id head_id{row.task_id()};
   v1::TaskStatus head = require_step(on, head_id);
   if (is_about_to_rerun(row, head, static_cast<std::uint32_t>(id.value - item.array_id()))) {
-    if (keeps_later_work) keep_later_work(on, id, item);
     v1::Outcome outcome = accept(id, item);
-    outcome.set_is_replay(!keeps_later_work);
+    outcome.set_is_replay(true);
     return outcome;
   }
   const bool is_open = !is_final(head.state());
   if (const auto refused = is_open ? std::nullopt : readmit_array(on, head_id, head)) return refuse(*refused);
-  if (keeps_later_work) keep_later_work(on, id, item);
   put_item_back(on, id, item, is_open);
   if (!is_open) open_again(on, head_id, head);
   return accept(id, item);
-}
-
-/// A step or item that cannot be retried alone keeps `keep_later_work` for the retry of its plan or array. Not set for
-/// any other task.
-std::optional<v1::Outcome> keep_for_owner(context& on, task_id id, const v1::TaskStatus& status) {
-  const bool is_member = is_item(status) || status.plan_id() != 0;
-  if (!is_member || status.state() != v1::TASK_STATE_FAILED || !may_have_undone(status.journal())) return std::nullopt;
-  const auto obstacle = is_item(status) ? check_item_retry(on, id, status) : check_step_may_return(on, id, status);
-  if (!obstacle || obstacle->code != errc::failed_precondition) return std::nullopt;
-  if (const auto refused = check_journal_retry(on, id, status, /*keeps_later_work=*/true)) return refuse(*refused);
-  keep_later_work(on, id, status);
-  v1::Outcome outcome = accept(id, status);
-  outcome.set_warning("the option is saved for the task's next retry, but " + obstacle->message);
-  return outcome;
 }
 
 }  // namespace
@@ -178,16 +160,12 @@ std::optional<error> check_item_retry(const context& on, task_id id, const v1::T
 v1::Outcome apply_retry(context& on, const v1::RetryTask& command) {
   const task_id id{command.task_id()};
   auto status = on.has_level_20() ? load_visible_status(on, id) : std::nullopt;
-  if (status && command.keep_later_work()) {
-    if (!status->run().is_structured() || status->is_plan_parent())
-      return refuse(errc::failed_precondition, "only the run of a workflow can keep its later work", "keep_later_work");
-    if (auto kept = keep_for_owner(on, id, *status)) return *std::move(kept);
-  }
   if (status && status->journal().has_parking()) return retry_parked(on, id, *status);
   if (!status || (!is_retryable_item(*status) && !has_completed_with_failures(on, *status)))
     return apply_retry_task(on, command);
   if (const auto refused = check_item_retry(on, id, *status)) return refuse(*refused);
-  if (is_item(*status)) return retry_item(on, id, *status, command.keep_later_work());
+  if (const auto refused = check_journal_retry(on, id, *status)) return refuse(*refused);
+  if (is_item(*status)) return retry_item(on, id, *status);
   if (const auto refused = readmit_array(on, id, *status)) return refuse(*refused);
   open_again(on, id, *status);
   return accept(id, *status);

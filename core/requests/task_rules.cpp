@@ -318,12 +318,11 @@ v1::Outcome apply_retry_task(context& on, const v1::RetryTask& command) {
         reworded("the task is an array item: when the array has ended, retry the array to run its failed items again",
                  "the task is an item: retry its array when that has ended, and all items that failed run again"));
   }
-  if (const auto undone = check_journal_retry(on, id, *status, command.keep_later_work())) return refuse(*undone);
+  if (const auto undone = check_journal_retry(on, id, *status)) return refuse(*undone);
   if (const auto taken = retake_unique_key(on, id, *status)) return refuse(*taken);
   if (status->plan_id() != 0) {
     if (auto refusal = readmit_step(on, id, *status)) return std::move(*refusal);
   }
-  if (command.keep_later_work()) keep_later_work(on, id, *status);
   put_result(on, id, *status, {}, {});
   begin_anew(on, id, *status);
   make_ready(on, id, *status, v1::REASON_RETRIED_BY_CLIENT);

@@ -15,7 +15,9 @@ task_seed derive_by_text(task_seed seed, std::string_view text) {
 
 task_seed child_seed(const v1::TaskStatus& parent, const v1::JournalRecord& record) {
   task_seed seed = derive_seed(seed_of(parent), parent.journal().generation());
-  seed = derive_seed(derive_seed(seed, parent.rerun().count()), record.key().count());
+  seed = derive_seed(seed, parent.rerun().count());
+  // Concurrent branches can get other counts after a restore. A digest tells equal calls apart too.
+  if (!parent.run().is_structured() || record.digest().empty()) seed = derive_seed(seed, record.key().count());
   return derive_by_text(derive_by_text(seed, record.key().name()), record.digest());
 }
 

@@ -19,6 +19,7 @@
 #include "core/calls/remembered_calls.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/records/journal_use.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/runs/version_counts.hpp"
 #include "core/state/machine_state.hpp"
@@ -195,7 +196,9 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   // A retry that has just emptied the journal has also dropped the run that the signature names.
   if (status.has_run() || status.has_journal()) sign_queued_run(on, id, status);
   if (status.attempt() != 0 || status.has_rerun()) widen_class(on, id, status);
-  if (!status.has_timeouts()) return;
+  if (status.has_run() && status.run().is_structured() && status.journal().is_reopening())
+    arm_timer(on, on.now, timer_kind::journal_due, id.value);  // for a refused_retry
+  if (!status.has_timeouts() || has_begun_workflow(status)) return;
   const std::int64_t queue_ms =
       spec != nullptr ? spec->timeouts().queue_ms() : require_spec_without_payload(on, id).timeouts().queue_ms();
   if (queue_ms > 0) arm_timer(on, due_after(on.now, queue_ms), timer_kind::queue_timeout, id.value);

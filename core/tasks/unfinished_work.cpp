@@ -104,16 +104,10 @@ void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status)
 }
 
 void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1::JournalStatus::Stop& stop) {
-  if (status.state() == v1::TASK_STATE_COMPLETED) return;
-  if (stop.state() == v1::TASK_STATE_UNSPECIFIED) {
-    if (!status.has_rerun() || !may_have_undone(status.journal())) return;
-    return add_end_note(
-        on, status,
-        hive_text(on, "it went on after this failure, which only hivectl task retry --keep-later-work repeats",
-                  "later_work"));
-  }
+  if (status.state() == v1::TASK_STATE_COMPLETED || stop.state() == v1::TASK_STATE_UNSPECIFIED) return;
   ended_stop ended{stop.state(), stop.reason(), stop.first_number(), /*has_cleanup_left=*/true};
-  const retry_scope scope{on.tables, journal_of(id.value, status), status.journal().worked_after_number(), 0, ended};
+  const retry_scope scope{on.tables, journal_of(id.value, status), status.journal().worked_after_number(),
+                          /*is_structured=*/true, ended};
   ended.has_cleanup_left = is_cleanup_left(on, status, scope, stop.first_number() != 0);
   if (!ended.has_cleanup_left && !may_have_undone(status.journal())) return;
   on.tables.put(table::journal_index, index_prefix(scope.journal, journal_part::ended), ended.row());

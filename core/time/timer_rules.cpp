@@ -24,6 +24,7 @@
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/records/journal_use.hpp"
 #include "core/recovery/failed_rules.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/schedules/schedules.hpp"
@@ -45,7 +46,7 @@ bool is_over(const context& on, task_id id, std::int64_t since, std::int64_t (v1
 }
 
 void on_queue_timeout(context& on, task_id id, v1::TaskStatus& status) {
-  if (status.state() != v1::TASK_STATE_QUEUED) return;
+  if (status.state() != v1::TASK_STATE_QUEUED || has_begun_workflow(status)) return;
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
   if (spec.timeouts().queue_ms() <= 0) return;
   // What waits for people who hold it counts anew from the end of that.

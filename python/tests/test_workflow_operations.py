@@ -1,4 +1,4 @@
-"""What an operator's retry does with a workflow that went on after a failure, or whose cleanup did not finish."""
+"""What an operator's retry does with a workflow that went on after a failure, or whose child or cleanup failed."""
 
 import asyncio
 import threading
@@ -80,25 +80,6 @@ def pay_in_turn(scene, rig, task_id):
     assert scene.client.get_task(task_id, wait=SECONDS).state == "failed"
 
 
-PAID_ONCE = ["a", "b", "check for c", "d", *(f"mail to {who}" for who in "abcd")]
-
-
-@only_async
-def test_keeping_later_work_repeats_only_the_failures_that_were_not_handled(scene, rig):
-    bank = Bank("a", "b", "c")
-    run = define_payout(scene, bank).submit()
-    scene.work()
-    pay_in_turn(scene, rig, run.task_id)
-    bank.down.clear()
-    said = refusal(rig, run.task_id)
-    assert "step pay#2" in said
-    assert "--keep-later-work" in said
-    rig.ctl("task", "retry", run.task_id, "--keep-later-work")
-    assert scene.ended(run).state == "completed"
-    assert sorted(bank.booked) == PAID_ONCE
-    assert bank.has_stable_keys()
-
-
 @only_async
 @pytest.mark.parametrize("is_item", [False, True])
 def test_the_retry_of_a_plan_does_not_start_its_workflow_over(scene, rig, is_item):
@@ -112,40 +93,39 @@ def test_the_retry_of_a_plan_does_not_start_its_workflow_over(scene, rig, is_ite
     pay_in_turn(scene, rig, task_id)
     bank.down.clear()
     booked = list(bank.booked)
-
-    def state_after_retry():
-        scene.client.get_task(plan, wait=SECONDS)
-        rig.ctl("plan", "retry", plan)
-        return scene.client.get_task(plan, wait=SECONDS).state
-
-    assert state_after_retry() == "failed"
+    scene.client.get_task(plan, wait=SECONDS)
+    rig.ctl("plan", "retry", plan)
+    assert scene.client.get_task(plan, wait=SECONDS).state == "failed"
     assert bank.booked == booked
-    assert "--keep-later-work" in scene.client.get_task(task_id).message
-    assert "retry the plan" in rig.try_ctl("task", "retry", task_id, "--keep-later-work").stderr
-    assert state_after_retry() == "completed"
-    assert sorted(bank.booked) == PAID_ONCE
-    assert bank.has_stable_keys()
+    assert "not retried: the function went on" in scene.client.get_task(task_id).message
 
 
-def test_later_work_that_was_a_compensation_parks_the_run(scene, rig):
-    bank = Bank("ship")
+def test_a_workflow_takes_the_result_of_its_repaired_child(scene, rig):
+    bank = Bank("pay")
+
+    @scene.workflow
+    def payment(ctx):
+        scene.note(ctx.task_id)
+        yield ctx.step("pay", bank.book, "pay")
+        return "receipt"
 
     @scene.workflow
     def order(ctx):
-        yield ctx.step("charge", bank.book, "charge")
-        try:
-            yield ctx.step("ship", bank.book, "ship")
-        except StepFailed:
-            yield ctx.step("refund", bank.book, "refund")
-            raise
+        receipt = yield ctx.call(payment)
+        yield ctx.step("mail", bank.book, receipt)
 
     scene.work()
     run = order.submit()
     assert scene.ended(run).state == "failed"
+    child = scene.notes()[0]
     bank.down.clear()
-    rig.ctl("task", "retry", run.task_id, "--keep-later-work")
-    assert "refund" in scene.wait_parked(run)
-    assert bank.booked == ["charge", "refund"]
+    assert f"retry {child} first" in refusal(rig, run.task_id)
+    rig.ctl("task", "retry", child)
+    assert scene.client.get_task(child, wait=SECONDS).state == "completed"
+    rig.ctl("task", "retry", run.task_id)
+    assert scene.ended(run).state == "completed"
+    assert bank.booked == ["pay", "receipt"]
+    assert bank.has_stable_keys()
 
 
 @only_async
@@ -155,13 +135,6 @@ def test_a_restore_warns_of_unfinished_runs(scene, rig):
     scene.wait_suspended(run)
     rig.ctl("backup", "copy")
     assert "has 1 unfinished durable function." in rig.ctl("restore", "copy", "--data-dir", "restored")
-
-
-def test_only_a_named_workflow_can_keep_later_work(hive_server, rig):
-    task_id = hive_server.client.create_task("plain")
-    rig.ctl("task", "cancel", task_id)
-    assert "only the run of a workflow" in refusal(rig, task_id, "--keep-later-work")
-    assert "needs task ids" in refusal(rig, "--type", "plain", "--keep-later-work")
 
 
 @pytest.mark.parametrize("is_cut_short", [False, True])

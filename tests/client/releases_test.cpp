@@ -206,11 +206,13 @@ TEST_CASE("a node of release 1.1.0 gets no type_module, because it would store t
   CHECK(hive::view_message(request)->SerializeAsString() == without);
 }
 
-TEST_CASE("a node of release 1.1.0 is not asked to keep later work, because it would ignore that") {
-  hive::v1::RetryTasksRequest retry;
-  retry.set_keep_later_work(true);
-  caf::message request = hive::pack_message(retry);
-  CHECK_FALSE(hive::adapt_to_release_1_1(request));
+TEST_CASE("a node of release 1.1.0 is not asked what a task asks for, because it would list all entries") {
+  for (const bool only_asked : {false, true}) {
+    hive::v1::GetJournalRequest journal;
+    journal.set_only_asked(only_asked);
+    caf::message request = hive::pack_message(journal);
+    CHECK(static_cast<bool>(hive::adapt_to_release_1_1(request)) == !only_asked);
+  }
 }
 
 TEST_CASE("a request with a field that release 1.0.0 would ignore is not sent to such a node") {

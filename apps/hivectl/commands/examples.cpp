@@ -39,7 +39,6 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"task cancel", "task-0000000000001 --message 'no longer needed'"},
     {"task cancel", "--type resize --dry-run"},
     {"task retry", "task-0000000000001"},
-    {"task retry", "task-0000000000001 --keep-later-work"},
     {"task retry", "--parked --type order"},
     {"task retry", "--type resize --finished-after 1h --rate 100"},
     {"task move", "task-0000000000001 --delay 1h"},

@@ -75,7 +75,6 @@ struct change_tasks_options {
   std::string message;
   std::string grace;
   bool is_immediate = false;
-  bool keeps_later_work = false;
   std::string revision;
   task_filter_options filter;  // if there are no ids
   bool is_dry_run = false;

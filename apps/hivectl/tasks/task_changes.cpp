@@ -77,12 +77,9 @@ int cancel_tasks(session& context, const change_tasks_options& options) {
 }
 
 int retry_tasks(session& context, const change_tasks_options& options) {
-  if (options.keeps_later_work && options.ids.empty()) return fail_usage("--keep-later-work needs task ids", {});
   if (options.ids.empty()) return change_found(context, options, change_of(v1::BulkChange::ACTION_RETRY));
-  return change_each(context, options, [&](client& connection, task_id id) {
-    if (options.keeps_later_work) return connection.retry_task_keeping_later_work(id, options.revision);
-    return connection.retry_task(id, options.revision);
-  });
+  return change_each(context, options,
+                     [&](client& connection, task_id id) { return connection.retry_task(id, options.revision); });
 }
 
 int purge_tasks(session& context, const change_tasks_options& options) {

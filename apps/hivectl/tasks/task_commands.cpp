@@ -107,13 +107,6 @@ void add_move(CLI::App& tasks, session& context) {
   command->add_flag("--unpin", options->unpins, "Let workers of any version continue them")->excludes(to_version);
 }
 
-void add_retry(CLI::App& tasks, session& context) {
-  const auto [command, options] =
-      add_change(tasks, context, "retry", "Retry failed, canceled or parked tasks.", retry_tasks);
-  command->add_flag("--keep-later-work", options->keeps_later_work,
-                    "Retry a workflow whose other branches went on after the failure, and keep their work");
-}
-
 void add_reprioritize(CLI::App& tasks, session& context) {
   const auto [command, options] =
       add_change(tasks, context, "reprioritize", "Change the priority of waiting tasks.", move_tasks);
@@ -187,7 +180,7 @@ void add_task_commands(CLI::App& app, session& context) {
   add_for_one(*tasks, context, "get", "Show one task.", get_task);
   add_list(*tasks, context);
   add_cancel(*tasks, context);
-  add_retry(*tasks, context);
+  add_change(*tasks, context, "retry", "Retry failed, canceled or parked tasks.", retry_tasks);
   add_move(*tasks, context);
   add_reprioritize(*tasks, context);
   add_annotate(*tasks, context);

@@ -1897,8 +1897,6 @@ export interface components {
             task_ids?: string[];
             /** @description For a single task: the request is refused unless this is its current `revision`. */
             expected_revision?: string;
-            /** @description Retries a workflow although it began other work after the failure, as in other branches. That work is kept. */
-            keep_later_work?: boolean;
         };
         /**
          * @description Changes the queue, priority or start time of waiting tasks. Fields that are not set stay as they are.

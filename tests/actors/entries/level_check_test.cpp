@@ -73,13 +73,6 @@ TEST_CASE("below rules level 21 the journal fields of workflows are refused by n
   CHECK_FALSE(fit_to_level(command, core::level_21).has_value());
 }
 
-TEST_CASE("a retry that keeps later work needs rules level 21") {
-  v1::Command command;
-  command.mutable_retry_task()->set_keep_later_work(true);
-  CHECK(fit_to_level(command, core::level_20).value_or(error{}).code == errc::failed_precondition);
-  CHECK_FALSE(fit_to_level(command, core::level_21).has_value());
-}
-
 TEST_CASE("a listing that is too large for members of release 1.1.0 stays out of their log") {
   v1::Command command;
   command.mutable_change_files()->mutable_add_tree()->add_entries()->set_path(std::string(4 << 20, 'a'));

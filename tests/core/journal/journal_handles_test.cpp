@@ -221,6 +221,7 @@ TEST_CASE_METHOD(handles_fixture, "a retry that replaces a child forgets the ste
   }
   give_up(id);
   const bool has_built_on_failure = task(id).journal().last_number() > 5;
+  if (task(id).run().is_structured()) tick_all();  // its child must have ended
   REQUIRE(code_of(retry_task(id)) == errc::none);
   tick_all();
   CHECK(texts(id).size() == (has_built_on_failure ? 6 : 1));
@@ -233,6 +234,7 @@ TEST_CASE_METHOD(handles_fixture, "a workflow that has built on a child's id is 
   recorded(id, send_report(id, step_named("child.id")));
   do_step(id, "announce");
   give_up(id);
+  if (is_workflow) tick_all();  // its child must have ended
   const v1::Outcome outcome = retry_task(id);
   if (is_workflow) {
     CHECK(code_of(outcome) == errc::failed_precondition);

@@ -11,12 +11,6 @@ namespace {
 struct workflow_retry_fixture : handles_fixture {
   std::uint64_t flow = 0;
 
-  v1::Outcome retry_keeping(std::uint64_t id) {
-    v1::Command command;
-    command.mutable_retry_task()->set_task_id(id);
-    command.mutable_retry_task()->set_keep_later_work(true);
-    return apply(std::move(command));
-  }
   /// Ends a step that the function asked for when it had received the number `seen`.
   void end_step(const std::string& name, std::uint32_t seen, bool fails, bool is_shielded = false) {
     v1::TaskReport made = step_report(flow, step_named(name), fails ? "" : "1",
@@ -59,7 +53,9 @@ struct workflow_retry_fixture : handles_fixture {
         retry_task(flow);
         return;
       case 7:
-        retry_keeping(flow);
+        for (const v1::JournalEntry& entry : entries(flow)) {
+          if (entry.child_task_id() != 0 && random() % 2 == 0) retry_task(entry.child_task_id());
+        }
         return;
       case 8:
         last.mutable_failed();
@@ -79,43 +75,47 @@ struct workflow_retry_fixture : handles_fixture {
 
 }  // namespace
 
-TEST_CASE_METHOD(workflow_retry_fixture, "a retry that keeps later work removes only the unhandled failures") {
-  set_batch(GENERATE(1U, 100U));
+TEST_CASE_METHOD(workflow_retry_fixture, "a workflow that went on after its failure cannot be retried") {
   flow = run(of_type("flow"));
-  end_step("a", 0, true);
-  end_step("b", 0, true);
-  end_step("c", 0, true);
-  withdraw(flow, step_named("loser"));
-  end_step("fallback", 3, false);
-  end_step("mail", 5, false);
-  call(flow, of_type("child"));
-  withdraw(flow, step_named("last"));
-  give_up(flow, 1);
-  CHECK(says(retry_task(flow).status().message(), "--keep-later-work"));
-  REQUIRE(code_of(retry_keeping(flow)) == errc::none);
-  lease_again();
-  CHECK(texts(flow) == entry_texts{"step c failed", "step loser withdrawn", "step fallback=1", "step mail=1"});
-  CHECK(task(flow).journal().generation() == 0);
+  if (GENERATE(false, true)) {
+    cancel_task(flow);
+    sent(flow, open_report(flow, "ship"));
+  } else {
+    end_step("charge", 0, false);
+  }
+  end_step("refund", 1, true, true);
+  end_step("mail", 2, false, true);
+  give_up(flow, 2);
+  CHECK(says(retry_task(flow).status().message(), "may have undone"));
 }
 
-TEST_CASE_METHOD(workflow_retry_fixture, "the retry of a workflow does not start a half-done child over") {
-  flow = run(of_type("flow"));
-  const auto child = call(flow, of_type("child")).child_task_id();
-  take();
-  const bool has_paid = GENERATE(false, true);
-  if (has_paid) do_step(child, "pay");
-  give_up(child);
-  const bool went_on = GENERATE(false, true);
-  if (went_on) do_step(flow, "later");
-  give_up(flow, 1);
-  CHECK(code_of(went_on ? retry_keeping(flow) : retry_task(flow)) ==
-        (has_paid ? errc::failed_precondition : errc::none));
+TEST_CASE_METHOD(workflow_retry_fixture, "only a plain task can be retried after its rerun") {
+  const bool is_plain = GENERATE(false, true);
+  flow = run(of_type(is_plain ? "function" : "flow"));
+  give_up(flow, fail_step(flow, "pay").number());
+  const std::string rerun = to_string(task_id{applied(rerun_command(flow, "pay")).id()});
+  const v1::Outcome retried = retry_task(flow);
+  CHECK(is_ok(retried.status()) == is_plain);
+  CHECK(says(retried.status().message(), rerun.c_str()) == !is_plain);
 }
 
-TEST_CASE_METHOD(workflow_retry_fixture, "a plain task cannot keep its later work") {
-  const auto id = run();
-  give_up(id, fail_step(id, "a").number());
-  CHECK(retry_keeping(id).status().field() == "keep_later_work");
+TEST_CASE_METHOD(workflow_retry_fixture, "the queue timeout does not end a workflow that has begun") {
+  const bool is_plain = GENERATE(false, true);
+  v1::TaskSpec limited = of_type(is_plain ? "function" : "flow");
+  limited.mutable_timeouts()->set_queue_ms(100);
+  flow = run(limited);
+  SECTION("at a waking") {
+    suspend(flow, {signal_named("go")});
+    signal(flow, "go");
+  }
+  SECTION("before its cleanup") {
+    suspend(flow, {signal_named("go")});
+    cancel_task(flow);
+  }
+  SECTION("after a lost attempt") { lose_worker(); }
+  pass(60'000);
+  pass(100);
+  CHECK((task(flow).state() == v1::TASK_STATE_QUEUED) == !is_plain);
 }
 
 TEST_CASE_METHOD(workflow_retry_fixture, "a retry repeats a failed cleanup, and the run ends as it did before") {
@@ -130,19 +130,17 @@ TEST_CASE_METHOD(workflow_retry_fixture, "a retry repeats a failed cleanup, and 
   take();
   end_step("refund", 1, true, true);
   end_step("release", 1, false, true);
-  end_step("mail", 3, false, true);
   give_up(flow, 2);
   const v1::TaskStatus before = task(flow);
   CHECK(before.state() == (is_timed_out ? v1::TASK_STATE_FAILED : v1::TASK_STATE_CANCELED));
   CHECK(before.reason_text() == "hivectl task retry repeats the cleanup; boom");
-  CHECK(code_of(retry_keeping(flow)) == errc::failed_precondition);
   if (GENERATE(false, true)) {  // a retry that gets no worker loses nothing
     retry_task(flow);
     cancel_task(flow);
   }
   REQUIRE(code_of(retry_task(flow)) == errc::none);
   lease_again();
-  CHECK(texts(flow) == entry_texts{"signal go canceled", "step release=1", "step mail=1"});
+  CHECK(texts(flow) == entry_texts{"signal go canceled", "step release=1"});
   CHECK(recorded(flow, open_report(flow, "ship")).outcome() == v1::JournalEntry::OUTCOME_CANCELED);
   end_step("refund", 1, false, true);
   finish(flow);

@@ -69,6 +69,28 @@ TEST_CASE("children and the steps of child plans repeat their keys after a resto
   check_repeated(begin, call, 5);
 }
 
+TEST_CASE("the keys of a workflow's children do not depend on the order of their calls") {
+  const auto keys_of = [](const std::vector<std::string>& digests) {
+    run_fixture hive;
+    hive.join(run_fixture::with_workflow(run_fixture::newer("new")));
+    const std::uint64_t id = hive.submit();
+    REQUIRE(hive.take_one().is_structured());
+    std::vector<std::string> keys;
+    std::uint32_t count = 0;
+    for (const std::string& digest : digests) {
+      v1::TaskReport made = hive.record_of(id, run_fixture::call_named("pay", ++count));
+      made.mutable_record()->mutable_call()->mutable_task()->set_type("pay");
+      made.mutable_record()->set_digest(digest);
+      hive.sent(id, made);
+      keys.push_back(hive.take_one().step_key_prefix());
+    }
+    return keys;
+  };
+  const auto keys = keys_of({"ada", "bob", "", ""});
+  CHECK(std::set(keys.begin(), keys.end()).size() == 4);
+  CHECK(keys_of({"bob", "ada"}) == entry_texts{keys[1], keys[0]});
+}
+
 TEST_CASE("items and the steps of sub-plans repeat their keys after a restore") {
   const auto begin = [](seed_world& hive) {
     v1::PlanDocument made = seed_world::document({{"first"}, {"many", {"first"}}, {"inner", {"first"}}});
