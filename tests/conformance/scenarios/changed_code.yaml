@@ -205,6 +205,30 @@ scenarios:
       - *go
       - expect: {state: completed, result: [[[[ada]]], [go, [bob]]], notes: [ada, bob]}
 
+  - name: false guards do not let a later signal overtake their branch, in any replay
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - branch: {as: work, actions: [*old, *last]}
+            - &listener {branch: {as: listener, actions: [{signal: amend}]}}
+            - &race {first: [listener, work]}
+            - *pause
+      - expect: {reason: suspended, notes: [old, last], open: [signal amend, signal go]}
+      - request: [POST, "/tasks/${main}/signals/amend", {value: 1}]
+      - *suspended
+      - deploy:
+          actions:
+            - branch: {as: work, actions: [*guard, {changed: {name: second, else: [*last]}}]}
+            - *listener
+            - *race
+            - *pause
+            - signal: end
+      - *go
+      - expect: {reason: suspended, open: [signal end]}
+      - request: [POST, "/tasks/${main}/signals/end", {value: end}]
+      - expect: {state: completed, result: [work, go, end], notes: [old, last], warnings: ""}
+
   - name: a guard that was true can be deleted
     steps:
       - submit: {as: fail, actions: [*guard, *pause]}

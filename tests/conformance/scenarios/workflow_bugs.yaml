@@ -77,6 +77,24 @@ scenarios:
       - request: [POST, "/tasks/${main}/signals/amount", {value: 7}]
       - expect: {state: completed, result: [7], failures: 0}
 
+  - name: a signal that fails its schema in an unawaited branch is rejected at once
+    steps:
+      - submit: {as: workflow, actions: [{branch: {as: b, actions: [{number: amount}, *last]}}, *pause, {await: b}]}
+      - *suspended
+      - request: [POST, "/tasks/${main}/signals/amount", {value: lots}]
+      - expect: {reason: suspended, flags: [signal amount rejected]}
+      - request: [POST, "/tasks/${main}/signals/amount", {value: 7}]
+      - expect: {notes: [last]}
+      - *go
+      - expect: {state: completed, result: [go, [7, []]], failures: 0}
+
+  - name: an error in an unawaited branch is logged at a suspension, and raised at the end
+    steps:
+      - submit: {as: workflow, actions: [{branch: {as: b, actions: [*first, {fail: {message: sold out}}]}}, *pause]}
+      - expect: {reason: suspended, warnings: {contains: sold out}, parking: null}
+      - *go
+      - expect: {state: failed, message: {contains: sold out}}
+
   - name: a signal that was taken and then fails its schema is a bug
     steps:
       - submit: {as: workflow, actions: [{signal: amount}, *first, *pause]}

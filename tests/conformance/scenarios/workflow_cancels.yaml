@@ -267,7 +267,7 @@ scenarios:
       - submit:
           as: workflow
           actions:
-            - try: {actions: [*first, {restart: true}, *last], finally: [*refund, *pause, {shield: [*refund]}]}
+            - try: {actions: [*first, {restart: true}, *last], finally: [*refund, {shield: [*pause, *refund]}]}
             - note: unreachable
       - expect: {reason: suspended, journal: [step first completed, step refund completed]}
       - *go
@@ -282,7 +282,9 @@ scenarios:
             - try:
                 actions: [{restart: true}, *last]
                 finally: [{step: {name: release, actions: [{fail: {message: stuck}}]}}]
-      - submit: {as: workflow, actions: [{try: {actions: [{restart: true}, *last], finally: [*pause]}}]}
+      - submit:
+          as: workflow
+          actions: [{try: {actions: [{restart: true}, *last], finally: [{sleep: {name: nap, ms: 3600000}}]}}]
       - expect: {reason: suspended}
       - *cancel
       - expect: {state: canceled}

@@ -51,6 +51,28 @@ scenarios:
       - *go
       - expect: {state: completed, notes: [began, stopped, refund, last]}
 
+  - name: a listener takes no signal during the cleanup around a restart
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - branch: {as: listener, actions: [{signal: item}, {note: lost}]}
+            - try:
+                actions: [*debit, {restart: true}, {signal: item}]
+                finally: [*refund, {shield: [{signal: confirm}]}]
+      - expect: {reason: suspended, open: {contains: signal confirm}}
+      - request: [POST, "/tasks/${main}/signals/item", {value: 7}]
+      - *confirm
+      - expect: {state: completed, result: [[], 7], notes: [debit, refund]}
+
+  - name: the cleanup around a restart needs a shield to wait for a signal
+    steps:
+      - submit: {as: workflow, actions: [*debit, {try: {actions: [{restart: true}, *last], finally: [*pause]}}]}
+      - expect: {parking: {contains: ctx.shield}, notes: [debit]}
+      - deploy: {actions: [*debit, {try: {actions: [{restart: true}, *last], finally: [{shield: [*pause]}]}}]}
+      - *go
+      - expect: {state: completed, notes: [debit, last]}
+
   - name: a branch's cleanup may suspend after a workflow's return, and its replay takes no late signal
     steps:
       - submit:
