@@ -126,6 +126,51 @@ describe("changed code", () => {
     expect([await run.result({ timeout: "30s" }), await run.logs()]).toEqual([["early", "late"], ""]);
   });
 
+  test.each([
+    ["workflow", "signal"],
+    ["workflow", "cancel"],
+    ["task", "signal"],
+    ["task", "cancel"],
+  ] as const)("in a %s that a %s wakes, a listener does not overtake false guards", async (type, waking) => {
+    const amounts: number[] = [];
+    const code = (guards: string[]) => async (ctx: Context) => {
+      let price = 100;
+      const amended = ctx.signal<number>("amend").then((value) => {
+        price = value;
+      });
+      await ctx.step("quote", () => 1);
+      for (const name of guards) if (await ctx.changed(name)) return;
+      await ctx.all(guards.map((name) => ctx.changed(name)));
+      const amount = price;
+      await ctx.step("charge", () => amounts.push(amount));
+      await amended;
+      await ctx.signal("go").catch(() => {});
+      await ctx.shield(async () => {
+        await ctx.step("refund", () => amounts.push(amount));
+        await ctx.signal("end");
+        await ctx.step("receipt", () => amounts.push(amount));
+      });
+    };
+    const run = await start(code([]), type);
+    await run.waitUntilAsked("amend");
+    await run.signal("amend", 50);
+    await run.waitUntilAsked("go");
+    run.deploy(code(["v2", "v3"]));
+    await (waking === "cancel" ? run.cancel() : run.signal("go"));
+    await run.waitUntilAsked("end");
+    await run.signal("end");
+    await run.ended();
+    expect([amounts, await run.logs()]).toEqual([[100, 100, 100], ""]);
+  });
+
+  test("a true guard is recorded before the other work of its turn", async () => {
+    const run = await start(async (ctx) => {
+      ctx.start(ctx.sleep("nap", "1d")).cancel();
+      return await ctx.changed("v2");
+    });
+    expect([await run.result(), await outcomes(run)]).toEqual([true, ["v2 completed", "nap withdrawn"]]);
+  });
+
   test("old code that meets a run of newer code is parked", async () => {
     const run = await change(
       async (ctx) => ctx.step((await ctx.changed("v2")) ? "new" : "old", () => 1),

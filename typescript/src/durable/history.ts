@@ -23,6 +23,13 @@ export interface Asking {
 /** Gets the signs of changed code. `bugFrom` is the mildest `onChange` under which one is a bug. */
 export type OnMismatch = (message: string, bugFrom: "fail" | "strict") => void;
 
+/** Whether a function has used the journal. A task can get signals without being a durable function. */
+export function hasHistory(page: Api.JournalPage | undefined): boolean {
+  if (!page) return false;
+  if (page.is_cancel_pending || page.next_page_token || page.first_new_number) return true;
+  return page.entries.some((entry) => entry.key?.kind !== "signal" || entry.outcome === "canceled");
+}
+
 /** The entries and calls of one kind and name. */
 class Namesakes {
   readonly recorded = new Map<number, Entry>();
@@ -155,11 +162,6 @@ export class History {
     const isRival = (entry: Entry) =>
       entry.key.kind === "signal" ? withSignals : !this.#left.has(entry) && positionOf(entry) <= position;
     return this.#entries.some((entry) => entry.number > position && isRival(entry));
-  }
-
-  /** Whether changed code has added this entry, or is about to. */
-  isNewOrInserted(key: Key): boolean {
-    return this.#namesakesOf(key).recorded.get(key.count)?.is_inserted ?? true;
   }
 
   /** The names of the first unasked entries. */

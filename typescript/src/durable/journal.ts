@@ -5,11 +5,13 @@ import type * as Api from "../generated/api.js";
 import type { Body } from "../reports/reporter.js";
 import { type Key, unfitSignal } from "./entries.js";
 import { Finale } from "./finale.js";
+import { Guards } from "./guards.js";
 import { History } from "./history.js";
 import { Judge } from "./judge.js";
 import { Ledger } from "./ledger.js";
 import type { End, Link } from "./link.js";
 import { patienceMs } from "./patience.js";
+import { Progress } from "./progress.js";
 import { Recorder } from "./recorder.js";
 import { unscoped } from "./scope.js";
 import { Step, Tries } from "./step.js";
@@ -19,13 +21,6 @@ import { type Origin, Withdrawal, type Work } from "./work.js";
 
 const LOOK_MS_MAX = 60_000;
 const OUTSIDE_LOOK_MS = 5;
-
-/** Whether a function has used the journal. A task can get signals without being a durable function. */
-export function hasHistory(page: Api.JournalPage | undefined): boolean {
-  if (!page) return false;
-  if (page.is_cancel_pending || page.next_page_token || page.first_new_number) return true;
-  return page.entries.some((entry) => entry.key?.kind !== "signal" || entry.outcome === "canceled");
-}
 
 export class Journal {
   readonly ledger = new Ledger();
@@ -44,19 +39,17 @@ export class Journal {
   /** Set once a structured function has ended for good. */
   unwinding: Unwinding | undefined;
   readonly #judge: Judge;
+  readonly #guards: Guards;
   /** What the function is waiting for. */
   readonly #roots = new Set<Wait>();
   readonly #queue = new Set<Work>();
   /** The calls of a structured function. */
   readonly #calls = new Map<Wait, Cancelable>();
-  /** The markers that may not have been handed over yet. */
-  readonly #markers = new Set<Work>();
   /** The shielded steps and children that the finale has not taken yet. */
   readonly #shielded: Work[] = [];
   /** Results above this number are withheld, so that the function is replayed. */
   readonly #horizon: number;
-  #seenNumber = 0;
-  #position = 0;
+  readonly #progress = new Progress();
   /** The code before this number's result has run in an earlier attempt. */
   #firstNewNumber: number;
   /** Running steps and unanswered records. */
@@ -72,8 +65,6 @@ export class Journal {
   #hasBegunWork = false;
   #hasTakenWork = false;
   #hasWaits = false;
-  /** Whether the function has had results that a cancel does not reach: shielded or inserted ones. */
-  #mayPassCancel = false;
   #hasNotedCancel: boolean;
 
   constructor(
@@ -84,6 +75,7 @@ export class Journal {
     const judge = new Judge(link, (message) => this.bug(message));
     this.#judge = judge;
     this.history = new History(page, Boolean(link.assignment.step_key_prefix), (...sign) => judge.mismatch(...sign));
+    this.#guards = new Guards(this.history, this.ledger);
     this.tries = new Tries(link);
     this.#firstNewNumber = page?.first_new_number ?? 0;
     this.#horizon = link.services.replaysAlways ? this.ledger.knownNumber : Number.POSITIVE_INFINITY;
@@ -95,7 +87,7 @@ export class Journal {
   /** Whether the code that runs now has run before. */
   get isReplaying(): boolean {
     if (this.#isFinishing) return false;
-    return (this.history.unasked.size > 0 && !this.#hasBegunWork) || this.#seenNumber < this.#firstNewNumber;
+    return (this.history.unasked.size > 0 && !this.#hasBegunWork) || this.#progress.seenNumber < this.#firstNewNumber;
   }
 
   /** Whether work is under way whose record resets the task's count of failures. */
@@ -109,10 +101,9 @@ export class Journal {
     return this.#roots.size > 0 || this.#finale || this.ending ? Number.POSITIVE_INFINITY : this.#calledAt;
   }
 
-  /** Where the function stands. A shielded or inserted result must not carry it past a cancel that it has not met. */
+  /** Where the function stands. */
   get origin(): Origin {
-    const unmet = this.#mayPassCancel && !this.cancel && this.ledger.firstCanceledNumber;
-    return { seenNumber: unmet ? Math.min(this.#seenNumber, unmet - 1) : this.#seenNumber, position: this.#position };
+    return this.#progress.origin(this.cancel ? 0 : this.ledger.firstCanceledNumber);
   }
 
   /** The function has made a call, which may not have its entry yet. */
@@ -121,7 +112,7 @@ export class Journal {
     const { key, wait } = work;
     this.#calledAt = performance.now();
     this.#hasWaits ||= key.kind !== "step";
-    if (!work.isNew) this.#markers.add(work);
+    if (!work.isNew) this.#guards.add(work);
     if (this.link.assignment.is_structured) this.#calls.set(wait, call);
     if (wait.isShielded && (key.kind === "step" || (key.kind === "call" && !work.isDetached)))
       this.#shielded.push(work);
@@ -314,7 +305,7 @@ export class Journal {
     finale?.raiseBranchError();
     if (finale?.how !== "park") {
       if (!finale && this.#roots.size + this.#queue.size + this.tries.size > 0) this.#judge.checkTimers();
-      if (this.ending || (this.history.hasUndecided && !this.#decide(finale))) return;
+      if (this.ending || this.#passesGuards() || (this.history.hasUndecided && !this.#decide())) return;
       if (this.ending || this.#handOver()) return;
       if (finale && !this.#prepareEnd(finale)) return;
       if (!this.#startWork() || this.ending) return;
@@ -328,21 +319,18 @@ export class Journal {
     }
   }
 
-  /**
-   * Matches the calls whose digests no entry has, or returns false if that must wait. The code behind a new guard runs
-   * later than it did, and may still ask for the entries. Strict code waits for all results, because it never takes an
-   * entry by count.
-   */
-  #decide(finale: Finale | undefined): boolean {
-    const isHeldUp = ({ key, wait }: Work) => wait.listeners.size > 0 && this.history.isNewOrInserted(key);
-    for (const marker of this.#markers) if (marker.wait.number) this.#markers.delete(marker);
-    const awaitsMarker = !finale && [...this.#markers].some(isHeldUp);
-    if ((awaitsMarker || this.#judge.isStrict) && this.#handOver()) return false;
-    if (awaitsMarker) {
-      if (this.#startWork(true) && !this.#isScheduled) this.#idle(undefined);
-      return false;
-    }
-    if (this.#waitsForOutsideWork()) return false;
+  /** Records and hands over the markers of false guards. Returns true if all else must wait for that. */
+  #passesGuards(): boolean {
+    const markers = this.#guards.unrecorded();
+    const unsent = markers.filter((marker) => this.#queue.has(marker));
+    if (unsent.length > 0 && (this.#waitsForOutsideWork() || this.ending)) return true;
+    this.#start(unsent);
+    return (markers.length > 0 && this.#busy > 0) || (this.waits.isGuardNext && this.#handOver());
+  }
+
+  /** Matches the calls whose digests no entry has, or returns false. Strict code first gets all recorded results. */
+  #decide(): boolean {
+    if ((this.#judge.isStrict && this.#handOver()) || this.#waitsForOutsideWork()) return false;
     this.history.decide();
     return true;
   }
@@ -355,15 +343,13 @@ export class Journal {
       this.link.assignment.is_structured && this.tries.size > 0 ? Number.POSITIVE_INFINITY : this.#horizon;
     this.waits.isOnlyForShields = this.#isFinishing;
     for (let number = this.waits.nextNumber(); number; number = this.waits.nextNumber()) {
-      this.#isWithholding ||= number > horizon;
-      if (number > horizon) break;
-      this.#seenNumber = Math.max(this.#seenNumber, number);
+      const isWithheld = number > horizon && !this.waits.isGuardNext;
+      this.#isWithholding ||= isWithheld;
+      if (isWithheld) break;
       const wait = this.waits.handOver();
-      if (wait instanceof Single) {
-        if (!wait.entry?.is_inserted) this.#position = Math.max(this.#position, number);
-        this.#mayPassCancel ||= wait.isShielded || Boolean(wait.entry?.is_inserted);
-        if (wait.entry?.outcome === "canceled") this.cancel ??= { wait, roots: new Set(this.#roots) };
-      }
+      this.#progress.note(wait);
+      if (wait instanceof Single && wait.entry?.outcome === "canceled")
+        this.cancel ??= { wait, roots: new Set(this.#roots) };
       this.#activeAt = this.#calledAt = performance.now();
       if (this.#roots.size === roots) continue;
       if (this.#isFinishing) this.takesCalls = false;
@@ -399,19 +385,25 @@ export class Journal {
   }
 
   /** Returns false if work is held back until the next turn. */
-  #startWork(onlyMarkers = false): boolean {
+  #startWork(): boolean {
     if (this.#queue.size === 0) return true;
     const isDraining = !this.#isFinishing && !this.ledger.isCancelPending && this.link.services.isDraining();
     const now = performance.now();
     const due = [];
     for (const work of this.#queue) {
       if (work.isObsolete) this.#queue.delete(work);
-      else if (work.dueAt > now || !work.isReady || (onlyMarkers && work.isNew)) continue;
+      else if (work.dueAt > now || !work.isReady) continue;
       else if (isDraining && work instanceof Step) this.#isWithholding = true;
       else due.push(work);
     }
     const taken = due.length > 0 ? this.#admit(due) : due;
     if (!taken || this.ending) return false;
+    this.#start(taken);
+    return true;
+  }
+
+  /** Markers go first, or an attempt that is lost now could leave an entry that makes them false. */
+  #start(taken: Work[]): void {
     this.#busy += taken.length;
     this.#hasTakenWork ||= taken.length > 0;
     for (const work of taken) {
@@ -419,8 +411,8 @@ export class Journal {
       work.isBusy = true;
       work.isInserted ??= this.history.liesAhead(work.origin.position, !work.isNew);
     }
-    for (const work of taken) work.start();
-    return true;
+    for (const work of taken) if (!work.isNew) work.start();
+    for (const work of taken) if (work.isNew) work.start();
   }
 
   /** The part of the due work that may start now, after the code was compared with the journal. Undefined: wait. */
@@ -428,14 +420,14 @@ export class Journal {
     const { history } = this;
     const markers = due.filter((work) => !work.isNew);
     const isDiverging = history.unasked.size > 0 && !this.#hasBegunWork;
-    if (isDiverging || markers.some(({ origin }) => history.liesAhead(origin.position, true))) {
+    if (isDiverging) {
       if (markers.length === 0) this.#judge.suspectDivergence();
       if (this.#waitsForOutsideWork()) return undefined;
     }
     // The code behind a marker may still ask for the entries.
     if (markers.length === due.length || (isDiverging && markers.length > 0)) return markers;
     if (isDiverging && (this.#busy > 0 || this.#isWithholding)) return [];
-    const lostGuard = history.skippedLostGuard(this.#position);
+    const lostGuard = history.skippedLostGuard(this.#progress.position);
     if (isDiverging) this.#diverge((this.unwinding && this.#finale?.finalAct) ?? "starts new work");
     else if (lostGuard) this.#judge.lostGuard(lostGuard);
     if (lostGuard) history.forgetLostGuards();
@@ -448,7 +440,7 @@ export class Journal {
   #diverge(doing: string): void {
     const record = { known_number: this.ledger.knownNumber, passed_by: this.history.passedBy() };
     this.link.ask({ record }, () => {});
-    this.#judge.divergence(this.history, this.#position, doing);
+    this.#judge.divergence(this.history, this.#progress.position, doing);
   }
 
   /** Nothing can be handed over or started. Suspends the function, or waits in place. */
@@ -484,12 +476,8 @@ export class Journal {
     return { ...awaiting, keys: awaiting.keys.filter((key) => key.kind !== "timeout" || this.ledger.has(key)) };
   }
 
-  #suspend({ keys, needsAll, shieldedSignals = [] }: Awaiting): void {
-    const awaited = keys.map((key) => key.toJSON());
-    const suspended: Api.JournalSuspension = { awaited, needs_all: needsAll, seen_number: this.#seenNumber };
-    if (this.history.hasDigests) suspended.position = this.#position;
-    if (shieldedSignals.length > 0) suspended.shielded_signals = shieldedSignals.map((key) => key.toJSON());
-    this.end({ suspended });
+  #suspend(awaiting: Awaiting): void {
+    this.end({ suspended: this.#progress.suspension(awaiting, this.history.hasDigests) });
   }
 
   #lookAgainAt(time: number): void {

@@ -1,12 +1,14 @@
 // What a function waits for, and the order in which results reach it.
 //
 // A function must see the same results in the same order when it runs live and when it is replayed. So a result is
-// handed over only while the function waits for it, and the lowest journal number always goes first.
+// handed over only while the function waits for it, and the lowest journal number always goes first. Only
+// the marker of a false guard goes before that, because the code that wrote the journal did not wait there.
 import { TaskStoppedError } from "../base/errors.js";
 import { type Entry, FIRST_CANCEL, Key, withdrawal } from "./entries.js";
 import { Heap } from "./heap.js";
 
 const AT_ONCE = -1; // the number of an empty group, a refused call or a dropped wait
+const BEFORE_ALL = -2; // the rank of a false guard
 
 export type Listener = (wait: Wait) => void;
 
@@ -118,7 +120,9 @@ function isSkipped(signal: Entry | undefined): boolean {
 
 interface Ready {
   number: number;
-  /** Orders waits with the same number. */
+  /** The number, or `BEFORE_ALL`. */
+  rank: number;
+  /** Orders waits with the same rank. */
   turn: number;
   wait: Wait;
 }
@@ -129,7 +133,7 @@ export class Waits {
   readonly signalsTaken = new Map<string, number>();
   /** Once the function has ended, only shielded waits get their results. */
   isOnlyForShields = false;
-  readonly #ready = new Heap<Ready>((left, right) => (left.number - right.number || left.turn - right.turn) < 0);
+  readonly #ready = new Heap<Ready>((left, right) => (left.rank - right.rank || left.turn - right.turn) < 0);
   readonly #watching = new Map<string, Map<Wait, number>>();
   #turns = 0;
 
@@ -177,6 +181,11 @@ export class Waits {
       if (isWanted) this.#place(first.turn, first.wait); // another wait has taken its signal
     }
     return 0;
+  }
+
+  /** Whether that result is the marker of a false guard. */
+  get isGuardNext(): boolean {
+    return this.nextNumber() !== 0 && this.#ready.first?.rank === BEFORE_ALL;
   }
 
   /** Hands over the result that {@link nextNumber} has found, and returns its wait. */
@@ -246,7 +255,9 @@ export class Waits {
   #place(turn: number, wait: Wait): void {
     const number = this.#numberOf(wait);
     if (number) {
-      this.#ready.push({ number, turn, wait });
+      const entry = wait instanceof Single ? this.closed.get(wait.key.id) : undefined;
+      const isFalseGuard = entry?.is_marker && entry.is_inserted && entry.outcome === "completed";
+      this.#ready.push({ number, rank: isFalseGuard ? BEFORE_ALL : number, turn, wait });
       return;
     }
     const keys = this.#keysOf(wait as Single);

@@ -90,7 +90,7 @@ export class Work {
   }
 }
 
-/** The marker behind `ctx.changed`. Its value is decided when the replay has caught up. */
+/** The marker behind `ctx.changed`. It is false if an earlier attempt has got past it. */
 export class Change extends Work {
   override readonly isNew = false;
 

@@ -9,7 +9,8 @@ import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.
 import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
 import { Caller } from "../durable/caller.js";
 import { failedNumber, unfitSignal } from "../durable/entries.js";
-import { hasHistory, Journal } from "../durable/journal.js";
+import { hasHistory } from "../durable/history.js";
+import { Journal } from "../durable/journal.js";
 import { stallOf } from "../durable/judge.js";
 import { type End, JOURNAL_LEVEL, type Link } from "../durable/link.js";
 import { Activity, type StepTry } from "../durable/scope.js";
@@ -24,17 +25,12 @@ import { completeAssignment, inputOf, isIncomplete, readJournal } from "./assign
 import { describe, messageOf } from "./failure_log.js";
 import { Folder, withoutData } from "./folder.js";
 import type { Around, Services } from "./services.js";
+import { reportOfStop, STOP_MESSAGES, type StopReason } from "./stops.js";
 
 const CANCEL_CHECK_MS = 250;
 const LEASE_CHECK_MS = 20;
 /** A handler that has made no journal call for so long is no longer followed, unless its type is known to make them. */
 const PROBE_MS = 1000;
-
-const STOP_MESSAGES = {
-  canceled: "the task was canceled, or has timed out",
-  timed_out: "the task exceeded its run timeout",
-  shut_down: "the worker is stopping",
-};
 
 /** One attempt of a task at a worker. */
 export class Attempt implements Link {
@@ -46,7 +42,7 @@ export class Attempt implements Link {
   phase: "waiting" | "running" | "ended" = "waiting";
   /** Whether it had ended when a new session did not keep it. */
   isLost = false;
-  stopReason: keyof typeof STOP_MESSAGES | undefined;
+  stopReason: StopReason | undefined;
   readonly #uploaded: FileRef[] = [];
   #abort: AbortController | undefined;
   #isInterrupted = false;
@@ -184,7 +180,7 @@ export class Attempt implements Link {
   }
 
   /** Asks the function to stop. The first reason counts. */
-  stop(reason: keyof typeof STOP_MESSAGES): void {
+  stop(reason: StopReason): void {
     if (this.stopReason || this.phase === "ended") return;
     this.stopReason = reason;
     this.#journal?.stop(new TaskStoppedError(STOP_MESSAGES[reason]));
@@ -286,9 +282,7 @@ export class Attempt implements Link {
 
   /** The report of a function that has ended because it was asked to. */
   stoppedReport(): Body {
-    if (this.stopReason === "shut_down") return { returned: { why: "the worker stopped", is_workers_cause: true } };
-    if (this.stopReason !== "timed_out") return { canceled: {} };
-    return { failed: { message: STOP_MESSAGES.timed_out, is_retryable: true, is_time_over: true } };
+    return reportOfStop(this.stopReason);
   }
 
   // The rest of Link
