@@ -8,6 +8,11 @@ type RetryIf = ((error: unknown) => boolean) | undefined;
 /** A `retryIf` that lists the errors to retry must not make these look intended. */
 const MISTAKES = [TypeError, ReferenceError, RangeError, SyntaxError];
 
+/** Whether an error is a plain programming mistake. */
+export function isMistake(error: unknown): boolean {
+  return MISTAKES.some((kind) => error instanceof kind);
+}
+
 /** The payload does not fit the code. For a run that has begun, the code has changed. */
 export class UnfitPayload extends TaskError {
   constructor(message: string) {
@@ -23,7 +28,7 @@ export function isBug(error: unknown, retryIf: RetryIf, depth = 0): boolean {
       return error.errors.some((part) => isBug(part, retryIf, depth + 1));
     }
     if (error instanceof TaskError || error instanceof TaskStoppedError || standsForEntry(error)) return false;
-    return !retryIf || MISTAKES.some((kind) => error instanceof kind) || Boolean(retryIf(error));
+    return !retryIf || isMistake(error) || Boolean(retryIf(error));
   } catch {
     return true;
   }

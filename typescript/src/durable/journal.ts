@@ -3,6 +3,7 @@
 import { TaskStoppedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Body } from "../reports/reporter.js";
+import { BranchErrors } from "./branch_errors.js";
 import { type Key, unfitSignal } from "./entries.js";
 import { Finale } from "./finale.js";
 import { Guards } from "./guards.js";
@@ -40,6 +41,7 @@ export class Journal {
   unwinding: Unwinding | undefined;
   readonly #judge: Judge;
   readonly #guards: Guards;
+  readonly #branchErrors: BranchErrors;
   /** What the function is waiting for. */
   readonly #roots = new Set<Wait>();
   readonly #queue = new Set<Work>();
@@ -76,6 +78,7 @@ export class Journal {
     this.#judge = judge;
     this.history = new History(page, Boolean(link.assignment.step_key_prefix), (...sign) => judge.mismatch(...sign));
     this.#guards = new Guards(this.history, this.ledger);
+    this.#branchErrors = new BranchErrors(link, page?.suspended_position ?? -1);
     this.tries = new Tries(link);
     this.#firstNewNumber = page?.first_new_number ?? 0;
     this.#horizon = link.services.replaysAlways ? this.ledger.knownNumber : Number.POSITIVE_INFINITY;
@@ -278,6 +281,7 @@ export class Journal {
   #turn(): void {
     this.#isScheduled = false;
     clearTimeout(this.#timer);
+    if (!this.#finale && !this.ending && this.#branchErrors.review(this.#progress.position)) return;
     if (this.#finale) this.#isFinishing ||= this.ending !== undefined || !this.#awaitsBranches(this.#finale);
     const finale = this.#isFinishing ? this.#finale : undefined;
     if (!this.ending && !finale?.isOver) this.#advance(finale);
@@ -461,7 +465,10 @@ export class Journal {
     const suspendsAt = this.#activeAt + patienceMs(this.link, this.ledger, awaiting, this.#activeAt);
     const isPatient = suspendsAt > performance.now();
     if (!isPatient && (finale || !this.#waitsForOutsideWork())) {
-      this.#suspend(awaiting);
+      const bug = this.#finale ? undefined : this.#branchErrors.report();
+      // A withheld result may still lead to a handler, and a cancel must get to its cleanup.
+      if (bug && !this.#isWithholding && !this.ledger.cancels(0)) this.bug(bug);
+      else this.#suspend(awaiting);
       return;
     }
     if (isPatient) this.#lookAgainAt(Math.min(suspendsAt, dueAt));

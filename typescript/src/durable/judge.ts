@@ -1,5 +1,6 @@
 // Decides what is a warning and what is a bug: changed code, outside work, and functions that have stalled.
 import type { TaskRef } from "../base/target.js";
+import { failureOf } from "../reports/failures.js";
 import { ADVICE, type History } from "./history.js";
 import type { Link } from "./link.js";
 import type { Job } from "./outside.js";
@@ -107,10 +108,19 @@ function patienceOf({ config }: TaskRef): number {
   return config.onChange === "strict" ? STRICT_PATIENCE_MS : PATIENCE_MS;
 }
 
+function causeOfStall({ activity }: Link, isCanceled: boolean): string {
+  const advice = "if the function awaits a promise that a branch resolves, race it with that branch's result";
+  const errors = [...activity.unhandled.values()];
+  if (errors.length > 0)
+    return `a branch that nobody is awaiting has thrown ${failureOf(errors[0]).message}; ${advice}`;
+  if (isCanceled) return `the task was canceled, but a cancel reaches only code that awaits a journal call; ${advice}`;
+  return "if it waits for a shared lock or limiter, a function that was suspended may still hold that";
+}
+
 /** What to say of a function that has neither made nor awaited a journal call for so long, if that is too long. */
-export function stallOf(task: TaskRef, idleMs: number): string | undefined {
-  const ms = patienceOf(task);
+export function stallOf(link: Link, idleMs: number, isCanceled: boolean): string | undefined {
+  const ms = patienceOf(link.task);
   if (idleMs < ms) return undefined;
-  const cause = "if it waits for a shared lock or limiter, a function that was suspended may still hold that";
+  const cause = causeOfStall(link, isCanceled);
   return `the function has neither made nor awaited a journal call for ${ms / 1000} s; ${cause}`;
 }

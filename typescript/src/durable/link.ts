@@ -37,6 +37,8 @@ export interface Link {
   interrupt(): void;
   /** Gives the function a new signal, so that the steps that undo its work can run. */
   renewAbortSignal(): void;
+  /** Ends the function as if it had thrown this. */
+  raise(error: unknown): void;
   /** Ends the attempt without the function, whose open promises then never settle. */
   abandon(): void;
 }

@@ -65,7 +65,7 @@ export class Attempt implements Link {
   #hasFailedForGood = false;
   #hasStalled = false;
   #checksCancelAt = 0;
-  #abandon: ((value: undefined) => void) | undefined;
+  #endCall: { resolve(value: undefined): void; reject(error: unknown): void } | undefined;
 
   constructor(
     readonly name: string,
@@ -193,7 +193,8 @@ export class Attempt implements Link {
     const { task, services } = this;
     const isStrict = task.config.onChange === "strict";
     if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
-      const stall = stallOf(task, now - Math.max(this.#invokedAt, this.#journal?.idleSince ?? 0));
+      const idleMs = now - Math.max(this.#invokedAt, this.#journal?.idleSince ?? 0);
+      const stall = stallOf(this, idleMs, this.#journal?.cancel !== undefined);
       if (!stall) return;
       this.#hasStalled = true;
       if (isStrict) this.journal.bug(stall);
@@ -348,7 +349,11 @@ export class Attempt implements Link {
   }
 
   abandon(): void {
-    this.#abandon?.(undefined);
+    this.#endCall?.resolve(undefined);
+  }
+
+  raise(error: unknown): void {
+    this.#endCall?.reject(error);
   }
 
   #needsPreparation(): boolean {
@@ -387,7 +392,7 @@ export class Attempt implements Link {
     this.#journal?.reopen();
     try {
       value = await new Promise((resolve, reject) => {
-        this.#abandon = resolve;
+        this.#endCall = { resolve, reject };
         this.#invoke(context).then(resolve, reject);
       });
     } catch (error) {
