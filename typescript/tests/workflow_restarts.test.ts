@@ -53,6 +53,50 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect([effects, log]).toEqual([["release"], ""]);
   });
 
+  test.each([undefined, "1d"] as const)("a listener with the timeout %s leaves later signals", async (timeout) => {
+    const taken = new Set<unknown>();
+    const run = await start(async (ctx) => {
+      void (async () => {
+        for (;;) taken.add(await ctx.signal("item", { timeout }));
+      })();
+      try {
+        await ctx.signal("full");
+        return ctx.restart(END);
+      } finally {
+        await ctx.step("flush", () => 1);
+        await ctx.shield(() => ctx.signal("confirm"));
+      }
+    });
+    await run.signal("item", 1);
+    await run.signal("full");
+    await run.signal("item", 2);
+    await run.waitUntilAsked("confirm");
+    await run.signal("item", 3);
+    await run.signal("confirm");
+    await run.result();
+    const moved = (await run.journal()).map(({ value }) => value);
+    expect([[...taken], moved, await run.logs()]).toEqual([[1], [2, 3], ""]);
+  });
+
+  test.each<[string, (ctx: Context, early: Promise<unknown>) => unknown]>([
+    ["a new wait", (ctx) => ctx.signal("confirm")],
+    ["an earlier wait", (_, early) => early],
+    [
+      "a loop that catches everything",
+      async (ctx) => {
+        for (;;) await ctx.signal("confirm").catch(() => {});
+      },
+    ],
+  ])("cleanup that awaits a signal in %s is told to use a shield", async (_, cleanUp) => {
+    const run = await start(async (ctx) => {
+      const early = ctx.signal("confirm");
+      await ctx.step("first", () => 1);
+      await ctx.restart(END).finally(() => cleanUp(ctx, early));
+    });
+    await reaches(run, "parked");
+    expect((await run.get()).status.journal?.parking?.message).toMatch(/signal confirm.*ctx.shield/);
+  });
+
   test("a restart that is not awaited takes effect at the return", async () => {
     expect(await restarts((ctx) => void ctx.restart(END))).toBe("");
   });

@@ -5,7 +5,7 @@ import { fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "./digest.js
 import { checkName, type Entry, Key, type Kind, withdrawal } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { JOURNAL_LEVEL } from "./link.js";
-import { Restart } from "./restart.js";
+import { Restart, SIGNAL_ADVICE } from "./restart.js";
 import type { Scope } from "./scope.js";
 import { REFUSALS_MAX } from "./unwinding.js";
 import { Never, Refused, Signal, Single, type Wait } from "./waits.js";
@@ -64,7 +64,7 @@ export class Caller {
   #calls = 0;
   /** Whether a plain task has restarted, and no call has been skipped since. */
   #warnsOfSkip = false;
-  /** How many calls were refused, by the journal's cancel, the function's end or the branch that refused them. */
+  /** How many calls were refused, by the cancel, end, restart or branch that refused them. */
   readonly #refusals = new Map<object, number>();
 
   constructor(readonly journal: Journal) {
@@ -91,7 +91,10 @@ export class Caller {
   beginRestart(report: Body): Promise<never> | undefined {
     const { journal } = this;
     this.scopeFor("restart");
-    if (journal.link.assignment.is_structured) return this.restart.begin(report);
+    if (journal.link.assignment.is_structured) {
+      this.#endSignalWaits();
+      return this.restart.begin(report);
+    }
     this.#warnsOfSkip = true;
     journal.leave("return", report);
     return undefined;
@@ -104,7 +107,8 @@ export class Caller {
     checkName(name);
     const what = `the ${kind === "timeout" ? "signal" : kind} ${name}`;
     const scope = this.scopeFor(what);
-    const refused = this.#refusal(scope, what);
+    const refused =
+      this.#refusal(scope, what) ?? (kind === "timeout" ? this.#refusalOfSignal(scope, name) : undefined);
     if (refused) return refused;
     const { origin } = journal;
     const wait = this.#waitFor(request, scope, origin);
@@ -144,6 +148,35 @@ export class Caller {
     return wait;
   }
 
+  /** Ends the unshielded waits for signals, so that their signals move to the next generation. */
+  #endSignalWaits(): void {
+    const { calls, waits, link } = this.journal;
+    for (const [wait, call] of calls) {
+      if (!(wait instanceof Signal) || wait.number || wait.isShielded || wait.isWithdrawn) continue;
+      // An open timeout would use up a cancel that nobody receives.
+      if (call.work.body.wait && wait.listeners.size > 0) call.cancel(link.activity.root);
+      waits.drop(wait, this.restart.endOfWait(wait.key.name));
+    }
+  }
+
+  /** What a new wait for a signal gives during a restart. */
+  #refusalOfSignal(scope: Scope, name: string): Wait | undefined {
+    const { journal, restart } = this;
+    if (scope.shield || !restart.isPending) return undefined;
+    const count = this.#countRefusal(restart);
+    const error = restart.endOfWait(name);
+    if (count === 1 && !journal.isReplaying) journal.link.reporter.log(`hive: ${error.message}`, "stderr");
+    if (count <= REFUSALS_MAX) return new Refused(error);
+    journal.bug(`a loop around the signal ${name} must not catch TaskCanceledError; ${SIGNAL_ADVICE}`);
+    return new Never();
+  }
+
+  #countRefusal(cause: object): number {
+    const count = (this.#refusals.get(cause) ?? 0) + 1;
+    this.#refusals.set(cause, count);
+    return count;
+  }
+
   /** What a call gives if it must start nothing. */
   #refusal(scope: Scope, what: string): Wait | undefined {
     const { journal } = this;
@@ -157,8 +190,7 @@ export class Caller {
     const end = scope.shield || cancel ? undefined : journal.unwinding;
     const cause = cancel ?? end ?? scope.branches.find(({ canceledFrom }) => [...canceledFrom].some(isReached));
     if (!cause) return undefined;
-    const count = (this.#refusals.get(cause) ?? 0) + 1;
-    this.#refusals.set(cause, count);
+    const count = this.#countRefusal(cause);
     if (count === 1 && !journal.isReplaying) {
       const why = end ? "the function has ended" : `${cancel ? "the task" : "its branch"} was canceled`;
       journal.link.reporter.log(`hive: ${what} does not start, because ${why}; cleanup needs ctx.shield`, "stderr");

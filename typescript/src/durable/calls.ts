@@ -261,7 +261,8 @@ export class DurableCalls {
    * Begins again under the same id, with an empty journal and this input. Signals that were not taken move over.
    *
    * Write `return ctx.restart(input)`. In a workflow, the `finally` blocks around it run first, and awaiting it throws
-   * {@link Restarting}. In a plain task it never settles, and later calls start nothing.
+   * {@link Restarting}. From the call on, only shielded waits take signals. In a plain task it never settles, and later
+   * calls start nothing.
    */
   restart(input?: unknown): Promise<never> {
     const { value, contentType = JSON_TYPE } = encode(input, "payload");

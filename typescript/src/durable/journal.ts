@@ -39,14 +39,14 @@ export class Journal {
   openShields = 0;
   /** Set once a structured function has ended for good. */
   unwinding: Unwinding | undefined;
+  /** The calls of a structured function. */
+  readonly calls = new Map<Wait, Cancelable>();
   readonly #judge: Judge;
   readonly #guards: Guards;
   readonly #branchErrors: BranchErrors;
   /** What the function is waiting for. */
   readonly #roots = new Set<Wait>();
   readonly #queue = new Set<Work>();
-  /** The calls of a structured function. */
-  readonly #calls = new Map<Wait, Cancelable>();
   /** The shielded steps and children that the finale has not taken yet. */
   readonly #shielded: Work[] = [];
   /** Results above this number are withheld, so that the function is replayed. */
@@ -116,7 +116,7 @@ export class Journal {
     this.#calledAt = performance.now();
     this.#hasWaits ||= key.kind !== "step";
     if (!work.isNew) this.#guards.add(work);
-    if (this.link.assignment.is_structured) this.#calls.set(wait, call);
+    if (this.link.assignment.is_structured) this.calls.set(wait, call);
     if (wait.isShielded && (key.kind === "step" || (key.kind === "call" && !work.isDetached)))
       this.#shielded.push(work);
     this.#wake();
@@ -297,8 +297,8 @@ export class Journal {
       // A cancel that the function has not met may have come during the unwinding, which a replay must repeat.
       const unwinds = this.link.assignment.is_structured && (finale.how === "cancel" ? !this.cancel : finale.finalAct);
       if (!unwinds) return finale.how === "cancel" && this.#roots.size > 0;
-      this.unwinding = new Unwinding(this.link, this.waits, this.#roots, this.#calls);
-      finale.settleSteps(this.#calls.values());
+      this.unwinding = new Unwinding(this.link, this.waits, this.#roots, this.calls);
+      finale.settleSteps(this.calls.values());
     }
     this.unwinding.cancelWaits();
     if (this.#roots.size > 0) return true;
@@ -374,8 +374,8 @@ export class Journal {
       }
       if (this.link.assignment.is_structured) this.takesCalls = false;
       finale.isJudged = true;
-      finale.settleSteps(this.#calls.values());
-      finale.settleChildren(this.#calls.values());
+      finale.settleSteps(this.calls.values());
+      finale.settleChildren(this.calls.values());
     }
     finale.addDuties(this.#shielded.splice(0));
     this.#catchUp();

@@ -1,5 +1,8 @@
 // The way from `ctx.restart` to the end of a structured function, on which its `finally` blocks run.
 import type { Body } from "../reports/reporter.js";
+import { withdrawal } from "./entries.js";
+
+export const SIGNAL_ADVICE = "after ctx.restart, only waits inside ctx.shield take signals";
 
 /** What a restart needs of its journal. The class Journal describes these members. */
 interface RestartJournal {
@@ -17,15 +20,30 @@ export class Restarting extends Error {
 export class Restart {
   #report: Body | undefined;
   #isThrown = false;
+  /** The names of the signals whose waits the restart has ended, by their errors. */
+  readonly #endedWaits = new WeakMap<object, string>();
 
   constructor(readonly journal: RestartJournal) {}
+
+  /** Whether the function is on its way from `ctx.restart` to its end. */
+  get isPending(): boolean {
+    return this.#report !== undefined;
+  }
+
+  /** The error of an unshielded wait for a signal. The new payload is fixed, so a signal that it took would be lost. */
+  endOfWait(name: string): Error {
+    const error = withdrawal(`the wait for the signal ${name}`);
+    error.message += `; ${SIGNAL_ADVICE}`;
+    this.#endedWaits.set(error, name);
+    return error;
+  }
 
   /**
    * Returns a promise that rejects only once it is awaited, so `return ctx.restart()` passes `catch` blocks by. Returns
    * undefined if the function ends where it stands, as a loop that catches everything must.
    */
   begin(report: Body): Promise<never> | undefined {
-    const isRepeated = this.#report !== undefined;
+    const isRepeated = this.isPending;
     this.#report = report;
     if (isRepeated) return void this.force("ctx.restart is called again before the function has ended");
     const reject = () => {
@@ -53,6 +71,8 @@ export class Restart {
   conclude(thrown: { error: unknown } | undefined): { error: unknown } | undefined {
     const isCaught = this.#isThrown && !thrown;
     const report = this.#take();
+    const signal = report && this.#endedWaits.get(thrown?.error as object);
+    if (signal) return void this.journal.bug(`the function still waits for the signal ${signal}, but ${SIGNAL_ADVICE}`);
     if (thrown && !(report && thrown.error instanceof Restarting)) return thrown;
     if (isCaught) this.journal.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
     else if (report) this.journal.leave("return", report);

@@ -31,8 +31,8 @@ export class Single extends Wait {
   entry: Entry | undefined;
   /** Whether the function has canceled it. */
   isWithdrawn = false;
-  /** Whether it ends as canceled, whatever becomes of its entry. */
-  isDropped = false;
+  /** The error that it ends with, whatever becomes of its entry. */
+  droppedWith: Error | undefined;
 
   /** Until the call is matched with an entry, `key` is one that no entry has. */
   constructor(
@@ -43,7 +43,7 @@ export class Single extends Wait {
   }
 
   value(): unknown {
-    if (this.isDropped) throw withdrawal(`the wait for the ${this.key.kind} ${this.key}`);
+    if (this.droppedWith) throw this.droppedWith;
     if (this.entry?.outcome === "canceled") throw new TaskStoppedError(this.entry.message || "the task was canceled");
     if (this.entry?.outcome === "withdrawn") {
       const { kind } = this.key;
@@ -159,8 +159,8 @@ export class Waits {
   }
 
   /** Ends a wait without a record. It ignores the entry, which may have closed by the time of a replay. */
-  drop(wait: Single): void {
-    wait.isDropped = true;
+  drop(wait: Single, error: Error = withdrawal(`the wait for the ${wait.key.kind} ${wait.key}`)): void {
+    wait.droppedWith = error;
     wait.number = AT_ONCE;
     this.#place(this.#turns++, wait);
   }
