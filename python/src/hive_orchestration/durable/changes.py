@@ -10,6 +10,8 @@ from ..messages.entries import SIGNAL, Entry, Key
 from .findings import MARKER, OUTSIDE, UNASKED, Finding
 from .ledger import Ledger
 from .rules import Rules
+from .waits import Agenda
+from .work import Work
 
 _NAMES_TOLD = 20
 _STRICT_ADVICE = (
@@ -19,11 +21,13 @@ _STRICT_ADVICE = (
 
 
 class Changes:
-    """The caller holds the journal's lock, and asks only when no recorded result is left to hand over."""
+    """The caller holds the journal's lock, and asks only when the code is at rest."""
 
     def __init__(self, ledger: Ledger, unasked: Mapping[Key, Entry], page: Mapping[str, Any], rules: Rules) -> None:
         self.has_lost_timer = False
         """A replayed result has won a race against a timer of the event loop."""
+        self.new_markers: list[Work] = []
+        """Those that may be false, and may not have closed."""
         self._ignores_copies = False
         self._ledger = ledger
         self._unasked = unasked
@@ -44,6 +48,16 @@ class Changes:
         if not self._unasked:
             return False
         return self._highest(of_markers=False) >= position or (is_marker and self._highest(of_markers=True) >= position)
+
+    def false_markers(self, agenda: Agenda | None) -> list[Work]:
+        """The new markers that are false and have not closed. Nothing on their agenda may overtake them."""
+        if not self.new_markers:
+            return []
+        unclosed = (work for work in self.new_markers if work.key not in self._ledger.closed)
+        self.new_markers = [
+            work for work in unclosed if work.is_inserted or self.is_inserted(work.call.position, is_marker=True)
+        ]
+        return [work for work in self.new_markers if work.agenda is agenda]
 
     def _highest(self, *, of_markers: bool) -> int:
         if of_markers not in self._ahead:

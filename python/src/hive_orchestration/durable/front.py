@@ -258,7 +258,7 @@ class Front:
                     shield.cut()
                 journal.wake()
                 raise Restarted(given)
-            journal.decide()
+            journal.changes.new_markers.clear()  # no later turn could start the work that they hold back
             taken = journal.take_work(driver.agenda if driver else None)  # such as a detached child
         journal.start(taken)
         journal.end("restarted", body, functools.partial(Restarted, given))

@@ -12,13 +12,14 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..context import TaskError
-from ..messages.entries import APPROVAL, CALL, SIGNAL, STEP, TIMEOUT, Key
+from ..messages.entries import APPROVAL, STEP, TIMEOUT, Key
 from .changes import Changes
 from .findings import USAGE, Finding, kind_text
 from .ledger import Ledger
 from .link import Link
 from .matching import Matcher
 from .outcomes import Restarted, Suspended
+from .patience import LINGER_SECONDS, patience
 from .places import in_step
 from .progress import Progress
 from .recorder import Recorder
@@ -31,8 +32,6 @@ from .work import WITHDRAW, Call, Work
 if TYPE_CHECKING:
     from ..context import Context
 
-_LINGER_SECONDS = 1.0  # how long a function may keep its slot while it only waits
-_SIGNAL_LINGER_SECONDS = 0.25
 _REFUSED_CALLS_MAX = 1000  # after a structured function has met its cancel
 _WARNINGS_MAX = 20
 
@@ -201,6 +200,8 @@ class Journal:
                 self._queue[key] = Work(self, call, WITHDRAW)
         elif call.work is not None and not self.is_recorded(key):
             self._queue[key] = call.work
+            if call.is_marker and self.rules.has_digests:
+                self.changes.new_markers.append(call.work)
 
     def withdraw(self, call: Call) -> None:
         """Cancels a call. Its entry closes when its work has ended."""
@@ -243,18 +244,17 @@ class Journal:
 
     def hand_over(self, agenda: Agenda) -> bool:
         """Gives the function its next result, if there is one."""
+        if self.changes.false_markers(agenda):
+            return False
+        is_guard = self.waits.is_guard_next(agenda)
         # Under "strict", no deferred call can receive a result, so all other calls may claim their entries first.
-        if (
-            self.matcher.deferred
-            and self.matcher.may_decide()
-            and not (self.rules.is_strict and self.waits.next_number(agenda))
-        ):
+        if self.matcher.deferred and not is_guard and not (self.rules.is_strict and self.waits.next_number(agenda)):
             self.decide()
         number = self.waits.next_number(agenda) if self.ending is None else 0
         if not number:
             return False
         # A running step prevents a suspension, and a structured function may need this result to cancel that step.
-        if number > self._horizon and not (self.running and self.rules.is_structured):
+        if number > self._horizon and not is_guard and not (self.running and self.rules.is_structured):
             self._is_withholding = True
             return False
         self.active_at = time.monotonic()
@@ -268,11 +268,12 @@ class Journal:
 
     def take_work(self, agenda: Agenda | None) -> list[Work]:
         """The work that may start now. The caller starts each, without the lock."""
-        if self.matcher.deferred and self.matcher.may_decide():
+        false_markers = [] if self.is_finishing else self.changes.false_markers(agenda)
+        if self.matcher.deferred and not false_markers:
             self.decide()
         if not self._queue or self.is_halted or self.ending is not None:
             return []
-        taken = self._due_work(agenda)
+        taken = [work for work in false_markers if work.key in self._queue] if false_markers else self._due_work(agenda)
         if self.unasked and not self._is_judged:
             taken = self._judged(taken)
         if self.is_dry and (unknown := [work for work in taken if self._ends_dry_run(work)]):
@@ -281,6 +282,8 @@ class Journal:
             return []
         if self.ending is not None or not taken:
             return []
+        if len(taken) > 1 and self.rules.has_digests:  # or a lost attempt could leave an entry that makes a guard false
+            taken.sort(key=lambda work: not work.call.is_marker)
         for work in taken:
             call = work.call
             del self._queue[call.wait.key]
@@ -329,7 +332,7 @@ class Journal:
         return due
 
     def _judged(self, due: list[Work]) -> list[Work]:
-        """What may start while entries are unasked. The branch behind a false marker may still ask for them."""
+        """What may start while entries are unasked. The branch behind a marker may still ask for them."""
         markers = [work for work in due if work.call.is_marker]
         if self.rules.has_digests and self.roots and not self.is_finishing:
             self._markers = [key for key in self._markers if key not in self.ledger.closed]
@@ -353,13 +356,13 @@ class Journal:
             if self.running and self.has_waits and any(_needs_news(wait) for wait in self.roots):
                 self.recorder.poll()
             return min(retries, default=None)
-        if self.link.is_local and self.is_threaded and self.active_at + _LINGER_SECONDS > now:
-            return self.active_at + _LINGER_SECONDS - now
+        if self.link.is_local and self.is_threaded and self.active_at + LINGER_SECONDS > now:
+            return self.active_at + LINGER_SECONDS - now
         keys, needs_all = (
             ([], False) if self._is_withholding else self.waits.awaited(list(self.roots), list(self._queue))
         )
         keys = [key for key in keys if key.kind != TIMEOUT or key in self.ledger.open or key in self.ledger.closed]
-        left = 0.0 if self._is_withholding else self.active_at + self._patience(keys, needs_all) - now
+        left = 0.0 if self._is_withholding else self.active_at + patience(self, keys, needs_all) - now
         if left <= 0 and hold is not None:
             left = hold() or 0.0
         if left > 0:
@@ -383,23 +386,6 @@ class Journal:
         if keys and self.has_shields and (shielded := self.waits.shielded_signals(list(self.roots))):
             body["shielded_signals"] = [key.json() for key in shielded]
         self.end("suspended", body)
-
-    def _patience(self, keys: list[Key], needs_all: bool) -> float:
-        """How long waiting in place is worth a slot."""
-        if self.link.is_local or self.ledger.is_cancel_pending:
-            return 0.0
-        if self.is_threaded:  # another thread may be between two steps
-            return _LINGER_SECONDS
-        if self.link.replays_always or self.context._assignment["spec"].get("limits"):
-            return 0.0
-        seconds = (min if needs_all else max)(map(self._patience_for, keys), default=0.0)
-        return 0.0 if not seconds or self.link.is_full() or self.link.is_draining() else seconds
-
-    def _patience_for(self, key: Key) -> float:
-        if key.kind == SIGNAL:
-            return _SIGNAL_LINGER_SECONDS
-        ends_soon = key.kind == CALL or self.ledger.due.get(key, math.inf) < self.active_at + _LINGER_SECONDS
-        return _LINGER_SECONDS if ends_soon else 0.0
 
     # ---- warnings, bugs and endings; these take the lock
 

@@ -159,6 +159,17 @@ class LoopDriver:
     def _has_nothing_to_hand_over(self, survey: Survey) -> bool:
         """Does what must precede new work. If this returns False, the driver is woken again."""
         journal, outside = self.journal, self._outside
+        if markers := journal.changes.false_markers(self.agenda):
+            may_become_true = journal.unasked and not all(marker.is_inserted for marker in markers)
+            return not (outside is not None and may_become_true and self._is_held(outside.hold(survey)))
+        if journal.waits.is_guard_next(self.agenda) and journal.hand_over(self.agenda):
+            self.wake()
+            return False
+        return self._has_no_result_left(survey)
+
+    def _has_no_result_left(self, survey: Survey) -> bool:
+        """The same, once no false guard holds up a branch."""
+        journal, outside = self.journal, self._outside
         if (self.guards.released and self.guards.deliver()) or (journal.restart and self._unwind_for_restart()):
             self.wake()
             return False

@@ -56,8 +56,6 @@ class Matcher:
         self.unasked: dict[Key, Entry] = {}
         """The entries that earlier attempts have asked for, and this one has not."""
         self.deferred: list[Call] = []
-        self._closed = ledger.closed
-        self._guards: deque[Call] = deque()
         self._rules = rules
         self._note = note
         self._names: dict[tuple[str, str], _Name] = {}
@@ -96,7 +94,6 @@ class Matcher:
             count = own
         elif call.is_marker:
             count = name.markers.popleft() if name.markers else name.new_count(own)
-            self._guards.append(call)
         else:
             earlier = name.equal.get(call.arguments, 0)
             name.equal[call.arguments] = earlier + 1
@@ -108,16 +105,6 @@ class Matcher:
                 self.deferred.append(call)
                 return
         self._give(call, name, count or name.new_count(own))
-
-    def may_decide(self) -> bool:
-        """Whether no branch is held up at a guard that is younger than the branch's entries."""
-        while self._guards and self._guards[0].wait.number:
-            self._guards.popleft()
-        return not (self.unasked and any(map(self._is_late, self._guards)))
-
-    def _is_late(self, guard: Call) -> bool:
-        entry = self._closed.get(guard.wait.key)
-        return bool(guard.wait.listeners) and (entry is None or bool(entry.fields.get("is_inserted")))
 
     def decide(self) -> list[tuple[Call, Key]]:
         """Gives the deferred calls their keys. Returns each with the key that it had meanwhile."""

@@ -1,7 +1,8 @@
 """What a function waits for, and the order in which results reach it.
 
 A function must see the same results in the same order when it runs live and when it is replayed. So a result is
-handed over only while the function waits for it, and the lowest journal number always goes first.
+handed over only while the function waits for it, and the lowest journal number always goes first. Only the marker
+of a false guard goes before that, because the code that wrote the journal did not wait there.
 """
 
 from __future__ import annotations
@@ -142,12 +143,22 @@ class Waits:
         """The number of the result whose turn it is, or 0."""
         while agenda.ready:
             number, turn, wait = agenda.ready[0]
+            if wait.listeners and number == _BEFORE_ALL:
+                return self._number_of(wait)
             if wait.listeners and self._number_of(wait) == number:
                 return number
             heapq.heappop(agenda.ready)
             if wait.listeners:  # another wait has taken its signal
                 self._place(turn, wait, agenda)
         return 0
+
+    def is_guard_next(self, agenda: Agenda) -> bool:
+        """Whether it is the turn of a false guard's marker."""
+        while agenda.ready and agenda.ready[0][0] == _BEFORE_ALL:
+            if agenda.ready[0][2].listeners:
+                return True
+            heapq.heappop(agenda.ready)
+        return False
 
     def hand_over(self, agenda: Agenda) -> Optional[Entry]:
         """Hands over the result that :meth:`next_number` has found, or announces that it is a cancel. Returns its
@@ -163,7 +174,7 @@ class Waits:
             if entry.key.kind == SIGNAL and entry.outcome != CANCELED:
                 self.signals_taken[entry.key.name] = entry.key.ordinal
         heapq.heappop(agenda.ready)
-        self._settle(wait, number)
+        self._settle(wait, self._number_of(wait) if number == _BEFORE_ALL else number)
         return entry
 
     def keys_of(self, wait: Single) -> tuple[Key, ...]:
@@ -219,6 +230,9 @@ class Waits:
     def _place(self, turn: int, wait: Wait, agenda: Agenda) -> None:
         number = self._number_of(wait)
         if number:
+            entry = self._closed.get(wait.key) if type(wait) is Single else None
+            if entry is not None and entry.fields.get("is_inserted") and entry.is_marker and entry.outcome != CANCELED:
+                number = _BEFORE_ALL
             heapq.heappush(agenda.ready, (number, turn, wait))
         elif isinstance(wait, Single):
             for key in (*self.keys_of(wait), FIRST_CANCEL) if isinstance(wait, Signal) else (wait.key,):
@@ -244,6 +258,7 @@ class Waits:
 
 
 _AT_ONCE = -1  # the number of an empty group
+_BEFORE_ALL = -2  # the place of a false guard on an agenda
 
 
 class _Membership:
