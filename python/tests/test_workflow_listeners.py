@@ -4,9 +4,11 @@ import asyncio
 
 import pytest
 from durable_scene import only_async, scene, stop  # noqa: F401 - a fixture
+from test_workflow_local import dry
 from waiting_for import SECONDS
 
-from hive_orchestration import Worker
+from hive_orchestration import Worker, workflow
+from hive_orchestration.durable import stalls
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -47,3 +49,90 @@ def test_a_later_signal_does_not_overtake_false_guards(scene, kind, replay_alway
     scene.work(replay_always=replay_always)
     run.signal("return")
     assert (run.result(SECONDS), scene.notes()) == ([100, [False, False]], ["100", "amended"])
+
+
+async def fail(error):
+    raise error
+
+
+@only_async
+@replays
+def test_a_signal_that_does_not_fit_a_listener_is_rejected(scene, replay_always):
+    @scene.workflow
+    async def account(ctx):
+        async def listen():
+            while True:
+                await ctx.step("book", scene.note, await ctx.signal("deposit", result_type=int))
+
+        _listener = asyncio.create_task(listen())  # noqa: RUF006 - the function's end cancels it
+        return await ctx.signal("close")
+
+    run = account.submit()
+    for value in (1, "x", 3):
+        run.signal("deposit", value)
+    scene.work(replay_always=replay_always)
+    scene.wait_note("3")
+    run.signal("close", "closed")
+    assert (run.result(SECONDS), scene.notes()) == ("closed", ["1", "3"])
+
+
+def handling_late(error):
+    async def function(ctx):
+        await ctx.step("reserve", int)
+        branch = asyncio.create_task(fail(error))
+        await ctx.signal("go")
+        await ctx.sleep("settle", 0.01)
+        await asyncio.gather(branch, return_exceptions=True)
+        return "handled"
+
+    return function
+
+
+@only_async
+def test_a_mistake_in_an_unawaited_branch_parks_the_run_that_waits(scene):
+    function = scene.workflow(handling_late(KeyError("price")))
+    scene.work()
+    run = function.submit()
+    message = "KeyError: 'price'; if that is expected, catch it inside the branch"
+    assert message in scene.wait_parked(run)
+    assert message in Worker(tasks=[function]).rehearse()[0].messages[0]
+
+
+@only_async
+@pytest.mark.parametrize("error", [ValueError, KeyError])
+def test_another_error_of_a_branch_is_logged_once_and_can_be_handled_later(scene, error):
+    function = scene.workflow(handling_late(error()), no_retry_on=(KeyError,))
+    scene.work(replay_always=True)
+    run = function.submit()
+    scene.wait_suspended(run)
+    run.signal("go")
+    assert (run.result(SECONDS), scene.log(run).count("nobody is awaiting")) == ("handled", 1)
+
+
+@pytest.mark.parametrize("way", ["all", "gather", "wait"])
+def test_a_mistake_in_a_branch_that_is_awaited_with_others_is_left_to_the_function(way):
+    @workflow
+    async def function(ctx):
+        tasks = [asyncio.create_task(fail(KeyError())), asyncio.create_task(ctx.signal("go"))]
+        await {
+            "all": lambda: ctx.all(tasks, return_exceptions=True),
+            "gather": lambda: asyncio.gather(*tasks, return_exceptions=True),
+            "wait": lambda: asyncio.wait(tasks),
+        }[way]()
+
+    run = dry(function)
+    assert (run.findings, run.next) == ((), ("go",))
+
+
+@only_async
+def test_a_stall_names_the_error_of_a_branch(scene, monkeypatch):
+    @scene.workflow
+    async def function(ctx):
+        branch = asyncio.create_task(fail(ValueError("sold out")))
+        await ctx.step("reserve", int)
+        monkeypatch.setattr(stalls, "STRICT_WAIT_SECONDS", 0)
+        await asyncio.Event().wait()
+        await branch
+
+    scene.work()
+    assert "a branch has raised ValueError: sold out" in scene.wait_parked(function.submit())

@@ -60,9 +60,9 @@ def watch(context: Context, *, has_begun: bool = False) -> None:
             branches.add(task)
 
 
-def tasks_of(context: Context) -> list[asyncio.Task[Any]]:
+def tasks_of(context: Context, loop: asyncio.AbstractEventLoop | None = None) -> list[asyncio.Task[Any]]:
     """The function's tasks, without some that have ended well."""
-    factory = asyncio.get_running_loop().get_task_factory()
+    factory = (loop or asyncio.get_running_loop()).get_task_factory()
     branches = factory.by_owner.get(id(context)) if isinstance(factory, _Factory) else None
     return [] if branches is None else branches.tasks
 

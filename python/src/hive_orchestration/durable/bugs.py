@@ -9,6 +9,17 @@ from ..context import TaskError, TaskStoppedError
 from .outcomes import Restarted
 from .values import failed_number, members_of
 
+_MISTAKES = (
+    NameError,
+    UnboundLocalError,
+    AttributeError,
+    TypeError,
+    KeyError,
+    IndexError,
+    ZeroDivisionError,
+    AssertionError,
+)
+
 
 class Fate(enum.Enum):
     """What follows for a task from the exception that ends its function."""
@@ -16,6 +27,13 @@ class Fate(enum.Enum):
     FINAL = enum.auto()
     RETRIED = enum.auto()
     PARKED = enum.auto()
+
+
+def is_mistake(failure: BaseException, foreseen: tuple[type[BaseException], ...] | type[BaseException]) -> bool:
+    """Whether an exception is a plain programming mistake, which the function is unlikely to handle later."""
+    if isinstance(failure, foreseen):
+        return False
+    return type(failure) in _MISTAKES or any(is_mistake(member, foreseen) for member in members_of(failure))
 
 
 def is_bug(failure: BaseException, foreseen: tuple[type[BaseException], ...] | type[BaseException]) -> bool:

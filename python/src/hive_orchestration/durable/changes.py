@@ -32,7 +32,7 @@ class Changes:
         self._ledger = ledger
         self._unasked = unasked
         self._rules = rules
-        self._suspended_position: int = page.get("suspended_position", -1)
+        self.suspended_position: int = page.get("suspended_position", -1)
         self._lost_after_number: int = page.get("lost_after_number", -1)
         self._ahead: dict[bool, list[Entry]] = {}
 
@@ -43,7 +43,7 @@ class Changes:
         otherwise stop it for ever."""
         if not self._rules.has_digests:
             return bool(self._unasked)
-        if self._suspended_position >= position:
+        if self.suspended_position >= position:
             return True
         if not self._unasked:
             return False

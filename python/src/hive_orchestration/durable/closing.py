@@ -45,7 +45,7 @@ class Closing:
             if self.failure is None and self._journal.rules.is_structured and is_wanted:
                 self.failure = error
             else:
-                self._journal.warn(f"nobody has handled the error of a branch: {_text_of(error)}")
+                self._journal.warn(f"nobody has handled the error of a branch: {text_of(error)}")
 
     def begin(self, *, has_branches: bool = False) -> bool:
         """Returns False if the task is parked. Everything then stays as it is for the fixed code."""
@@ -53,9 +53,7 @@ class Closing:
         if self.failure is not None and self._fate_of(self.failure) is Fate.PARKED:
             journal.is_halted = journal.is_finishing = True
             if journal.running:
-                journal.warn(
-                    f"the run is parked when its running steps have ended, because of {_text_of(self.failure)}"
-                )
+                journal.warn(f"the run is parked when its running steps have ended, because of {text_of(self.failure)}")
         elif journal.unasked and journal.rules.is_strict and (has_branches or journal.is_threaded):
             self._excuse_other_branches()
         journal.is_closing = journal.rules.is_structured or journal.has_shields
@@ -101,7 +99,7 @@ class Closing:
         failure = self.failure
         if failure is None:
             return "restarts" if self._journal.restart else "returns"
-        return f"fails with {_text_of(failure)!r:.200}" if self._is_foreseen_end(failure) else ""
+        return f"fails with {text_of(failure)!r:.200}" if self._is_foreseen_end(failure) else ""
 
     def _is_foreseen_end(self, failure: BaseException) -> bool:
         if isinstance(failure, TaskError):
@@ -149,6 +147,7 @@ def _is_own_work(call: Call) -> bool:
     return call.wait.key.kind in (STEP, CALL) and not call.is_detached
 
 
-def _text_of(failure: BaseException) -> str:
+def text_of(failure: BaseException) -> str:
+    """An exception as a task's message shows it."""
     message: str = failure_report(failure, "", None)["message"]
     return message

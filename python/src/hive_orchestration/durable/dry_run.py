@@ -84,7 +84,7 @@ def dry_run(
     guard beyond the last entry is not answered."""
     page = assignment.get("journal", {})
     context = _SilentContext({"spec": {}, **assignment})
-    rules = Rules.of(assignment, function.durable)._replace(has_level=True, parks=False)
+    rules = Rules.of(assignment, function.durable)._replace(has_level=True, parks=False, foreseen=function.no_retry_on)
     journal = Journal(context, _DryLink(page), {**page, "last_number": 0}, rules)
     journal.is_dry, journal.stops_at_guards = True, stops_at_guards
     variables = contextvars.copy_context()

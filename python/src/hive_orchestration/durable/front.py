@@ -305,6 +305,14 @@ class Front:
             with suppress(RuntimeError):  # the loop is closed
                 main.get_loop().call_soon_threadsafe(self._wake_driver)
 
+    def cause_of_stall(self) -> str:
+        """Why an async function may be stuck, or an empty text. For any thread."""
+        with self.journal.lock:
+            causes = [driver.errors.cause_of_stall() for driver in self._drivers.values()]
+        if causes and self.journal.progress.has_met_cancel:
+            causes.append("the task was canceled, and the function may wait for a branch that the cancel has ended")
+        return next(filter(None, causes), "")
+
     def _wake_driver(self) -> None:
         if (driver := self._driver()) is not None:
             driver.wake()
@@ -316,6 +324,8 @@ class Front:
             journal.end("restarted", journal.restart.report, functools.partial(Restarted, journal.restart.payload))
         journal.log_warnings()
         failure, withdrawn = closing.failure, closing.last_withdrawn
+        if journal.ending is not None:
+            failure = journal.ending[1].get("failure", failure)
         if isinstance(failure, asyncio.CancelledError) and withdrawn is not None and not journal.ledger.canceled_number:
             return values.withdrawal(withdrawn).with_traceback(failure.__traceback__)
         return failure

@@ -64,7 +64,8 @@ class Journal:
         """The calls that the function's end may have to await or cancel."""
         self.findings: list[Finding] = []
         self.ending: tuple[str, Mapping[str, Any]] | None = None
-        """The kind and body of the report that ends the attempt, whatever the function does from now on."""
+        """The kind and body of the report that ends the attempt, whatever the function does from now on. With an
+        empty kind, the attempt ends as if the function had raised the body's ``failure``."""
         self.restart: Restart | None = None
         """A restart that waits for unfinished work."""
         self.is_closing = False
@@ -86,7 +87,7 @@ class Journal:
         self._warnings: deque[str] = deque()
         self._horizon = self.ledger.known_number if link.replays_always else math.inf
         self._refused_calls = 0
-        self._is_withholding = self._is_judged = self._has_taken_work = False
+        self.is_withholding = self._is_judged = self._has_taken_work = False
         self._has_heeded_cancel = self.ledger.canceled_number > 0
 
     # ---- for the function's calls
@@ -255,7 +256,7 @@ class Journal:
             return False
         # A running step prevents a suspension, and a structured function may need this result to cancel that step.
         if number > self._horizon and not is_guard and not (self.running and self.rules.is_structured):
-            self._is_withholding = True
+            self.is_withholding = True
             return False
         self.active_at = time.monotonic()
         if (entry := self.waits.hand_over(agenda)) is not None:
@@ -326,7 +327,7 @@ class Journal:
             elif work.agenda not in (None, agenda) or (ledger.due.get(key, 0.0) > now and not is_ended_at_once):
                 continue
             elif is_draining and key.kind == STEP and not (call.is_marker or call.is_withdrawn):
-                self._is_withholding = True
+                self.is_withholding = True
             else:
                 due.append(work)
         return due
@@ -337,7 +338,7 @@ class Journal:
         if self.rules.has_digests and self.roots and not self.is_finishing:
             self._markers = [key for key in self._markers if key not in self.ledger.closed]
             self._markers += [work.key for work in markers]
-            if self._markers or self._is_withholding:
+            if self._markers or self.is_withholding:
                 return markers
         if len(markers) == len(due):
             return due
@@ -359,10 +360,10 @@ class Journal:
         if self.link.is_local and self.is_threaded and self.active_at + LINGER_SECONDS > now:
             return self.active_at + LINGER_SECONDS - now
         keys, needs_all = (
-            ([], False) if self._is_withholding else self.waits.awaited(list(self.roots), list(self._queue))
+            ([], False) if self.is_withholding else self.waits.awaited(list(self.roots), list(self._queue))
         )
         keys = [key for key in keys if key.kind != TIMEOUT or key in self.ledger.open or key in self.ledger.closed]
-        left = 0.0 if self._is_withholding else self.active_at + patience(self, keys, needs_all) - now
+        left = 0.0 if self.is_withholding else self.active_at + patience(self, keys, needs_all) - now
         if left <= 0 and hold is not None:
             left = hold() or 0.0
         if left > 0:

@@ -26,7 +26,7 @@ class Leftovers:
         """``tasks``: the unfinished branches."""
         self._journal = journal
         self._waiters = {task: _waiter_of(task) for task in tasks}
-        self._awaited = {part for waiter in self._waiters.values() for part in _parts_of(waiter)}
+        self._awaited = {part for waiter in self._waiters.values() for part in parts_of(waiter)}
         inner = set(self._waiters.values())
         self._outermost = [task for task in self._waiters if task not in inner and self._is_exposed(task)]
         self._canceled: set[asyncio.Task[Any]] = set()
@@ -63,10 +63,11 @@ def _waiter_of(task: asyncio.Task[Any]) -> object:
     return getattr(task, "_fut_waiter", None)
 
 
-def _parts_of(waiter: object) -> Iterator[object]:
+def parts_of(waiter: object) -> Iterator[object]:
+    """A future, and the members of the ``gather`` or race that it may be."""
     yield waiter
     for child in getattr(waiter, "_children", ()):
-        yield from _parts_of(child)
+        yield from parts_of(child)
 
 
 def _passes_outcome(waiter: object, branches: Container[object]) -> bool:

@@ -9,6 +9,7 @@ from typing import Any
 from ..context import current
 from ..messages.entries import STEP
 from . import branches
+from .branch_errors import BranchErrors
 from .closing import Closing
 from .findings import described
 from .journal import Journal
@@ -33,6 +34,7 @@ class LoopDriver:
         self.journal = journal
         self.loop = loop
         self.agenda = Agenda(self.wake, self._spread_cancel)
+        self.errors = BranchErrors(journal, self._all_tasks)
         self.guards = Guards(self.wake)
         self.is_spreading_cancel = False
         self.main: asyncio.Task[Any] | None = None
@@ -138,6 +140,8 @@ class LoopDriver:
         self._rounds = 0
         self.is_spreading_cancel = False
         with journal.lock:
+            if self.main is not None and journal.rules.is_structured:
+                self.errors.review()
             is_live = journal.ending is None and not journal.is_finishing
             is_postponed = is_live and not self._has_nothing_to_hand_over(survey)
             taken = [] if is_postponed else journal.take_work(self.agenda)
@@ -146,8 +150,7 @@ class LoopDriver:
             return
         with journal.lock:
             if journal.ending is None and not self._is_scheduled:
-                hold = None if self._outside is None else functools.partial(self._outside.hold, survey)
-                self._look_again_after(journal.idle(hold))
+                self._look_again_after(journal.idle(functools.partial(self._before_suspension, survey)))
             is_quiet = not journal.busy
         journal.log_warnings()
         if journal.ending is not None:
@@ -155,6 +158,16 @@ class LoopDriver:
         is_over = journal.is_finishing or journal.ending is not None
         if is_quiet and is_over and self._finished is not None and not self._finished.done():
             self._finished.set_result(None)
+
+    def _before_suspension(self, survey: Survey) -> float | None:
+        """Returns the seconds for which outside work postpones it."""
+        seconds = None if self._outside is None else self._outside.hold(survey)
+        if seconds is None and self.main is not None and self.journal.rules.is_structured:
+            self.errors.report()
+        return seconds
+
+    def _all_tasks(self) -> list[asyncio.Task[Any]]:
+        return list(filter(None, (self.main, *branches.tasks_of(self.journal.context, self.loop), *self._tasks)))
 
     def _has_nothing_to_hand_over(self, survey: Survey) -> bool:
         """Does what must precede new work. If this returns False, the driver is woken again."""

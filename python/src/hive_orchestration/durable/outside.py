@@ -154,7 +154,7 @@ def _outside_wait_of(task: Any) -> str:
     waiter = task._fut_waiter
     if any(map(_is_thread_job, getattr(waiter, "_children", None) or (waiter,))):
         return "a thread job"
-    for frame in _frames_of(task) if type(waiter) is asyncio.Future else ():
+    for frame in frames_of(task) if type(waiter) is asyncio.Future else ():
         module, function = frame.f_globals.get("__name__", ""), frame.f_code.co_name
         if module.startswith(_IO_MODULES):
             return "an I/O request"
@@ -173,7 +173,8 @@ def _is_thread_job(future: Any) -> bool:
     return any(getattr(callback, "__qualname__", "") == _THREAD_JOB_CALLBACK for callback, _ in callbacks or ())
 
 
-def _frames_of(task: Any) -> Iterator[FrameType]:
+def frames_of(task: Any) -> Iterator[FrameType]:
+    """The frames in which a task waits, from the outermost one."""
     awaited = task.get_coro()
     while (frame := getattr(awaited, "cr_frame", None) or getattr(awaited, "gi_frame", None)) is not None:
         yield frame

@@ -27,6 +27,7 @@ class Recorder:
         self.misfit: Key | None = None
         """A signal that did not fit its type, until the function makes another call. Records must not mark it as taken,
         or the node could no longer reject it."""
+        self.has_had_misfit = False
         self._journal = journal
         self._name = name_of({"task_id": journal.context.task_id, "attempt": journal.context.attempt})
         self._told_signals: dict[str, int] = {}
@@ -35,7 +36,7 @@ class Recorder:
 
     def note_misfit(self, signal: Key) -> None:
         """Sets :attr:`misfit`."""
-        self.misfit = signal
+        self.misfit, self.has_had_misfit = signal, True
 
     def send(self, work: Work, body: Mapping[str, Any], *, is_quiet: bool = False, blocks: bool = False) -> None:
         """Records the opening or the end of busy work. Raises TypeError, ValueError or RecursionError for what JSON

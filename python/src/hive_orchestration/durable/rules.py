@@ -25,6 +25,8 @@ class Rules(NamedTuple):
     """Mistakes that release 1.1.0 let pass are errors, such as a signal that does not fit its ``result_type``."""
     keeps_limits: bool = False
     """The task has limits, and keeps them while it waits."""
+    foreseen: tuple[type[BaseException], ...] | type[BaseException] = ()
+    """The function's ``no_retry_on``."""
 
     @classmethod
     def of(cls, assignment: Mapping[str, Any], options: DurableOptions) -> Rules:

@@ -78,7 +78,8 @@ class Stalls:
             return
         watched.has_warned = True
         limit = STRICT_WAIT_SECONDS if is_bug else WAIT_SECONDS
-        message = f"the function has neither made nor awaited a journal call for {limit:g} s: {_ADVICE}"
+        cause = "" if journal is None else run._durable.cause_of_stall()
+        message = f"the function has neither made nor awaited a journal call for {limit:g} s: {cause or _ADVICE}"
         if journal is None and not is_bug:  # a journal would change how the task is canceled
             in_background("hive-stalls", lambda: run.log(f"hive: {message}", "stderr"))
         elif run in self._runs:

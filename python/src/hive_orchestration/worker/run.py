@@ -268,9 +268,8 @@ class Run(Context):
 
         page = self._assignment.get("journal", {})
         link, options = self._new_link(), self.function.durable
-        journal = Journal(
-            self, link, page, Rules.local(options) if link.is_local else Rules.of(self._assignment, options)
-        )
+        rules = Rules.local(options) if link.is_local else Rules.of(self._assignment, options)
+        journal = Journal(self, link, page, rules._replace(foreseen=self.function.no_retry_on))
         self.function.has_used_journal = self.function.may_use_journal = True
         watch_for_stalls(self)
         front = self._durable = Front(journal, self.function.signature, self.thread_id)
