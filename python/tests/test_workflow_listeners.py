@@ -1,6 +1,7 @@
 """Branches that listen for signals in the background, beside guards, errors and restarts."""
 
 import asyncio
+from contextlib import suppress
 
 import pytest
 from durable_scene import only_async, scene, stop  # noqa: F401 - a fixture
@@ -136,3 +137,78 @@ def test_a_stall_names_the_error_of_a_branch(scene, monkeypatch):
 
     scene.work()
     assert "a branch has raised ValueError: sold out" in scene.wait_parked(function.submit())
+
+
+@only_async
+@replays
+@pytest.mark.parametrize("way", ["left", "joined", "canceled", "stubborn", "branch"])
+def test_a_listener_leaves_its_signals_to_the_next_generation_after_a_restart(scene, way, replay_always):
+    @scene.workflow
+    async def function(ctx, items=None):
+        if items is not None:
+            return [*items, await ctx.signal("item")]
+        taken = []
+
+        async def listen():
+            while True:
+                with suppress(asyncio.CancelledError if way == "stubborn" else ()):
+                    taken.append(await ctx.signal("item", timeout=3600))
+
+        async def restart():
+            try:
+                await ctx.step("work", int)
+                ctx.restart(items=taken)
+            finally:
+                with ctx.shield():
+                    await ctx.step("flush", scene.note, "restarting")
+                    await ctx.signal("confirm")
+                if way == "canceled":
+                    listener.cancel()
+                if way in ("joined", "canceled"):
+                    await asyncio.wait([listener])
+
+        listener = asyncio.create_task(listen())
+        return await (asyncio.gather(listener, restart()) if way == "branch" else restart())
+
+    run = function.submit()
+    run.signal("item", 1)
+    scene.work(replay_always=replay_always)
+    scene.wait_note("restarting")
+    run.signal("item", 2)
+    run.signal("confirm")
+    assert run.result(SECONDS) == [1, 2]
+
+
+def test_the_cleanup_of_a_restart_needs_a_shield_to_wait_for_a_signal(scene):
+    @scene.workflow
+    def function(ctx):
+        yield ctx.step("work", int)
+        try:
+            ctx.restart()
+        finally:
+            yield ctx.signal("confirm")
+
+    scene.work()
+    assert "inside ctx.shield()" in scene.wait_parked(function.submit())
+
+
+@pytest.mark.parametrize("way", ["listener", "helper", "after a branch"])
+def test_the_cleanup_also_needs_a_shield_if_a_branch_waits_or_restarts(way):
+    @workflow
+    async def function(ctx):
+        async def confirm():
+            await ctx.signal("confirm")
+
+        async def restart():
+            ctx.restart()
+
+        listener = asyncio.create_task(confirm())
+        try:
+            await (asyncio.gather(restart()) if way == "after a branch" else restart())
+        finally:
+            if way == "helper":
+                await asyncio.gather(confirm(), return_exceptions=True)
+            else:
+                await (listener if way == "listener" else confirm())
+
+    assert "inside ctx.shield()" in dry(function).findings[-1].message

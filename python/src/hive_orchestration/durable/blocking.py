@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from typing import Any
+from typing import Any, NoReturn
 
 from ..context import TaskStoppedError
 from ..messages.entries import STEP
@@ -11,6 +11,7 @@ from .closing import Closing
 from .handles import Handle
 from .journal import Journal
 from .outside import GEVENT_TIMEOUT_TEXT, is_outer_gevent_timeout
+from .restarts import NEEDS_SHIELD, StructuredRestart, branch_here
 from .waits import Agenda, CancelReached, Wait
 from .work import Call, Work
 
@@ -113,11 +114,21 @@ def _drive(journal: Journal, wait: Wait, call: Call | None) -> None:
         journal.log_warnings()
 
 
+def _end_barred_wait(journal: Journal, restart: StructuredRestart) -> NoReturn:
+    if restart.is_cleanup_here():
+        journal.misuse(NEEDS_SHIELD)
+    journal.check_call("result of another entry")
+    restart.ended_waits[branch_here()] += 1
+    raise TaskStoppedError
+
+
 def _next_work(journal: Journal, wait: Wait, agenda: Agenda, changed: threading.Condition) -> list[Work]:
     """Waits until there is work for this thread. Returns none once ``wait`` has its result."""
     with changed:
         while not wait.number:
             journal.raise_if_over()
+            if isinstance(journal.restart, StructuredRestart) and journal.waits.is_barred(wait):
+                _end_barred_wait(journal, journal.restart)
             if journal.hand_over(agenda):
                 continue
             if taken := journal.take_work(agenda):

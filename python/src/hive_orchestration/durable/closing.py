@@ -11,6 +11,7 @@ from ..messages.entries import CALL, FAILED, STEP
 from ..reports.failures import failure_report
 from .bugs import Fate
 from .journal import Journal
+from .restarts import NEEDS_SHIELD, StructuredRestart
 from .values import failed_number
 from .waits import Agenda, Group, Wait
 from .work import Call
@@ -50,6 +51,10 @@ class Closing:
     def begin(self, *, has_branches: bool = False) -> bool:
         """Returns False if the task is parked. Everything then stays as it is for the fixed code."""
         journal = self._journal
+        is_cut = isinstance(journal.restart, StructuredRestart) and journal.restart.has_cut_cleanup(self.failure)
+        if is_cut and not journal.ledger.canceled_number:
+            journal.misuse(NEEDS_SHIELD)
+            return False
         if self.failure is not None and self._fate_of(self.failure) is Fate.PARKED:
             journal.is_halted = journal.is_finishing = True
             if journal.running:

@@ -247,6 +247,7 @@ class Front:
             if is_finished_later and rules.is_structured:
                 if journal.restart is None:
                     journal.restart = restart = StructuredRestart(body, given, self._thread)
+                    journal.waits.is_restarting = True
                     restart.unreached |= driver.branches() if driver else set()
                 elif isinstance(journal.restart, StructuredRestart) and journal.restart.origin == branch_here():
                     journal.misuse("the function calls ctx.restart twice; it must not catch Restarted")
@@ -295,7 +296,7 @@ class Front:
         journal = self.journal
         with journal.lock:
             journal.rules, journal.restart = Rules(), None
-            journal.is_closing = journal.is_finishing = False
+            journal.is_closing = journal.is_finishing = journal.waits.is_restarting = False
             journal.agendas -= {driver.agenda for driver in self._drivers.values()}
             self._drivers.clear()
 

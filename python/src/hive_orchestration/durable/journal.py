@@ -212,6 +212,8 @@ class Journal:
         call.position = self.progress.position
         if isinstance(call.wait, Signal):
             call.wait.is_withdrawn = True
+            if self.waits.is_restarting:  # the wait has ignored its entry so far
+                self.waits.note_closed(call.wait.key)
         if call.wait.key.kind != STEP:
             self.add_work(call)
         elif call.work is not None and call.work in self.running:

@@ -17,7 +17,7 @@ from .leftovers import Leftovers
 from .outcomes import Restarted, Suspended
 from .outside import OutsideWork
 from .pending import Pending
-from .restarts import StructuredRestart
+from .restarts import NEEDS_SHIELD, StructuredRestart
 from .shields import Guards, Shield, shield_here
 from .turns import Survey, turns_of
 from .waits import Agenda
@@ -25,6 +25,7 @@ from .waits import Agenda
 _ROUNDS_MAX = 1000  # code that spins on sleep(0) never comes to rest
 _BLIND_ROUNDS = 50  # for event loops that do not show what is ready to run
 _UNWIND_SECONDS = 1.0
+_ENDED_WAITS_MAX = 100  # of a listener that swallows its cancels during a restart
 
 
 class LoopDriver:
@@ -69,6 +70,8 @@ class LoopDriver:
             with journal.lock:
                 if isinstance(journal.restart, StructuredRestart):
                     journal.restart.note_caller()
+                    if journal.waits.is_barred(pending.wait) and journal.restart.is_cleanup_here(self.main):
+                        journal.misuse(NEEDS_SHIELD)
                 journal.add_root(pending.wait, pending.resolve, self.agenda)
             self.wake()
 
@@ -326,7 +329,9 @@ class LoopDriver:
         restart = self.journal.restart
         assert restart is not None
         if isinstance(restart, StructuredRestart):
-            unwound = self._reach_branches(restart)
+            had_canceled_main = restart.has_canceled_main
+            if not (unwound := self._reach_branches(restart)):
+                return restart.has_canceled_main != had_canceled_main or self._end_listeners(restart)
         else:
             unwound = [pending for pending, shield in self._listening.items() if restart.stops_caller(shield)]
             self._cancel_main_soon()
@@ -334,6 +339,24 @@ class LoopDriver:
             self.withdraw(pending)
             pending.reject(Restarted(restart.payload))
         return bool(unwound)
+
+    def _end_listeners(self, restart: StructuredRestart) -> bool:
+        """Cancels the unshielded waits for signals. Returns whether there were any.
+
+        While a restarting branch can go on, they only take no signal. Their cancel could otherwise reach the function
+        through a ``gather``, ahead of the restart."""
+        if self._closing is not None and not self._awaits_cleanup:  # the function's end cancels them
+            return False
+        barred = [pending for pending in self._listening if self.journal.waits.is_barred(pending.wait)]
+        is_stuck = len(barred) == len(self._listening)
+        if not (is_stuck or restart.is_spreading or self.main in (None, restart.origin)):
+            return False
+        restart.ended_waits.update({pending.listener for pending in barred})
+        for pending in barred:
+            self.withdraw(pending)
+            if restart.ended_waits[pending.listener] <= _ENDED_WAITS_MAX:
+                pending.reject(asyncio.CancelledError())
+        return bool(barred)
 
     def _reach_branches(self, restart: StructuredRestart) -> list[Pending]:
         """The waits that the restart ends now."""

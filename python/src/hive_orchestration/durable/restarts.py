@@ -3,15 +3,25 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import sys
 import threading
+from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
 from ..base.running_loop import running_loop
+from ..context import TaskStoppedError
 from .outcomes import Restarted
 from .shields import Shield
 from .values import members_of
+
+NEEDS_SHIELD = (
+    "the cleanup after ctx.restart waits for a signal, but signals now go to the next generation;"
+    " to take one, make that call inside ctx.shield()"
+)
+
+_in_cleanup: contextvars.ContextVar[object] = contextvars.ContextVar("hive_restart", default=None)
 
 
 class Restart:
@@ -42,6 +52,21 @@ class StructuredRestart(Restart):
         self.unreached: set[object] = set() if self.origin == main_thread else {main_thread}
         """The tasks and threads that are still to be unwound."""
         self.has_canceled_main = False
+        self.ended_waits: Counter[object] = Counter()
+        """How many waits for signals the restart has ended in each branch."""
+        self._main_thread = main_thread
+        _in_cleanup.set(self)
+
+    def is_cleanup_here(self, main: object = None) -> bool:
+        """Whether the caller has restarted, was started by such code, or is the function that the restart has unwound.
+        ``main``: the task of an async function."""
+        here = branch_here()
+        is_unwound = here == (main or self._main_thread) and self.is_spreading and here not in self.unreached
+        return is_unwound or _in_cleanup.get() is self
+
+    def has_cut_cleanup(self, failure: BaseException | None) -> bool:
+        """Whether the function has failed because its cleanup has awaited a listener that the restart has ended."""
+        return bool(self.ended_waits) and isinstance(failure, (asyncio.CancelledError, TaskStoppedError))
 
     @property
     def is_spreading(self) -> bool:

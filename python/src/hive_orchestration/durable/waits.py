@@ -112,6 +112,16 @@ class Waits:
         self._watching: dict[Key, dict[tuple[Wait, Agenda], int]] = {}
         self._turns = itertools.count()
         self.signals_taken: dict[str, int] = {}
+        self.is_restarting = False
+        """A structured function has fixed its next payload, so only shielded waits take signals."""
+
+    def is_barred(self, wait: Wait) -> bool:
+        """Whether the wait, or a member of it, is for a signal that the restart keeps for the next generation."""
+        if not self.is_restarting or wait.number:
+            return False
+        if isinstance(wait, Group):
+            return any(map(self.is_barred, wait.members))
+        return isinstance(wait, Signal) and not (wait.is_shielded or wait.is_withdrawn)
 
     def listen(self, wait: Wait, listener: Callable[[Wait], None], agenda: Agenda) -> None:
         """Calls ``listener`` when the result has its turn on ``agenda``, also if it was handed over before."""
@@ -206,7 +216,7 @@ class Waits:
 
     def _deciding(self, waits: Iterable[Wait]) -> Iterator[Single]:
         for wait in waits:
-            if isinstance(wait, Single):
+            if isinstance(wait, Single) and not self.is_barred(wait):
                 yield wait
             elif isinstance(wait, Group):
                 # A group that needs all its members cannot end before the last one, so the others need not wake it.
@@ -215,7 +225,7 @@ class Waits:
     def _entry_of(self, wait: Single) -> Optional[Entry]:
         if not isinstance(wait, Signal):
             return self._closed.get(wait.key)
-        found = [self._closed[key] for key in self.keys_of(wait) if key in self._closed]
+        found = [self._closed[key] for key in self.keys_of(wait) if key in self._closed and not self.is_barred(wait)]
         cancel = self._closed.get(FIRST_CANCEL)
         if cancel is not None and cancel.number > wait.seen_number and not wait.is_shielded:
             found.append(cancel)
