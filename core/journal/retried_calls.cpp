@@ -1,5 +1,7 @@
 #include "core/journal/retried_calls.hpp"
 
+#include <string>
+
 #include "core/journal/call_results.hpp"
 #include "core/records/retry_scope.hpp"
 #include "core/tables/scans.hpp"
@@ -15,6 +17,21 @@ bool has_entry_of_kind(const table_reader& tables, journal_id journal, v1::Journ
   return row && row->starts_with(prefix.view());
 }
 
+/// Whether someone other than its parent has signaled the child or answered it. Another child would not get that again.
+bool has_outside_input(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& child) {
+  const journal_id journal = journal_of(id, child);
+  const std::string parent = to_string(task_id{child.parent().task_id()});
+  bool is_found = false;
+  scan_closed(tables, journal, 0, [&](const closed_entry& closed) {
+    const v1::JournalKey::Kind kind = closed.key.kind();
+    is_found = (kind == v1::JournalKey::KIND_SIGNAL || kind == v1::JournalKey::KIND_APPROVAL) &&
+               closed.outcome == v1::JournalEntry::OUTCOME_COMPLETED &&
+               require_entry(tables, journal, closed.key).by() != parent;
+    return !is_found;
+  });
+  return is_found;
+}
+
 /// Even a failed or open step may have used its key, and another child would have other keys.
 bool has_child_begun(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& child) {
   if (child.is_plan_parent()) return true;
@@ -25,7 +42,8 @@ bool has_child_begun(const table_reader& tables, std::uint64_t id, const v1::Tas
   // A restart or a retry of its own may have removed its steps.
   if (child.journal().generation() != 0 || (child.has_rerun() && child.run().is_fixed())) return true;
   return has_entry_of_kind(tables, journal_of(id, child), v1::JournalKey::KIND_STEP) ||
-         has_entry_of_kind(tables, journal_of(id, child), v1::JournalKey::KIND_CALL);
+         has_entry_of_kind(tables, journal_of(id, child), v1::JournalKey::KIND_CALL) ||
+         has_outside_input(tables, id, child);
 }
 
 }  // namespace

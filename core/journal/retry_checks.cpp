@@ -37,7 +37,8 @@ std::string name_next_entry(const retry_scope& scope, std::uint32_t failed_numbe
   std::uint64_t bytes = 0;
   scan_closed(scope.tables, scope.journal, failed_number, [&](const closed_entry& closed) {
     const v1::JournalEntry entry = require_entry(scope.tables, scope.journal, closed.key);
-    if (entry.position() >= failed_number) name = " with " + describe_key(closed.key);
+    if (entry.position() >= failed_number && closed.outcome != v1::JournalEntry::OUTCOME_WITHDRAWN)
+      name = " with " + describe_key(closed.key);
     bytes += entry_overhead_bytes + size_of(entry);
     return name.empty() && bytes < journal_page_bytes;
   });
