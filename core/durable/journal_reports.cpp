@@ -1,5 +1,6 @@
 // The reports of durable functions: records, suspensions and restarts.
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -110,6 +111,37 @@ void drop_unnamed_files(v1::TaskSpec& spec) {
   files.erase(std::remove_if(files.begin(), files.end(), is_unnamed), files.end());
 }
 
+/// Whether a workflow's next round could meet its pending cancel. One that makes only shielded calls never would, and
+/// must not keep restarting until its grace period ends.
+bool passes_cancel_on(const open_journal& journal) {
+  if (!journal.status.run().is_structured() || !is_cancel_pending(journal.status)) return false;
+  bool is_exposed = false;
+  std::uint64_t bytes = 0;
+  scan_closed(journal.on.tables, journal.name(), 0, [&](const closed_entry& closed) {
+    const v1::JournalEntry entry = journal.require(closed.key);
+    is_exposed = !entry.is_shielded() && !entry.is_marker() && !find_untaken(journal, closed.key) &&
+                 closed.outcome != v1::JournalEntry::OUTCOME_WITHDRAWN;
+    bytes += entry_overhead_bytes + size_of(entry);
+    return !is_exposed && bytes < untaken_bytes_max;
+  });
+  return is_exposed;
+}
+
+/// A restarted workflow stays begun, so that a cancel lets it undo its earlier rounds. As after a lost first attempt,
+/// the next lease chooses its options.
+void renew_workflow(const open_journal& journal) {
+  const auto stop = is_undoing(journal.status) ? std::optional{journal.summary().stop()} : std::nullopt;
+  const std::uint32_t level = journal.status.run().journal_level();
+  renew_journal(journal.on, journal.id, journal.status);
+  v1::RunOptions& run = *journal.status.mutable_run();
+  run.set_journal_level(level);
+  run.set_has_digests(true);
+  run.set_is_structured(true);
+  run.set_has_lost_attempt(true);
+  journal.summary().set_is_active(true);
+  if (stop) *journal.summary().mutable_stop() = *stop;
+}
+
 void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
   context& on = journal.on;
   v1::TaskSpec spec = require_spec_without_payload(on, journal.id);
@@ -123,7 +155,11 @@ void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
   }
   journal.status.set_failures(0);
   block(journal);
-  renew_journal(on, journal.id, journal.status);
+  if (journal.status.run().is_structured()) {
+    renew_workflow(journal);
+  } else {
+    renew_journal(on, journal.id, journal.status);
+  }
   emit_task(on, "task.restarted", journal.id, journal.status);
   wake(journal);
   store_status(on, journal.id, journal.status);
@@ -140,7 +176,7 @@ void end_attempt(const open_journal& journal, const v1::TaskReport& report) {
   }
   if (report.has_suspended()) {
     suspend(journal, report.suspended());
-  } else if (is_undoing(status)) {
+  } else if (is_undoing(status) && !passes_cancel_on(journal)) {
     return finish_task(on, journal.id, status, ending_of_undo(status));
   } else {
     restart(journal, report.restarted());

@@ -1,4 +1,4 @@
-"""What an operator's retry does with a workflow that went on after a failure, or whose child or cleanup failed."""
+"""What an operator's retry, cancel or restore does with a workflow, its children and its cleanup."""
 
 import asyncio
 import threading
@@ -200,3 +200,75 @@ def test_a_step_that_returns_after_the_cancel_of_another_is_recorded_as_complete
     may_return.set()
     assert scene.ended(run).state == "canceled"
     assert ("charge", "completed") in outcomes(run)
+
+
+def test_a_retry_does_not_replace_a_child_that_a_client_has_signaled(scene, rig):
+    @scene.workflow
+    def account(ctx):
+        scene.note(ctx.task_id)
+        return (yield ctx.signal("deposit")) + (yield ctx.signal("interest"))
+
+    @scene.workflow
+    def customer(ctx):
+        return (yield ctx.call(account))
+
+    scene.work()
+    run = customer.submit()
+    child = account.handle(eventually(scene.notes, "the child has begun")[0])
+    child.signal("deposit", 100)
+    child.wait_until_asked("interest")
+    child.cancel()
+    assert scene.ended(run).state == "failed"
+    assert f"retry {child.task_id} first" in refusal(rig, run.task_id)
+    rig.ctl("task", "retry", child.task_id)
+    child.signal("interest", 5)
+    assert scene.ended(child).state == "completed"
+    rig.ctl("task", "retry", run.task_id)
+    assert scene.ended(run).result == 105
+
+
+@pytest.mark.parametrize("moment", ["before", "after"])
+def test_a_cancel_around_a_restart_runs_the_cleanup(scene, rig, moment):
+    bank = Bank()
+
+    def charge(task_id):
+        bank.book("charge")
+        if moment == "before":
+            rig.ctl("task", "cancel", task_id)
+        else:
+            rig.ctl("queue", "pause", queue)
+
+    @scene.workflow
+    def subscription(ctx):
+        try:
+            yield ctx.step("remind", bank.book, "remind")
+            with ctx.shield():
+                yield ctx.step("charge", charge, ctx.task_id)
+            ctx.restart()
+        except CANCELS:
+            with ctx.shield():
+                yield ctx.step("release", bank.book, "release")
+            raise
+
+    queue = subscription.task_type
+    scene.work(queues=[queue])
+    run = subscription.with_options(queue=queue).submit()
+    if moment == "after":
+        eventually(lambda: rig.json("task", "journal", run.task_id)["journal"].get("generation"), "it has restarted")
+        run.cancel()
+        rig.ctl("queue", "resume", queue)
+    assert scene.ended(run).state == "canceled"
+    assert bank.booked == ["remind", "charge", "release"]
+
+
+def test_a_cancel_ends_a_workflow_that_only_shields_and_restarts(scene, rig):
+    @scene.workflow
+    def endless(ctx):
+        with ctx.shield():
+            yield ctx.step("cancel", rig.ctl, "task", "cancel", ctx.task_id)
+            yield ctx.step("charge", scene.note, "charge")
+        ctx.restart()
+
+    scene.work()
+    assert scene.ended(endless.submit()).state == "canceled"
+    assert scene.notes() == ["charge"]

@@ -60,6 +60,12 @@ TEST_CASE_METHOD(run_fixture, "the first record fixes a workflow's options until
 
   restart(id);
   act_as("old");
+  CHECK(take().empty());
+  act_as("plain");
+  CHECK_FALSE(take_one().is_structured());
+
+  restart(id);
+  act_as("old");
   CHECK(take_one().step_key_prefix().empty());
 }
 
