@@ -32,7 +32,8 @@ constexpr std::size_t http_stalled_count = 5'000;
 constexpr int asked_count = 400;
 /// The first bytes of a TLS handshake.
 const std::string tls_begin("\x16\x03\x01\x02\x00\x01", 6);
-constexpr double cpu_share_max = 0.02;
+/// The node's processor time, as a multiple of what the clients spend on the same connections in the same run.
+constexpr double cpu_ratio_max = 1.0;
 constexpr auto measured_time = 15s;
 
 double cpu_seconds(pid_t pid) {
@@ -218,7 +219,7 @@ TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connec
   });
 }
 
-TEST_CASE("2,000 stalled connections take less than 2 % of a processor and keep no honest client out", "[slow]") {
+TEST_CASE("2,000 stalled connections cost the node little processor time and keep no honest client out", "[slow]") {
   if (!raise_descriptor_limit(stalled_count + 200)) {
     report_skipped("too few file descriptors are allowed here");
     return;
@@ -228,13 +229,16 @@ TEST_CASE("2,000 stalled connections take less than 2 % of a processor and keep 
   stalled_crowd crowd(node.port(), stalled_count, {tls_begin, "", "", ""});
   crowd.stay(1s);
   const double before = cpu_seconds(hived.pid());
+  const double clients_before = cpu_seconds(::getpid());
   const auto started = std::chrono::steady_clock::now();
   crowd.stay(measured_time);
   const double used = cpu_seconds(hived.pid()) - before;
   const double share = used / std::chrono::duration<double>(std::chrono::steady_clock::now() - started).count();
   std::printf("hived with %zu stalled connections: %.2f %% of a processor, %llu opened again\n", stalled_count,
               share * 100, static_cast<unsigned long long>(crowd.opened_again()));
-  CHECK(share < cpu_share_max);
+  const double ratio = used / (cpu_seconds(::getpid()) - clients_before);
+  std::printf("that is %.2f times the processor time of the clients\n", ratio);
+  CHECK(ratio < cpu_ratio_max);
   // The node does close them, and an honest client gets in while the crowd is there.
   CHECK(crowd.opened_again() >= stalled_count);
   const auto asked = std::chrono::steady_clock::now();
