@@ -163,7 +163,7 @@ void check_retry_rows(const journal_subject& on) {
   if (!stop) return;
   on.expect(on.status.run().is_structured() && !on.status.journal().is_active(),
             "has the terms of a retry, but is no workflow that has ended or waits to begin");
-  on.expect(!stop || stop->first_number == 0 || is_closed_as(stop->first_number, v1::JournalEntry::OUTCOME_CANCELED),
+  on.expect(stop->first_number == 0 || is_closed_as(stop->first_number, v1::JournalEntry::OUTCOME_CANCELED),
             "has lost the entry that told it of its cancel");
 }
 
