@@ -169,8 +169,11 @@ class LoopDriver:
             self.errors.report()
         return seconds
 
+    def _branch_tasks(self) -> list[asyncio.Task[Any]]:
+        return [*branches.tasks_of(self.journal.context, self.loop), *self._tasks]
+
     def _all_tasks(self) -> list[asyncio.Task[Any]]:
-        return list(filter(None, (self.main, *branches.tasks_of(self.journal.context, self.loop), *self._tasks)))
+        return list(filter(None, (self.main, *self._branch_tasks())))
 
     def _has_nothing_to_hand_over(self, survey: Survey) -> bool:
         """Does what must precede new work. If this returns False, the driver is woken again."""
@@ -252,7 +255,7 @@ class LoopDriver:
         journal = self.journal
         self._awaits_cleanup &= not journal.rules.is_structured
         closing.add_branch_errors(self._branch_errors())
-        if not closing.begin(has_branches=bool(self._tasks or branches.tasks_of(journal.context))):
+        if not closing.begin(has_branches=bool(self._branch_tasks())):
             return False
         if journal.rules.is_structured and (tasks := self._unfinished()) and closing.is_final:
             if closing.failure is None:
@@ -282,8 +285,7 @@ class LoopDriver:
         return [pending for pending, shield in self._listening.items() if shield is None]
 
     def _unfinished(self) -> list[asyncio.Task[Any]]:
-        tasks = (*branches.tasks_of(self.journal.context), *self._tasks)
-        return [task for task in tasks if not task.done() and task is not self._closer]
+        return [task for task in self._branch_tasks() if not task.done() and task is not self._closer]
 
     def _warn_of_left_branches(self) -> None:
         """Canceling the loser of a race is expected. Canceling a branch that nobody has awaited may be a surprise."""
@@ -295,8 +297,7 @@ class LoopDriver:
                 return
 
     def _branch_errors(self) -> list[BaseException]:
-        tasks = (*branches.tasks_of(self.journal.context), *self._tasks)
-        unhandled = [task.exception() for task in tasks if branches.has_unhandled_error(task)]
+        unhandled = [task.exception() for task in self._branch_tasks() if branches.has_unhandled_error(task)]
         unhandled += self._leftovers.errors() if self._leftovers else ()
         return [error for error in unhandled if error is not None and not isinstance(error, Suspended)]
 
