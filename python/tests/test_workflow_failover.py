@@ -47,3 +47,37 @@ def test_a_parked_run_keeps_its_version_and_its_limit_when_the_leader_is_killed(
             new.report(completed={})
             assert new.claim()["task_id"] == second
         rig.check_tables()
+
+
+def test_a_retry_of_a_failed_cleanup_stays_canceled_when_the_leader_is_killed(tmp_path):
+    refund = entry_key("step", "refund")
+    with Cluster({"HIVE_WORKERS_GRACE_MS": "600000"}) as cluster:
+        leader = cluster.leader()
+        others = [node for node in cluster.nodes if node is not leader]
+        rig = Rig(others, tmp_path)
+        with closing(Connection(leader.url)) as api:
+            old = worker_of(api, "v1")
+            api.ask("CreateTasks", {"type": "order"})
+            before = old.claim()
+            run = before["task_id"]
+            old.record(entry_key("step", "charge"), step={"outcome": "completed", "value": 1})
+            rig.ctl("task", "cancel", run)
+            old.record(entry_key("step", "pack"), open={}, seen_number=1)
+            old.record(refund, step={"outcome": "failed"}, seen_number=2, is_shielded=True)
+            old.report(failed={"message": "the bank is down"}, journal={"failed_number": 3})
+            api.ask("CloseSession", session_id=old.id)
+        rig.ctl("task", "retry", run)
+
+        leader.kill()
+        rig.ctl("task", "create", "--type", "other")  # waits for the next leader
+        with closing(Connection(others[0].url)) as api:
+            new = worker_of(api, "v1")
+            assert new.claim()["step_key_prefix"] == before["step_key_prefix"]
+            new.record(refund, step={"outcome": "completed", "value": 1}, seen_number=2, is_shielded=True)
+            new.record(entry_key("step", "ship"), open={}, seen_number=4)
+            new.report(completed={})
+        assert run in rig.ctl("task", "list", "--state", "canceled")
+        entries = rig.json("task", "journal", run)["journal"]["entries"]
+        outcomes = {entry["key"]["name"]: entry["outcome"] for entry in entries}
+        assert outcomes == {"charge": "completed", "pack": "canceled", "refund": "completed", "ship": "canceled"}
+        rig.check_tables()
