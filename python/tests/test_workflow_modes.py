@@ -1,6 +1,8 @@
 """Workflows as plain and async functions, on threads and in child processes."""
 
 import asyncio
+import functools
+import inspect
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -49,6 +51,27 @@ def test_only_a_plain_task_passes_step_timeout_to_a_function_that_takes_any_keyw
     scene.work()
     assert run.result(SECONDS) == [given, given]
     assert scene.log(run).count("step_timeout is no time limit") == len(given)
+
+
+@pytest.mark.parametrize(("kind", "given"), [("task", HOUR), ("workflow", None)])
+def test_step_timeout_reaches_a_wrapper_as_it_would_any_other_function(scene, kind, given):
+    def inner():
+        pass
+
+    declaring = functools.wraps(inner)(lambda step_timeout=None: step_timeout)
+    taking_any = functools.wraps(inner)(lambda **keywords: keywords.get("step_timeout"))
+    disguised = functools.wraps(inner)(lambda **keywords: keywords.get("step_timeout"))
+    disguised.__signature__ = inspect.signature(inner)
+
+    def function(ctx):
+        received = {}
+        for index, wrapper in enumerate([declaring, taking_any, disguised, functools.partial(disguised)]):
+            received[index] = yield ctx.step("wrapped", wrapper, step_timeout=HOUR)
+        return list(received.values())
+
+    run = getattr(scene, kind)(function).submit()
+    scene.work()
+    assert run.result(SECONDS) == [HOUR, given, given, given]
 
 
 @in_all_modes

@@ -21,8 +21,7 @@ from ..files.renewal import renew_for_journal
 from ..messages.entries import APPROVAL, CALL, SLEEP, STEP, TIMEOUT, Key, check_name, derived_name
 from ..messages.exchange import encode, milliseconds
 from ..messages.specs import _names, _put_payload, _retry, _time_text
-from ..values.hints import signature_of
-from . import blocking, branches, groups, values
+from . import blocking, branches, groups, keywords, values
 from .blocking import Started
 from .bugs import Fate
 from .children import child_of
@@ -385,18 +384,14 @@ class Front:
     def _take_timeout(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
         """Removes ``step_timeout``, unless it goes to the function. Returns it in seconds; 0 for none."""
         journal = self.journal
-        try:
-            parameters = dict(signature_of(function).parameters)
-        except (TypeError, ValueError):  # many built-in functions have no signature
-            parameters = None
-        if parameters and "step_timeout" in parameters:
+        if keywords.declares(function, "step_timeout"):
             return 0.0
-        takes_any = parameters is None or any(one.kind is one.VAR_KEYWORD for one in parameters.values())
-        if takes_any and not (journal.rules.is_workflow or journal.rules.is_structured):  # as in release 1.1.0
+        is_plain = not (journal.rules.is_workflow or journal.rules.is_structured)
+        if is_plain and keywords.may_take_any(function):  # as in release 1.1.0
             if not self._has_passed_timeout and not journal.is_replaying:
                 self._has_passed_timeout = True
                 problem = f"step_timeout is no time limit for the step {name!r}, because it goes to the function"
-                journal.warn(f"{problem}; for a limit, use @workflow or a function without **kwargs")
+                journal.warn(f"{problem}; for a limit, use @workflow or an undecorated function without **kwargs")
             return 0.0
         return _timeout_seconds(kwargs.pop("step_timeout"))
 
