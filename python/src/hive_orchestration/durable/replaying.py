@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-import json
-import os
-from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Any, Callable
 
 from ..authoring.tasks import TaskFunction
-from ..errors import InvalidArgumentError
 from .dry_run import dry_run
 from .findings import EXCEPTION
 from .outcomes import DivergedError
+from .saved import page_of
 
 
 @dataclass(frozen=True)
@@ -48,20 +44,11 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
 
 
 def assignment_of(journal: Any, *, is_structured: bool = False) -> dict[str, Any]:
-    """The fields of an assignment that a saved journal decides. Raises InvalidArgumentError.
+    """The fields of an assignment that a saved journal decides. Raises as :func:`.saved.page_of`.
 
     ``is_structured`` applies to a bare list of entries, which does not say how its run began."""
-    if isinstance(journal, (str, os.PathLike)):
-        journal = json.loads(Path(journal).read_bytes())  # also reads UTF-16, and drops a byte order mark
-    page = getattr(journal, "summary", {})
-    if isinstance(journal, Mapping) and ("journal" in journal or "entries" in journal):
-        page = journal.get("journal", journal)
-        journal = page.get("entries", ())
-    if not isinstance(journal, Sequence) or not all(isinstance(one, Mapping) and "key" in one for one in journal):
-        raise InvalidArgumentError(
-            "must be a list of journal entries", field="journal", next_step="save one with hivectl task journal -o json"
-        )
-    if "step_key_prefix" not in page and any(one.get("digest") or one.get("is_marker") for one in journal):
+    page = page_of(journal)
+    if "step_key_prefix" not in page and any(one.get("digest") or one.get("is_marker") for one in page["entries"]):
         page = {"step_key_prefix": "replay/0", "is_structured": is_structured, **page}
     run = {name: page[name] for name in ("step_key_prefix", "is_structured") if name in page}
-    return {**run, "journal": {**page, "entries": journal}}
+    return {**run, "journal": page}

@@ -70,7 +70,7 @@ class Entry:
     def seconds_to_due(self, now: str) -> float | None:
         """How long until the wait ends or the next try is due, by the node's clock ``now``; None: it has no time."""
         due = self.fields.get("due_at")
-        return (_time_of(due) - _time_of(now)).total_seconds() if due and now else None
+        return (time_of(due) - time_of(now)).total_seconds() if due and now else None
 
 
 class SavedJournal(Items[Record]):
@@ -118,5 +118,6 @@ def with_later_pages(task_id: str, page: Mapping[str, Any]) -> Steps[Mapping[str
     return {**{name: first[name] for name in _FIRST_PAGE_FIELDS if name in first}, **page, "entries": entries}
 
 
-def _time_of(text: str) -> datetime:
+def time_of(text: str) -> datetime:
+    """Reads a time of the HTTP API. Raises ValueError."""
     return datetime.fromisoformat(text.replace("Z", "+00:00"))

@@ -1,0 +1,59 @@
+"""The errors of replay() for a malformed journal. Their classes are those of release 1.1.0."""
+
+import json
+
+import pytest
+
+from hive_orchestration import InvalidArgumentError
+from hive_orchestration.testing import replay
+
+KEY = {"kind": "step", "name": "a", "count": 1}
+ENTRY = {"key": KEY, "number": 1, "outcome": "completed"}
+
+
+def function(ctx):
+    return ctx.step("a", pytest.fail)
+
+
+@pytest.mark.parametrize(
+    ("content", "error", "cause"),
+    [
+        (None, FileNotFoundError, "No such file"),
+        (b"", json.JSONDecodeError, "not valid JSON"),
+        (b'{"entries":\n[', json.JSONDecodeError, "not valid JSON.*line 2"),
+        (b"\x80abc", UnicodeDecodeError, "not text"),
+    ],
+)
+def test_an_unreadable_file_is_named(tmp_path, content, error, cause):
+    path = tmp_path / "saved.json"
+    if content is not None:
+        path.write_bytes(content)
+    with pytest.raises(error, match=cause) as failure:
+        replay(function, path)
+    assert path.name in str(failure.value)
+
+
+@pytest.mark.parametrize(
+    ("journal", "error", "cause"),
+    [
+        ({}, ValueError, "must be a list of journal entries"),
+        ({"journal": None}, AttributeError, "journal must be an object"),
+        ({"entries": [], "suspended_position": "1"}, ValueError, "suspended_position must be a number"),
+        ([ENTRY, 1], ValueError, "entries[1] must be an object"),
+        ([{"key": "a"}], TypeError, "entries[0].key must be an object"),
+        ([{"key": {"kind": "step", "name": "a"}}], KeyError, "entries[0].key.count must be a number"),
+        ([{**ENTRY, "number": "1"}], TypeError, "entries[0].number must be a number"),
+        ([{"key": KEY, "due_at": "soon"}], ValueError, "entries[0].due_at must be a time"),
+        ([{**ENTRY, "key": {**KEY, "kind": "approval"}}], KeyError, "entries[0].value must be an object"),
+        ([{**ENTRY, "content_type": "image/png", "value": {"base64": "a"}}], ValueError, "entries[0].value does not"),
+    ],
+)
+def test_a_malformed_field_is_named(tmp_path, journal, error, cause):
+    path = tmp_path / "saved.json"
+    path.write_text(json.dumps(journal))
+    for saved, source in ((journal, "the journal"), (path, path)):
+        with pytest.raises(InvalidArgumentError) as failure:
+            replay(function, saved)
+        assert isinstance(failure.value, error)
+        assert f"{source} is malformed" in str(failure.value)
+        assert cause in str(failure.value)
