@@ -4,6 +4,7 @@ import asyncio
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import anyio
 import pytest
@@ -11,7 +12,7 @@ from durable_scene import in_all_modes, only_async, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Worker
-from hive_orchestration.durable import stalls
+from hive_orchestration.durable import outside, stalls
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -78,9 +79,9 @@ OUTSIDE = {
 
 
 @only_async
-@pytest.mark.parametrize("work", OUTSIDE)
-def test_a_suspension_and_a_replay_wait_for_outside_work(scene, work):
-    @scene.task(on_change="fail")
+@pytest.mark.parametrize(("work", "on_change"), [*((work, "fail") for work in OUTSIDE), ("sleep", "warn")])
+def test_a_suspension_and_a_replay_wait_for_outside_work(scene, work, on_change):
+    @scene.task(on_change=on_change)
     async def function(ctx):
         async def ask():
             await OUTSIDE[work]()
@@ -184,8 +185,8 @@ def test_a_timer_beside_a_call_parks_a_workflow_before_the_call_starts(scene, ra
 
 @only_async
 @races
-def test_a_plain_task_fails_before_a_replay_takes_the_other_side_of_a_race(scene, race):
-    @scene.task
+def test_a_lenient_workflow_fails_before_a_replay_takes_the_other_side_of_a_race(scene, race):
+    @scene.workflow(on_change="warn", on_bug="fail", structured=False)
     async def function(ctx):
         is_paid = await race(ctx, ctx.step("pay", scene.wait_note, "refund"))
         name = "ship" if is_paid else "refund"
@@ -199,6 +200,60 @@ def test_a_plain_task_fails_before_a_replay_takes_the_other_side_of_a_race(scene
     ended = scene.ended(handle)
     assert (ended.state, scene.notes()) == ("failed", ["refund"])
     assert "races a timer" in ended.message
+
+
+@only_async
+def test_a_plain_task_is_only_warned_when_a_replay_skips_a_reminder(scene):
+    @scene.task
+    async def function(ctx):
+        payment = ctx.step("pay", scene.wait_note, "reminded")
+        if not await against_sleep(ctx, payment):
+            await ctx.step("remind", scene.note, "reminded")
+        await payment
+        await ctx.signal("go")
+        await ctx.step("ship", scene.note, "shipped")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("go")
+    assert (scene.ended(handle).state, scene.notes()) == ("completed", ["reminded", "shipped"])
+    assert "races a timer" in scene.log(handle)
+
+
+async def with_watchdog(ctx, call):
+    watchdog = asyncio.get_running_loop().call_later(HOUR, asyncio.current_task().cancel)
+    await call
+    watchdog.cancel()
+
+
+async def with_deadline(ctx, call):
+    deadline = asyncio.create_task(asyncio.sleep(HOUR))
+    await ctx.first(call, deadline)
+    deadline.cancel()
+
+
+@only_async
+@pytest.mark.parametrize("limited", [with_watchdog, with_deadline])
+@pytest.mark.parametrize("edit", ["name", "argument", "guard"])
+def test_a_replay_of_an_edited_plain_task_does_not_wait_for_its_deadline(scene, monkeypatch, limited, edit):
+    monkeypatch.setattr(outside, "stalls", SimpleNamespace(WAIT_SECONDS=2 * HOUR))  # not for the shared watcher
+    edits = []
+
+    @scene.task
+    async def function(ctx):
+        await limited(ctx, ctx.step("kept", int))
+        if "guard" in edits:
+            await limited(ctx, ctx.changed("guard"))
+        await limited(ctx, ctx.step("new" if "name" in edits else "old", int, "argument" in edits))
+        return await ctx.signal("go")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    edits.append(edit)
+    handle.signal("go", "done")
+    assert handle.result(SECONDS) == "done"
 
 
 @only_async

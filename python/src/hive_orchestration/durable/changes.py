@@ -100,7 +100,8 @@ class Changes:
             return Finding(message, is_bug, MARKER), names
         if self.has_lost_timer:
             message += "; a journal call races a timer, which a replay cannot repeat, so use ctx.sleep instead"
-            return Finding(message, is_bug=True, kind=OUTSIDE), names
+            # A skipped reminder is harmless, and the journal cannot tell it from a skipped refund.
+            return Finding(message, not self._rules.is_plain, OUTSIDE), names
         if self._rules.is_strict:
             message += f"; {_STRICT_ADVICE}"
         return Finding(message, is_bug, UNASKED), names

@@ -164,7 +164,7 @@ class LoopDriver:
 
     def _before_suspension(self, survey: Survey) -> float | None:
         """Returns the seconds for which outside work postpones it."""
-        seconds = None if self._outside is None else self._outside.hold(survey)
+        seconds = None if self._outside is None else self._outside.hold(survey, delays_calls=False)
         if seconds is None and self.main is not None and self.journal.rules.is_structured:
             self.errors.report()
         return seconds

@@ -30,6 +30,7 @@ _TIMEOUT_CALLBACKS = (  # of asyncio's wait, wait_for, timeout and as_completed,
     "as_completed.<locals>._on_timeout",
     "_AsCompletedIterator._handle_timeout",
 )
+_GATHER_CALLBACK = "gather.<locals>._done_callback"
 _THREAD_JOB_CALLBACK = "_chain_future.<locals>._call_check_cancel"
 _IO_MODULES = (
     "asyncio.base_events",
@@ -77,8 +78,10 @@ class OutsideWork:
             )
             journal.note(Finding(message, is_bug=True, kind=OUTSIDE))
 
-    def hold(self, survey: Survey) -> float | None:
-        """The seconds after which to ask again, while outside work may still lead to journal calls; otherwise None."""
+    def hold(self, survey: Survey, *, delays_calls: bool = True) -> float | None:
+        """The seconds after which to ask again, while outside work may still lead to journal calls; otherwise None.
+
+        ``delays_calls``: the function's calls cannot proceed meanwhile, so they would miss a deadline of its own."""
         if self._has_given_up:
             return None
         timers = self._timers(survey)
@@ -86,6 +89,13 @@ class OutsideWork:
         if not timers and not what:
             self._began_at = 0.0
             return None
+        if delays_calls and self._journal.rules.is_plain:
+            timers = [timer for timer in timers if _is_gathered(_sleeper_of(timer))]
+            tasks = survey.waiting_tasks.get(self._owner, ())
+            waits = (_outside_wait_of(task, with_sleeps=_is_gathered(task)) for task in tasks)
+            what = next(filter(None, waits), "")
+            if not timers and not what:
+                return None
         is_strict, now = self._journal.rules.is_strict, time.monotonic()
         has_waited = self._began_at > 0
         self._began_at = self._began_at or now
@@ -149,7 +159,13 @@ def _sleeper_of(timer: Any) -> Any:
     return next((task for task in tasks if isinstance(task, asyncio.Task)), None)
 
 
-def _outside_wait_of(task: Any) -> str:
+def _is_gathered(task: Any) -> bool:
+    """Whether ``gather`` awaits this task, so that its sleep is a pause. Any other timer may be a deadline."""
+    callbacks = getattr(task, "_callbacks", None) or ()
+    return any(getattr(callback, "__qualname__", "") == _GATHER_CALLBACK for callback, _ in callbacks)
+
+
+def _outside_wait_of(task: Any, *, with_sleeps: bool = True) -> str:
     """What the task waits for, if that is outside work. Locks, queues and other tasks are not."""
     waiter = task._fut_waiter
     if any(map(_is_thread_job, getattr(waiter, "_children", None) or (waiter,))):
@@ -164,7 +180,7 @@ def _outside_wait_of(task: Any) -> str:
             if "Socket" in type(frame.f_locals.get("self")).__name__:
                 return "an I/O request"
         elif (module, function) == ("asyncio.tasks", "sleep") and not hasattr(task.get_loop(), "_scheduled"):
-            return "a timer"
+            return "a timer" if with_sleeps else ""
     return ""
 
 

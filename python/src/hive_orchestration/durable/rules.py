@@ -54,6 +54,11 @@ class Rules(NamedTuple):
         return self.on_change == "strict"
 
     @property
+    def is_plain(self) -> bool:
+        """Whether the function may have been written for release 1.1.0, so that changed code only causes warnings."""
+        return self.on_change == "warn" and not (self.is_workflow or self.is_structured)
+
+    @property
     def opens_steps(self) -> bool:
         """Whether each step has an entry before its body runs, so that changed code cannot overlook a lost one."""
         return self.has_level and (self.is_structured or self.on_change == "strict")
