@@ -11,9 +11,6 @@ from ..values.codec import plain
 _LOG_PIECE_MAX = 48 * 1024
 
 _encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=plain).encode
-# The same without its layers of Python, which cost more than the encoding of a small report. PyPy lacks it.
-_native_encoder = getattr(json.encoder, "c_make_encoder", None)
-_NATIVE_OPTIONS = (plain, vars(json.encoder)["encode_basestring"], None, ":", ",", False, False, False)
 
 
 def name_of(attempt: Mapping[str, Any]) -> str:
@@ -23,9 +20,7 @@ def name_of(attempt: Mapping[str, Any]) -> str:
 
 def to_json(value: Any) -> bytes:
     """Encodes a value, and uploads its files. Raises TypeError, ValueError or RecursionError unless it is JSON."""
-    if _native_encoder is None:
-        return _encode(value).encode()
-    return "".join(_native_encoder({}, *_NATIVE_OPTIONS)(value, 0)).encode()
+    return _encode(value).encode()
 
 
 def log_pieces(text: str) -> list[str]:
