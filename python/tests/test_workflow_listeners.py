@@ -100,6 +100,53 @@ def test_a_mistake_in_an_unawaited_branch_parks_the_run_that_waits(scene):
 
 
 @only_async
+@replays
+@pytest.mark.parametrize("way", ["raises", "returns"])
+def test_a_mistake_in_an_unawaited_branch_does_not_hold_up_a_cancel(scene, way, replay_always):
+    @scene.workflow
+    async def order(ctx):
+        await ctx.step("charge", int)
+        _branch = asyncio.create_task(fail(KeyError("price")))  # noqa: RUF006 - nobody awaits it
+        try:
+            await ctx.signal("close")
+        except asyncio.CancelledError:
+            with ctx.shield():
+                await ctx.signal("confirm")
+                ctx.start(ctx.step, "refund", scene.note, "refunded")
+            if way == "raises":
+                raise
+
+    scene.work(replay_always=replay_always)
+    run = order.submit()
+    scene.wait_parked(run)
+    run.cancel()
+    run.wait_until_asked("confirm", timeout=SECONDS)
+    run.signal("confirm")
+    assert (scene.ended(run).state, scene.notes()) == ("canceled", ["refunded"])
+
+
+@only_async
+def test_a_mistake_in_the_cleanup_of_a_branch_parks_a_canceled_run_that_returns(scene):
+    @scene.workflow
+    async def order(ctx):
+        async def saga():
+            try:
+                await ctx.signal("never")
+            finally:
+                raise KeyError("refund")
+
+        _branch = asyncio.create_task(saga())  # noqa: RUF006 - nobody awaits it
+        with suppress(asyncio.CancelledError):
+            await ctx.signal("close")
+
+    scene.work()
+    run = order.submit()
+    scene.wait_suspended(run)
+    run.cancel()
+    assert "refund" in scene.wait_parked(run)
+
+
+@only_async
 @pytest.mark.parametrize("error", [ValueError, KeyError])
 def test_another_error_of_a_branch_is_logged_once_and_can_be_handled_later(scene, error):
     function = scene.workflow(handling_late(error()), no_retry_on=(KeyError,))

@@ -34,6 +34,20 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     await expect(run.result()).rejects.toThrow("declined");
   });
 
+  test.each([
+    ["a failed step", 1, (ctx: Context) => ctx.step("refund", decline)],
+    ["a failed block", 1, async (ctx: Context) => await ctx.step("refund", decline)],
+    ["a mistake", 1, () => JSON.parse("{")],
+    ["a failure that the shield catches", 0, (ctx: Context) => ctx.step("refund", decline).catch(nameOf)],
+  ])("%s in the cleanup of a loser of Promise.race is logged %i times", async (_, times, cleanup) => {
+    const run = await start((ctx) => {
+      const loser = ctx.sleep("nap", "1d").finally(() => ctx.shield(() => cleanup(ctx)));
+      return Promise.race([loser, ctx.step("pay", () => 1)]);
+    });
+    expect(await run.result()).toBe(1);
+    expect((await run.logs()).match(/shielded work has failed/g) ?? []).toHaveLength(times);
+  });
+
   test("a detached child goes on, and a replay ignores its result", async () => {
     const seen = new Set<unknown>();
     const run = await start((ctx) => {

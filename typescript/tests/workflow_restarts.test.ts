@@ -75,7 +75,9 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     await run.signal("confirm");
     await run.result();
     const moved = (await run.journal()).map(({ value }) => value);
-    expect([[...taken], moved, await run.logs()]).toEqual([[1], [2, 3], ""]);
+    // The next generation returns at once.
+    const log = "hive: the function has returned, so its untaken signals are dropped: item (2)\n";
+    expect([[...taken], moved, await run.logs()]).toEqual([[1], [2, 3], log]);
   });
 
   test.each<[string, (ctx: Context, early: Promise<unknown>) => unknown]>([

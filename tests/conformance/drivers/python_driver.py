@@ -214,6 +214,9 @@ class Task:
     def do_throw(self, message: str) -> None:
         raise RuntimeError(message)
 
+    def do_mistake(self, message: str) -> None:
+        raise TypeError(message)
+
     def do_timer(self, milliseconds: int) -> Any:
         return asyncio.sleep(milliseconds / 1000)  # sleep-allowed: the action is a timer
 

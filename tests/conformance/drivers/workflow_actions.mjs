@@ -62,6 +62,9 @@ export function workflowActions(ctx, folder, handlers) {
     throw(message) {
       throw new Error(message);
     },
+    mistake(message) {
+      throw new TypeError(message);
+    },
     number: (name) => ctx.signal(name, { schema: integer }),
     timer: (ms) => sleep(ms),
   };

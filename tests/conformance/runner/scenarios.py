@@ -21,7 +21,7 @@ ACTIONS = {
     **dict.fromkeys(["changed", "note_key"], "digests"),
     **dict.fromkeys(["child", "start", "await", "first", "cancel", "id", "send"], "workflows"),
     **dict.fromkeys(["shield", "try", "linger", "throw", "number"], "workflows"),
-    **dict.fromkeys(["branch", "timer"], "branches"),
+    **dict.fromkeys(["branch", "timer", "mistake"], "branches"),
     "log": "logs",
     "progress": "progress",
     "items": "resources",

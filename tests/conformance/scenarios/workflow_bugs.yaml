@@ -95,6 +95,20 @@ scenarios:
       - *go
       - expect: {state: failed, message: {contains: sold out}}
 
+  - name: a mistake in an unawaited branch parks a workflow, and does not hold up its cancel
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - branch: {as: b, actions: [*first, {mistake: a typo}]}
+            - try: {actions: [{signal: never}], catch: [{shield: [*pause, *last]}]}
+      - expect: {parking: {contains: a typo}}
+      - request: [POST, "/tasks/${main}/cancel", {}]
+      - *suspended
+      - *go
+      - expect: {state: canceled, notes: [first, last]}
+      - check: {warnings: {lacks: no cleanup}}
+
   - name: a signal that was taken and then fails its schema is a bug
     steps:
       - submit: {as: workflow, actions: [{signal: amount}, *first, *pause]}

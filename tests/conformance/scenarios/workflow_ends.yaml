@@ -179,3 +179,46 @@ scenarios:
       - *retry
       - *confirm
       - expect: {state: completed, notes: [debit, last]}
+
+  - name: a workflow warns of a cancel that only an unawaited step has received
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - &hasty
+              try:
+                actions: [{start: {as: ship, action: {step: {name: ship, actions: [{note: began}, {wait: never}]}}}}]
+                catch: [{shield: [*refund]}]
+      - expect: {notes: [began]}
+      - &cancel {request: [POST, "/tasks/${main}/cancel", {}]}
+      - expect: {state: canceled, notes: [began, stopped], warnings: {contains: has run no cleanup}}
+
+  - name: a workflow also warns of a missed cancel when it is replayed and restarts
+    steps:
+      - submit: {as: workflow, actions: [*hasty, {shield: [*pause]}, {restart: true}, *last]}
+      - expect: {notes: [began]}
+      - *cancel
+      - expect: {reason: suspended, journal: {contains: step ship canceled}}
+      - *go
+      - expect: {state: canceled, notes: [began, stopped], warnings: {contains: has run no cleanup}}
+
+  - name: a workflow warns of the signals that its listener has not taken
+    steps:
+      - submit:
+          as: workflow
+          actions: [{branch: {as: listener, actions: [{number: item}, *nap, {number: item}]}}, *pause]
+      - request: [POST, "/tasks/${main}/signals/item", {value: lots}]
+      - expect: {reason: suspended, flags: [signal item rejected]}
+      - &item {request: [POST, "/tasks/${main}/signals/item", {value: 1}]}
+      - *item
+      - *item
+      - *go
+      - expect: {state: completed, warnings: {contains: "signals are dropped: item (2)"}}
+
+  - name: a workflow warns of no signal that a restart has moved
+    steps:
+      - submit: {as: workflow, actions: [*pause, {restart: true}, {signal: item}]}
+      - *item
+      - *go
+      - expect: {state: completed, result: [go, 1]}
+      - check: {warnings: {lacks: dropped}}

@@ -187,10 +187,19 @@ export class DurableCalls {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
     const { caller } = this.#source;
     const scope = caller.scopeForNew("ctx.shield");
-    const value = new Scope(scope.activity, scope, { isShield: true }).run(run);
-    if (!(value instanceof Promise)) return value;
-    caller.journal.openShields++;
-    return value.finally(() => caller.journal.openShields--) as Value;
+    const rethrow = (error: unknown): never => {
+      caller.journal.losses.noteShieldError(error);
+      throw error;
+    };
+    try {
+      const value = new Scope(scope.activity, scope, { isShield: true }).run(run);
+      if (value instanceof Pending) value.isResultOfShield = true;
+      if (!(value instanceof Promise)) return value;
+      caller.journal.openShields++;
+      return value.catch(rethrow).finally(() => caller.journal.openShields--) as Value;
+    } catch (error) {
+      return rethrow(error);
+    }
   }
 
   /**

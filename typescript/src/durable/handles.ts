@@ -10,6 +10,8 @@ import { Send } from "./work.js";
 /** The result of a journal call. The journal learns that the function waits for it when it is first awaited. */
 export class Pending<Value> implements Promise<Value> {
   readonly [Symbol.toStringTag] = "Promise";
+  /** Whether `ctx.shield` has returned it. The shield cannot use `catch`, which would count as awaiting. */
+  isResultOfShield = false;
   #promise: Promise<Value> | undefined;
 
   /** `source` is the call, or the members of a group. A call that has started nothing has none. */
@@ -32,7 +34,14 @@ export class Pending<Value> implements Promise<Value> {
     this.#promise ??= new Promise<Wait>((resolve) => {
       this.caller.scopeFor("for the result of another entry");
       this.caller.journal.addRoot(this.wait, resolve);
-    }).then((result) => result.value() as Value);
+    }).then((result) => {
+      try {
+        return result.value() as Value;
+      } catch (error) {
+        if (this.isResultOfShield) this.caller.journal.losses.noteShieldError(error);
+        throw error;
+      }
+    });
     return this.#promise.then(onValue, onError);
   }
 

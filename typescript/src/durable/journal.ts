@@ -11,6 +11,7 @@ import { History } from "./history.js";
 import { Judge } from "./judge.js";
 import { Ledger } from "./ledger.js";
 import type { End, Link } from "./link.js";
+import { Losses } from "./losses.js";
 import { patienceMs } from "./patience.js";
 import { Progress } from "./progress.js";
 import { Recorder } from "./recorder.js";
@@ -26,6 +27,7 @@ const OUTSIDE_LOOK_MS = 5;
 export class Journal {
   readonly ledger = new Ledger();
   readonly waits = new Waits(this.ledger.closed);
+  readonly losses = new Losses(this.waits);
   readonly recorder: Recorder = new Recorder(this);
   readonly history: History;
   readonly tries: Tries;
@@ -226,6 +228,7 @@ export class Journal {
 
   /** `Promise.all` passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup. */
   #endFunction(how: End, report?: Body, thrown?: { error: unknown }): void {
+    if (!this.#finale) this.losses.returnsUncanceled = !thrown && !this.cancel;
     this.#finale ??= new Finale(how, this.link, this.ledger, report, thrown);
     this.#isFinishing ||= this.#finale.how !== "cancel" && !this.link.assignment.is_structured;
     this.#wake();
@@ -317,6 +320,7 @@ export class Journal {
     if (finale && this.#busy === 0 && !this.#hasDuties) {
       if (this.openShields > 0 && finale.how !== "park" && this.#waitsForOutsideWork()) return;
       finale.conclude();
+      this.losses.report(finale);
       if (finale.report && !finale.raised) this.end(finale.report);
     } else if (!this.#isScheduled && finale?.how !== "park") {
       this.#idle(finale);

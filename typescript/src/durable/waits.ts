@@ -201,6 +201,17 @@ export class Waits {
     return wait;
   }
 
+  /** How many signals of each name have arrived and were not handed over. */
+  untakenSignals(): Map<string, number> {
+    const untaken = new Map<string, number>();
+    for (const entry of this.closed.values()) {
+      if (entry.key.kind !== "signal" || isSkipped(entry)) continue;
+      const { name, count } = Key.of(entry);
+      if (count > (this.signalsTaken.get(name) ?? 0)) untaken.set(name, (untaken.get(name) ?? 0) + 1);
+    }
+    return untaken;
+  }
+
   /** The entries to name in a suspension. The `retries` wake the function too. */
   awaited(roots: Wait[], retries: Key[]): Awaiting {
     const [only] = roots;

@@ -26,6 +26,12 @@ class BranchErrors:
         self._journal = journal
         self._tasks = tasks
         self._logged: set[object] = set()
+        self.before_cancel: list[BaseException] = []
+        """The errors that were unhandled when the function met its cancel."""
+
+    def note_cancel(self) -> None:
+        """Call before the function receives its cancel."""
+        self.before_cancel = list(self._unhandled().values())
 
     def review(self) -> None:
         """Call whenever the code is at rest. Ends the attempt if a branch's signal must be rejected."""
@@ -36,13 +42,15 @@ class BranchErrors:
             journal.end("", {"failure": error})
 
     def report(self) -> None:
-        """Call before a suspension. Logs new errors. A mistake is a bug, unless the function could go on at once."""
+        """Call before a suspension. Logs new errors. A mistake is a bug, unless the function could go on at once,
+        or a cancel must get to its cleanup."""
         journal = self._journal
+        must_go_on = journal.is_withholding or journal.ledger.is_cancel_pending or journal.ledger.canceled_number > 0
         for task, error in self._unawaited().items():
             if task not in self._logged:
                 self._logged.add(task)
                 journal.warn(f"{_TEXT} an error\n{traceback_of(error)}")
-            if is_mistake(error, journal.rules.foreseen) and not journal.is_withholding:
+            if is_mistake(error, journal.rules.foreseen) and not must_go_on:
                 journal.misuse(f"{_TEXT} {text_of(error)}; if that is expected, catch it inside the branch")
 
     def cause_of_stall(self) -> str:

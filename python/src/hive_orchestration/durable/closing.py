@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from typing import Callable
 
 from ..context import TaskError
@@ -15,6 +15,11 @@ from .restarts import NEEDS_SHIELD, StructuredRestart
 from .values import failed_number
 from .waits import Agenda, Group, Wait
 from .work import Call
+
+_MISSED_CANCEL = (
+    "the cancel has reached only work that the function was not awaiting, so the function has run no cleanup for it; "
+    "await that work inside the try block"
+)
 
 
 class Closing:
@@ -36,14 +41,17 @@ class Closing:
         self._unawaited: dict[Call, None] = {}
         self._cut: list[Call] = []
         self._waits = 0
+        self._returns_uncanceled = self.failure is None and not journal.progress.has_met_cancel
 
-    def add_branch_errors(self, errors: Iterable[BaseException]) -> None:
+    def add_branch_errors(self, errors: Iterable[BaseException], before_cancel: Container[object] = ()) -> None:
         """These exceptions have ended branches of the function, and nobody has handled them. A call that has failed
-        before the end could cancel it does not fail the function, which had no more use for it."""
+        before the end could cancel it does not fail the function, which had no more use for it. A bug from
+        before the task's cancel does not park it again."""
         unwanted = {call.wait.number for call in self._cut if call.wait.number}
         for error in {id(error): error for error in errors}.values():
             is_wanted = failed_number(error, with_causes=False) not in unwanted
-            if self.failure is None and self._journal.rules.is_structured and is_wanted:
+            is_excused = error in before_cancel and self._fate_of(error) is Fate.PARKED
+            if self.failure is None and self._journal.rules.is_structured and is_wanted and not is_excused:
                 self.failure = error
             else:
                 self._journal.warn(f"nobody has handled the error of a branch: {text_of(error)}")
@@ -97,7 +105,18 @@ class Closing:
                     self.failure = failure
         if journal.unasked and (verb := self._chosen_end()) and (finding := journal.changes.before_end(verb)):
             journal.note(finding)
+        if journal.rules.is_structured and journal.ending is None and self._returns_uncanceled:
+            self._warn_of_losses()
         journal.is_finishing = True
+
+    def _warn_of_losses(self) -> None:
+        """Names the cancel or the signals that the function has returned without."""
+        journal = self._journal
+        if journal.ledger.canceled_number:
+            journal.warn(_MISSED_CANCEL)
+        elif self.failure is None and journal.restart is None and (untaken := journal.waits.untaken_signals()):
+            names = ", ".join(f"{name} ({count})" for name, count in sorted(untaken.items()))
+            journal.warn(f"the function has returned, so its untaken signals are dropped: {names:.1000}")
 
     def _chosen_end(self) -> str:
         """How the code itself ends the run, for a message; empty if it does not."""

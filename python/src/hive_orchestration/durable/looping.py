@@ -254,7 +254,7 @@ class LoopDriver:
         """Returns False if the task is parked."""
         journal = self.journal
         self._awaits_cleanup &= not journal.rules.is_structured
-        closing.add_branch_errors(self._branch_errors())
+        closing.add_branch_errors(self._branch_errors(), self.errors.before_cancel)
         if not closing.begin(has_branches=bool(self._branch_tasks())):
             return False
         if journal.rules.is_structured and (tasks := self._unfinished()) and closing.is_final:
@@ -305,6 +305,7 @@ class LoopDriver:
         """Cancels the function's own task. ``TaskGroup`` and ``gather`` would swallow a cancel that only their branches
         meet. Until the code has come to rest, journal calls keep waiting, so that children end before the cleanup."""
         if self.main is not None:
+            self.errors.note_cancel()
             self.is_spreading_cancel = True
             self.main.cancel()
 

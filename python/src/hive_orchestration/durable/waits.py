@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import heapq
 import itertools
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Callable, Optional
 
@@ -192,9 +193,14 @@ class Waits:
         if not isinstance(wait, Signal) or wait.is_withdrawn:
             return (wait.key,)
         signal = Key(SIGNAL, wait.key.name, self.signals_taken.get(wait.key.name, 0) + 1)
-        while (entry := self._closed.get(signal)) and (entry.outcome == CANCELED or entry.fields.get("is_rejected")):
+        while (entry := self._closed.get(signal)) and _is_skipped(entry):
             signal = signal._replace(ordinal=signal.ordinal + 1)
         return signal, wait.key
+
+    def untaken_signals(self) -> Counter[str]:
+        """How many signals of each name have arrived and were not handed over."""
+        signals = (key for key, entry in self._closed.items() if key.kind == SIGNAL and not _is_skipped(entry))
+        return Counter(key.name for key in signals if key.ordinal > self.signals_taken.get(key.name, 0))
 
     def awaited(self, roots: Sequence[Wait], retries: Sequence[Key]) -> tuple[list[Key], bool]:
         """The entries to name in a suspension, and whether all must close. ``retries`` wake the function too."""
@@ -269,6 +275,10 @@ class Waits:
 
 _AT_ONCE = -1  # the number of an empty group
 _BEFORE_ALL = -2  # the place of a false guard on an agenda
+
+
+def _is_skipped(signal: Entry) -> bool:
+    return signal.outcome == CANCELED or bool(signal.fields.get("is_rejected"))
 
 
 class _Membership:

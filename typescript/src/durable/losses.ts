@@ -1,0 +1,49 @@
+// Warns of what a structured function has missed by its end: a failed cleanup, a cancel, or signals.
+import { failureOf } from "../reports/failures.js";
+import { isCancel } from "./entries.js";
+import type { Finale } from "./finale.js";
+import { Restarting } from "./restart.js";
+import type { Waits } from "./waits.js";
+
+const ERRORS_MAX = 20;
+const NAMES_LENGTH_MAX = 1000;
+const RACE_ADVICE = "unless the code has handled that, use ctx.first, because Promise.race discards its losers' errors";
+const MISSED_CANCEL =
+  "the cancel has reached only work that the function was not awaiting, so the function has run no cleanup for it; " +
+  "await that work inside the try block";
+
+export class Losses {
+  /** Whether the function has returned or restarted without receiving a cancel. */
+  returnsUncanceled = false;
+  readonly #shieldErrors = new Set<unknown>();
+
+  constructor(readonly waits: Waits) {}
+
+  /** This error has left a shield. Promises do not show whether a `catch` or a finished race receives it. */
+  noteShieldError(error: unknown): void {
+    if (!isCancel(error) && !(error instanceof Restarting)) this.#shieldErrors.add(error);
+  }
+
+  /** Call this when the finale is over. */
+  report(finale: Finale): void {
+    const { link, how } = finale;
+    if (!link.assignment.is_structured || how === "park" || how === "retry") return;
+    for (const text of [...this.#hiddenErrors(finale), ...this.#missed(finale)])
+      link.reporter.log(`hive: ${text}`, "stderr");
+  }
+
+  #hiddenErrors({ raised, thrown, link }: Finale): string[] {
+    const shown = new Set([raised?.error, thrown?.error, ...link.activity.unhandled.values()]);
+    const hidden = [...this.#shieldErrors].filter((error) => !shown.has(error)).slice(-ERRORS_MAX);
+    return hidden.map((error) => `shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
+  }
+
+  #missed({ ledger, raised, report }: Finale): string[] {
+    if (!this.returnsUncanceled) return [];
+    if (ledger.canceledNumber > 0) return [MISSED_CANCEL];
+    if (raised || report) return [];
+    const untaken = [...this.waits.untakenSignals()].map(([name, count]) => `${name} (${count})`);
+    const names = untaken.sort().join(", ").slice(0, NAMES_LENGTH_MAX);
+    return names ? [`the function has returned, so its untaken signals are dropped: ${names}`] : [];
+  }
+}
