@@ -7,11 +7,13 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "./client/client.js";
 import { HiveError, invalid } from "./base/errors.js";
-import { isRecord, parse } from "./base/json.js";
+import { parse } from "./base/json.js";
 import type { TaskRef } from "./base/target.js";
 import { encode } from "./base/values.js";
-import type * as Api from "./generated/api.js";
+import { pageOf, type SavedJournal } from "./durable/saved.js";
 import { DryRun } from "./worker/dry_run.js";
+
+export type { SavedJournal };
 
 const READY_MS = 20_000;
 const END_MS = 10_000;
@@ -161,25 +163,6 @@ export interface Replay<Result> {
   result: Result | undefined;
   /** Otherwise, the entries that it would start or await next, such as `charge#2`. */
   next: string[];
-}
-
-/** What `handle.journal()` returns, or the output of `hivectl task journal -o json`, parsed or as a path. */
-export type SavedJournal = readonly Api.JournalEntry[] | Api.JournalPage | Api.GetJournalResponse | string;
-
-/** Drops a byte order mark. Windows PowerShell redirects output as UTF-16. */
-function readText(path: string): string {
-  const bytes = readFileSync(path);
-  return new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8", { fatal: true }).decode(bytes);
-}
-
-function pageOf(saved: SavedJournal): Api.JournalPage {
-  const value = typeof saved === "string" ? parse(readText(saved)) : saved;
-  const page = Array.isArray(value) ? { entries: value } : isRecord(value) ? (value.journal ?? value) : undefined;
-  if (!isRecord(page) || !Array.isArray(page.entries) || !page.entries.every((entry) => isRecord(entry?.key))) {
-    throw invalid("journal", "must be a list of journal entries", "save one with hivectl task journal -o json");
-  }
-  if (page.next_page_token) throw invalid("journal", "is only the first page", "use handle.journal()");
-  return page as Api.JournalPage;
 }
 
 /**
