@@ -42,9 +42,7 @@ enum class feature : std::uint32_t {
   output_patterns = 21,       // an output's path can be a template or a glob
   own_sub_plan_pauses = 21,   // a client's pause of a sub-plan is independent of the plan above it
   paced_hold_checks = 21,     // the queue timeout of a held task is rechecked at most once a second
-  parameter_columns = 21,     // a list parameter declares the fields of its records
   parking = 21,               // a function that has met a bug is retried without limit
-  quote_by_value = 21,        // quote() judges each value, instead of refusing an unsafe place
   recoverable_pieces = 21,    // a lost piece keeps its object's name, because the object may come back
   rejected_signals = 21,      // a signal that does not fit its schema is skipped
   released_cache_keys = 21,   // an item that loses its place lets others compute its cache key
