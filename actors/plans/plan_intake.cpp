@@ -13,12 +13,12 @@
 #include "base/edition.hpp"
 #include "base/syntax_scope.hpp"
 #include "core/definitions/step_defaults.hpp"
+#include "core/plan_validation/gate_warnings.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/state/rules_level.hpp"
-#include "core/steps/gate_warnings.hpp"
 #include "core/tables/content_hash.hpp"
 #include "core/validation/spec_rules.hpp"
 
