@@ -5,6 +5,7 @@
 
 #include "base/file_tree.hpp"
 #include "base/folder_parts.hpp"
+#include "core/machine/commands.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/state/row_budget.hpp"
@@ -174,10 +175,10 @@ TEST_CASE_METHOD(parts_fixture, "an output says so if a path is too long with it
   expect_consistent();
 }
 
-TEST_CASE("level 20 refuses named items") {
-  parts_fixture hive{level_20};
-  hive.array().mutable_fan_out()->set_name_by("${{ item }}");
-  CHECK(!is_ok(hive.apply(parts_fixture::create_command(hive.written)).status()));
+TEST_CASE_METHOD(parts_fixture, "a plan with named items needs level 21") {
+  CHECK(level_of(create_command(written)) == level_20);
+  array().mutable_fan_out()->set_name_by("${{ item }}");
+  CHECK(level_of(create_command(written)) == level_21);
 }
 
 }  // namespace hive::core
