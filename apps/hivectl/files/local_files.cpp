@@ -1,5 +1,6 @@
 #include "apps/hivectl/files/local_files.hpp"
 
+#include <unistd.h>
 #include <algorithm>
 #include <iostream>
 #include <system_error>
@@ -84,12 +85,16 @@ result<void> local_files::check_links(const packed_plan& plan, bool warns) const
 result<void> local_files::upload(const client& connection) const {
   constexpr std::size_t announced_files_min = 1'000;
   if (files_.empty()) return {};
-  if (files_.size() >= announced_files_min) {  // a log has no progress bar
-    std::uint64_t bytes = 0;
-    for (const scanned_file& file : files_) bytes += file.reference.bytes();
-    std::cerr << "uploading " << files_.size() << " files, " << byte_count(bytes) << "\n";
+  transfer_options options = shown_transfer();
+  if (files_.size() >= announced_files_min && ::isatty(STDERR_FILENO) != 1) {  // a log has no progress bar
+    options.on_progress = [this, next_tenth = std::uint64_t{0}](std::uint64_t done, std::uint64_t total) mutable {
+      if (total == 0 || done * 10 / total < next_tenth) return;
+      next_tenth = done * 10 / total + 1;
+      std::cerr << "uploading " << files_.size() << " files: " << byte_count(done) << " of " << byte_count(total)
+                << "\n";
+    };
   }
-  return file_client{connection}.put_all(files_, shown_transfer());
+  return file_client{connection}.put_all(files_, options);
 }
 
 }  // namespace hive::hivectl

@@ -1,8 +1,10 @@
 #include "apps/hivectl/parameters/parameter_file.hpp"
 
+#include <iostream>
 #include <utility>
 #include <vector>
 
+#include "apps/hivectl/output/terminal_text.hpp"
 #include "base/argument_limits.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "plan_files/file_text.hpp"
@@ -14,10 +16,17 @@ namespace {
 
 constexpr plan_files::expanded_size parameter_file_size_max{2'000'000, 4 * plan_arguments_bytes_max};
 
+void warn_of_parameter_file(const std::string& path, const std::string& message) {
+  std::cerr << "warning: " << one_line(path + ": " + message) << "\n";
+}
+
 /// Throws refusal.
 parameter_values parse_parameter_file(std::string_view text, const std::string& path, const v1::PlanDocument& head) {
   using plan_files::yaml_node;
-  if (plan_files::has_no_values(text, path)) return {};
+  if (plan_files::has_no_values(text, path)) {
+    warn_of_parameter_file(path, "has no values");
+    return {};
+  }
   plan_files::measure_expansion(text, path, parameter_file_size_max);
   std::vector<plan_files::field> steps;  // read_tree() streams a list of this name
   const auto on_step = [&](std::size_t i, const yaml_node& item) {
@@ -29,8 +38,12 @@ parameter_values parse_parameter_file(std::string_view text, const std::string& 
   for (const v1::PlanParameter& parameter : head.parameters()) names.push_back(parameter.name());
   const plan_files::map_reader map{{path, {}, root}, names, "x-"};
   for (const v1::PlanParameter& parameter : head.parameters()) {
-    const auto given = map.find_filled(parameter.name());
+    const auto given = map.find(parameter.name());
     if (!given) continue;
+    if (given->node.is_null()) {
+      warn_of_parameter_file(path, parameter.name() + " has no value, so it counts as not given");
+      continue;
+    }
     plan_files::json& value = values[parameter.name()];
     if (given->node.is_list()) {  // item by item, because to_json() takes fewer values than a sheet has
       value = plan_files::json::array();

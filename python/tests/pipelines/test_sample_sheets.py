@@ -152,6 +152,13 @@ def test_a_parameter_file_gives_typed_values_and_paths_relative_to_itself(shared
     assert arguments_of(shared, shared.submit(plan, "--params-file", "none.yaml"))["n"] == 1
 
 
+def test_an_empty_value_in_a_parameter_file_replaces_the_default_unless_it_is_null(shared):
+    shared.write("empty.json", '{"text": "", "list": [], "n": null}')
+    ended = shared.try_submit(plan_with("{text: x, list: [1], n: 1}"), "--params-file", "empty.json")
+    assert arguments_of(shared, ended.stdout.split()[0]) == {"text": "", "list": [], "n": 1}
+    assert "warning: empty.json: n has no value" in ended.stderr
+
+
 def test_a_path_that_is_passed_as_text_gets_a_warning(shared):
     plan = plan_with("{x: {}, y: {type: string}}")
     for head, value, is_accepted in [("", "x", True), ("strict: true\n", "x", False), ("strict: true\n", "y", True)]:
