@@ -147,7 +147,7 @@ def test_a_rerun_brings_back_the_item_behind_a_retried_one(rig: Rig) -> None:
     rig.write("runs.ok", "")
     rig.ctl("plan", "retry", plan)
     rig.wait(plan)
-    rig.ctl("plan", "rerun", plan, "--from", "two", "--wait")
+    rig.ctl("plan", "rerun", plan, "--failed", "--wait")
     assert rig.runs() == ["2"]
 
 
