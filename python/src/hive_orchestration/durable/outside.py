@@ -30,7 +30,7 @@ _TIMEOUT_CALLBACKS = (  # of asyncio's wait, wait_for, timeout and as_completed,
     "as_completed.<locals>._on_timeout",
     "_AsCompletedIterator._handle_timeout",
 )
-_GATHER_CALLBACK = "gather.<locals>._done_callback"
+_GATHER_CALLBACKS = ("gather.<locals>._done_callback", "_gather.<locals>._done_callback")  # the second in Python 3.9
 _THREAD_JOB_CALLBACK = "_chain_future.<locals>._call_check_cancel"
 _IO_MODULES = (
     "asyncio.base_events",
@@ -162,7 +162,7 @@ def _sleeper_of(timer: Any) -> Any:
 def _is_gathered(task: Any) -> bool:
     """Whether ``gather`` awaits this task, so that its sleep is a pause. Any other timer may be a deadline."""
     callbacks = getattr(task, "_callbacks", None) or ()
-    return any(getattr(callback, "__qualname__", "") == _GATHER_CALLBACK for callback, _ in callbacks)
+    return any(getattr(callback, "__qualname__", "") in _GATHER_CALLBACKS for callback, _ in callbacks)
 
 
 def _outside_wait_of(task: Any, *, with_sleeps: bool = True) -> str:
