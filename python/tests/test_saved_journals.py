@@ -39,6 +39,8 @@ def test_an_unreadable_file_is_named(tmp_path, content, error, cause):
         ({}, ValueError, "must be a list of journal entries"),
         ({"journal": None}, AttributeError, "journal must be an object"),
         ({"entries": [], "suspended_position": "1"}, ValueError, "suspended_position must be a number"),
+        ({"entries": [], "last_number": "1"}, ValueError, "last_number must be a number"),
+        ([{**ENTRY, "outcome": 1}], ValueError, "entries[0].outcome must be a string"),
         ([ENTRY, 1], ValueError, "entries[1] must be an object"),
         ([{"key": "a"}], TypeError, "entries[0].key must be an object"),
         ([{"key": {"kind": "step", "name": "a"}}], KeyError, "entries[0].key.count must be a number"),
@@ -57,3 +59,8 @@ def test_a_malformed_field_is_named(tmp_path, journal, error, cause):
         assert isinstance(failure.value, error)
         assert f"{source} is malformed" in str(failure.value)
         assert cause in str(failure.value)
+
+
+def test_a_first_page_is_not_taken_for_the_whole_journal():
+    with pytest.raises(InvalidArgumentError, match="only the first page"):
+        replay(function, {"entries": [ENTRY], "next_page_token": "1"})

@@ -19,6 +19,7 @@ _KEY_FIELDS = {"kind": _TEXT, "name": _TEXT, "count": _NUMBER}
 _ENTRY_FIELDS = {
     "number": _NUMBER,
     "position": _NUMBER,
+    "outcome": _TEXT,
     "digest": _TEXT,
     "content_type": _TEXT,
     "error": _OBJECT,
@@ -26,6 +27,7 @@ _ENTRY_FIELDS = {
     "due_at": _TIME,
 }
 _PAGE_FIELDS = {
+    "last_number": _NUMBER,
     "first_new_number": _NUMBER,
     "suspended_position": _NUMBER,
     "lost_after_number": _NUMBER,
@@ -50,6 +52,8 @@ def page_of(saved: Any) -> dict[str, Any]:
         page = {**getattr(saved, "summary", {}), "entries": saved}
     if problem := next(_page_problems(page), ""):
         raise MalformedJournalError(f"{source} is malformed: {problem}", field="journal", next_step=_ADVICE)
+    if page.get("next_page_token"):
+        raise InvalidArgumentError(f"{source} is only the first page", field="journal", next_step=_ADVICE)
     return {"entries": (), **page}
 
 
