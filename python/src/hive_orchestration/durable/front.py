@@ -386,8 +386,8 @@ class Front:
         journal = self.journal
         if keywords.declares(function, "step_timeout"):
             return 0.0
-        is_plain = not (journal.rules.is_workflow or journal.rules.is_structured)
-        if is_plain and keywords.may_take_any(function):  # as in release 1.1.0
+        has_new_options = journal.rules.is_workflow or journal.rules.is_structured
+        if not has_new_options and keywords.may_take_any(function):  # as in release 1.1.0
             if not self._has_passed_timeout and not journal.is_replaying:
                 self._has_passed_timeout = True
                 problem = f"step_timeout is no time limit for the step {name!r}, because it goes to the function"
