@@ -22,6 +22,7 @@ export class Losses {
   /** This error has left a shield. Promises do not show whether a `catch` or a finished race receives it. */
   noteShieldError(error: unknown): void {
     if (!isCancel(error) && !(error instanceof Restarting)) this.#shieldErrors.add(error);
+    if (this.#shieldErrors.size > ERRORS_MAX) this.#shieldErrors.delete(this.#shieldErrors.values().next().value);
   }
 
   /** Call this when the finale is over. */
@@ -34,7 +35,7 @@ export class Losses {
 
   #hiddenErrors({ raised, thrown, link }: Finale): string[] {
     const shown = new Set([raised?.error, thrown?.error, ...link.activity.unhandled.values()]);
-    const hidden = [...this.#shieldErrors].filter((error) => !shown.has(error)).slice(-ERRORS_MAX);
+    const hidden = [...this.#shieldErrors].filter((error) => !shown.has(error));
     return hidden.map((error) => `shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
   }
 
