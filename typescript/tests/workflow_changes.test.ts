@@ -338,16 +338,44 @@ describe("outside work", () => {
     expect([await run.result(), await run.logs()]).toEqual(["new", expect.stringContaining("has not asked for old")]);
   });
 
-  test("a task whose replay lets a timer lose against a signal fails before the other branch runs", async () => {
+  test('under "fail", a replay that lets a timer lose against a signal fails before the other branch runs', async () => {
     const racing = (ms: number) => async (ctx: Context) => {
       await ctx.step(await Promise.race([ctx.signal("paid").then(() => "ship"), nap(ms, "remind")]), () => 1);
       await ctx.signal("never");
     };
-    const run = await start(racing(1), "task");
+    const run = await start(racing(1), "failing");
     await run.waitUntilAsked("never");
     run.deploy(racing(1000));
     await run.signal("paid");
     await expect(run.result()).rejects.toThrow("a timer outside steps may have decided this");
+  });
+
+  test.each([false, true])("a task survives a replay that skips its reminder (sleep: %s)", async (sleeps) => {
+    const run = await start(async (ctx) => {
+      const paying = ctx.step("pay", () => nap(600, "paid"));
+      if ((await Promise.race([paying, nap(200, "slow")])) === "slow") await ctx.step("remind", () => 1);
+      await paying;
+      if (sleeps) await ctx.sleep("pause", 1);
+      await ctx.signal("go");
+      return ctx.step("ship", () => "shipped");
+    }, "task");
+    await run.waitUntilAsked("go");
+    await run.signal("go");
+    expect([await run.result(), await run.logs()]).toEqual(["shipped", expect.stringContaining("asked for remind")]);
+  });
+
+  test("a replay of an edited task does not wait for its deadline", async () => {
+    const limited =
+      (name: string): Code =>
+      (ctx) =>
+        new Promise((resolve) => {
+          const deadline = setTimeout(resolve, 9000, "late");
+          void ctx
+            .step(name, () => name)
+            .then(resolve)
+            .finally(() => clearTimeout(deadline));
+        });
+    expect(await (await change(limited("old"), limited("new"), "task")).result()).toBe("new");
   });
 
   test("a task whose replay lets a timer lose a race fails before the other branch runs", async () => {
@@ -356,6 +384,7 @@ describe("outside work", () => {
       async (ctx) => {
         const next = await Promise.race([ctx.step("pay", () => nap(ms + 200, "ship")), nap(ms, "refund")]);
         await ctx.step(next, () => 1);
+        await ctx.sleep("pause", 1);
       };
     const run = await change(racing(1), racing(500), "task");
     await expect(run.result()).rejects.toThrow("a timer outside steps may have decided this");

@@ -76,6 +76,7 @@ export class History {
   readonly #byPosition: Entry[];
   /** The same without markers. */
   readonly #workByPosition: Entry[];
+  readonly #lastWork: Entry | undefined;
   /** The entries that a rerun has copied. */
   readonly #copied: Key[] = [];
   readonly #suspendedPosition: number;
@@ -93,6 +94,7 @@ export class History {
     for (const entry of this.#entries) if (entry.key?.kind !== "signal") this.#add(entry);
     this.#byPosition = hasDigests ? [...this.#left].sort((left, right) => positionOf(left) - positionOf(right)) : [];
     this.#workByPosition = this.#byPosition.filter((entry) => !entry.is_marker);
+    this.#lastWork = this.#workByPosition.at(-1);
     this.#suspendedPosition = page?.suspended_position ?? -1;
     const [lostAfter, highest] = [page?.lost_after_number ?? 0, positionOf(this.#byPosition.at(-1))];
     this.#lastOfLost = this.#byPosition.filter((one) => isTrue(one) && one.number <= lostAfter && one.number > highest);
@@ -162,6 +164,12 @@ export class History {
     const isRival = (entry: Entry) =>
       entry.key.kind === "signal" ? withSignals : !this.#left.has(entry) && positionOf(entry) <= position;
     return this.#entries.some((entry) => entry.number > position && isRival(entry));
+  }
+
+  /** Whether the journal ends with a sleep or an approval that the code has not reached, so it is on another path. */
+  get missesLastWait(): boolean {
+    const last = this.#lastWork;
+    return last !== undefined && this.#left.has(last) && ["sleep", "approval"].includes(last.key.kind);
   }
 
   /** The names of the first unasked entries. */

@@ -331,14 +331,14 @@ export class Journal {
   #passesGuards(): boolean {
     const markers = this.#guards.unrecorded();
     const unsent = markers.filter((marker) => this.#queue.has(marker));
-    if (unsent.length > 0 && (this.#waitsForOutsideWork() || this.ending)) return true;
+    if (unsent.length > 0 && (this.#waitsForOutsideWork({ delaysCalls: true }) || this.ending)) return true;
     this.#start(unsent);
     return (markers.length > 0 && this.#busy > 0) || (this.waits.isGuardNext && this.#handOver());
   }
 
   /** Matches the calls whose digests no entry has, or returns false. Strict code first gets all recorded results. */
   #decide(): boolean {
-    if ((this.#judge.isStrict && this.#handOver()) || this.#waitsForOutsideWork()) return false;
+    if ((this.#judge.isStrict && this.#handOver()) || this.#waitsForOutsideWork({ delaysCalls: true })) return false;
     this.history.decide();
     return true;
   }
@@ -386,8 +386,8 @@ export class Journal {
     return true;
   }
 
-  #waitsForOutsideWork(): boolean {
-    const waits = this.#judge.waitsForOutsideWork();
+  #waitsForOutsideWork({ delaysCalls = false } = {}): boolean {
+    const waits = this.#judge.waitsForOutsideWork(delaysCalls);
     if (waits) this.#lookAgainAt(performance.now() + OUTSIDE_LOOK_MS);
     return waits;
   }
@@ -430,7 +430,7 @@ export class Journal {
     const isDiverging = history.unasked.size > 0 && !this.#hasBegunWork;
     if (isDiverging) {
       if (markers.length === 0) this.#judge.suspectDivergence();
-      if (this.#waitsForOutsideWork()) return undefined;
+      if (this.#waitsForOutsideWork({ delaysCalls: true })) return undefined;
     }
     // The code behind a marker may still ask for the entries.
     if (markers.length === due.length || (isDiverging && markers.length > 0)) return markers;

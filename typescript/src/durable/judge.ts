@@ -7,11 +7,14 @@ import type { Job } from "./outside.js";
 
 const PATIENCE_MS = 10_000;
 const STRICT_PATIENCE_MS = 60_000;
+const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
 const WARNINGS_MAX = 20; // of one attempt, because changed arguments can affect every call
 const STEP_ADVICE = "move it into a step, or use ctx.sleep";
 
 export class Judge {
   readonly isStrict: boolean;
+  /** Whether the function may have been written for release 1.1.0. */
+  readonly #isPlain: boolean;
   readonly #link: Link;
   readonly #onBug: (message: string) => void;
   readonly #patienceMs: number;
@@ -26,6 +29,7 @@ export class Judge {
     this.#link = link;
     this.#onBug = onBug;
     this.isStrict = link.task.config.onChange === "strict";
+    this.#isPlain = !this.isStrict && link.task.config.onChange !== "fail" && !link.assignment.is_structured;
     this.#patienceMs = patienceOf(link.task);
   }
 
@@ -60,9 +64,12 @@ export class Judge {
     const message = `the code has changed: it ${doing}, but has not asked for ${history.passedBy().join(", ")}`;
     const guard = history.skippedGuard(position);
     if (guard) this.mismatch(`${message}; ${skipped(guard)}`, "fail");
-    else if (this.#blamesTimer(history))
-      this.#onBug(`${message}; a timer outside steps may have decided this; ${STEP_ADVICE}`);
-    else this.mismatch(this.isStrict ? `${message}; ${ADVICE}` : message, "fail");
+    else if (this.#blamesTimer(history)) {
+      const blame = `${message}; a timer outside steps may have decided this; ${STEP_ADVICE}`;
+      // A skipped reminder is harmless, and the journal cannot tell it from a skipped refund.
+      if (this.#isPlain && !history.missesLastWait) this.mismatch(blame, "fail");
+      else this.#onBug(blame);
+    } else this.mismatch(this.isStrict ? `${message}; ${ADVICE}` : message, "fail");
   }
 
   lostGuard(guard: string): void {
@@ -76,15 +83,19 @@ export class Judge {
     this.#onBug(`a timer outside steps is pending during a journal call; ${STEP_ADVICE}`);
   }
 
-  /** Whether to put off a decision, because outside work may still lead to journal calls. */
-  waitsForOutsideWork(): boolean {
+  /**
+   * Whether to put off a decision, because outside work may still lead to journal calls. With `delaysCalls`, the
+   * function's calls cannot proceed meanwhile, so they would miss a deadline of its own.
+   */
+  waitsForOutsideWork(delaysCalls: boolean): boolean {
     const jobs = this.#link.activity.outside.pending();
     if (jobs.length > 0) {
       const now = performance.now();
       this.#waitsSince ??= now;
       const endsAt = this.#waitsSince + this.#patienceMs;
       this.#hasRunOut ||= now >= endsAt;
-      if (!this.#hasRunOut && jobs.some((job) => (job.dueAt?.() ?? 0) <= endsAt)) return true;
+      const dueBy = delaysCalls && this.#isPlain ? this.#waitsSince + PAUSE_MS_MAX : endsAt;
+      if (!this.#hasRunOut && jobs.some((job) => (job.dueAt?.() ?? 0) < dueBy)) return true;
       const message = `${jobs[0]?.what} outside steps is still pending, and the function goes on without it`;
       if (this.isStrict) this.#onBug(`${jobs[0]?.what} outside steps does not end in time; move it into a step`);
       else if (!this.#hasLeftWork) this.#link.warn(`${message}; ${STEP_ADVICE}`);
