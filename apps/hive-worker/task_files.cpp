@@ -33,6 +33,18 @@ std::uint64_t bytes_at(const std::filesystem::path& path) {
   return bytes;
 }
 
+struct wanted_output {
+  const v1::OutputSpec* spec;
+  result<found_output> found;
+  std::uint64_t bytes = 0;  // measured only after a failure
+};
+
+std::string describe_missing(const v1::OutputSpec& output) {
+  if (output.is_glob()) return "no file matches " + output.path();
+  const bool has_star = output.path().find('*') != std::string::npos;
+  return "the step did not create " + output.path() + (has_star ? "; for a pattern, write {glob: PATTERN}" : "");
+}
+
 }  // namespace
 
 task_files::task_files(task_context& task, const file_client& files, const std::string& workplace,
@@ -100,22 +112,29 @@ std::optional<task_outcome> task_files::stage_inputs(client& node) {
   return std::nullopt;
 }
 
+result<v1::FileRef> task_files::upload_output(const v1::OutputSpec& output, const found_output& found) {
+  if (found.paths.empty()) return error{errc::not_found, describe_missing(output), {}};
+  const transfer_options options = options_for("storing " + output.name());
+  return output.is_glob() ? files_.put_paths(found.base, found.paths, options)
+                          : files_.put(folder_ / output.path(), options);
+}
+
 result<std::vector<v1::NamedFile>> task_files::upload_outputs(bool has_succeeded) {
-  std::vector<std::pair<std::uint64_t, const v1::OutputSpec*>> wanted;
+  std::vector<wanted_output> wanted;
   for (const v1::OutputSpec& output : task_.spec().outputs()) {
-    if (has_succeeded || output.is_always()) wanted.emplace_back(bytes_at(folder_ / output.path()), &output);
+    if (!has_succeeded && !output.is_always()) continue;
+    wanted.push_back({&output, find_output(folder_, task_.spec(), output, stop_)});
+    wanted_output& one = wanted.back();
+    if (has_succeeded || !one.found) continue;
+    for (const std::string& path : one.found->paths) one.bytes += bytes_at(one.found->base / path);
   }
   // A timeout may cut the uploads short, and a large output must not cost the small ones.
-  if (!has_succeeded)
-    std::stable_sort(wanted.begin(), wanted.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+  std::stable_sort(wanted.begin(), wanted.end(), [](const auto& a, const auto& b) { return a.bytes < b.bytes; });
   std::vector<v1::NamedFile> files;
-  for (const auto& [bytes, spec] : wanted) {
+  for (const auto& [spec, found, bytes] : wanted) {
     const v1::OutputSpec& output = *spec;
-    std::error_code ignored;
-    const bool is_there = std::filesystem::exists(folder_ / output.path(), ignored);
-    if (!is_there && output.is_optional()) continue;
-    const auto file = is_there ? files_.put(folder_ / output.path(), options_for("storing " + output.name()))
-                               : error{errc::not_found, "the step did not create " + output.path(), {}};
+    if (found && found->paths.empty() && output.is_optional()) continue;
+    const auto file = found ? upload_output(output, *found) : found.failure();
     if (file) {
       v1::NamedFile& named = files.emplace_back();
       named.set_name(output.name());
@@ -155,9 +174,8 @@ result<std::vector<v1::NamedFile>> task_files::upload_outputs_after_timeout() {
 void task_files::log_dropped_outputs(const std::vector<v1::NamedFile>& stored) {
   for (const v1::OutputSpec& output : task_.spec().outputs()) {
     const auto is_it = [&output](const v1::NamedFile& file) { return file.name() == output.name(); };
-    std::error_code ignored;
-    if (output.is_always() && std::ranges::none_of(stored, is_it) &&
-        std::filesystem::exists(folder_ / output.path(), ignored))
+    if (!output.is_always() || std::ranges::any_of(stored, is_it)) continue;
+    if (const auto found = find_output(folder_, task_.spec(), output, {}); !found || !found->paths.empty())
       task_.log(v1::TaskLogChunk::STREAM_STDERR, "\n[hive: output '" + output.name() + "' could not be stored]\n");
   }
 }
@@ -184,6 +202,13 @@ task_outcome task_files::store_outputs(task_outcome outcome) {
     if (task_.is_time_over() || !task_.is_canceled()) log_dropped_outputs(failure->files);
   }
   return outcome;
+}
+
+void task_files::keep_folder(failed_folders& keeper) {
+  if (!is_own_folder_ || !keeper.is_enabled()) return;
+  const auto kept = keeper.keep(folder_);
+  const std::string fate = kept ? "is kept on its worker at " + *kept : "could not be kept: " + kept.failure().message;
+  task_.log(v1::TaskLogChunk::STREAM_STDERR, "\n[hive: the folder of this attempt " + fate + "]\n");
 }
 
 }  // namespace hive::apps

@@ -5,17 +5,9 @@
 
 #include "base/edition.hpp"
 #include "core/expr/json.hpp"
+#include "core/plan_validation/item_lists.hpp"
 
 namespace hive::core {
-namespace {
-
-expr::value with_leading_zeros(std::int64_t number, std::uint32_t digits) {
-  if (digits == 0 || number < 0) return number;
-  const std::string text = std::to_string(number);
-  return text.size() < digits ? expr::value::spelled(number, std::string(digits - text.size(), '0') + text) : number;
-}
-
-}  // namespace
 
 std::uint32_t waiting_items(const v1::Array& row) {
   return row.count() - row.next() + row.again_left() + row.set_aside();
@@ -57,6 +49,7 @@ v1::ItemCounts counts_of(const v1::Array& row) {
   counts.set_waiting(waiting_items(row));
   counts.set_under_way(row.under_way());
   counts.set_completed(row.completed());
+  counts.set_cached(row.cached());
   counts.set_failed(row.failed());
   counts.set_canceled(row.canceled());
   counts.set_skipped(row.skipped());
@@ -88,7 +81,7 @@ std::optional<std::uint32_t> find_item(const table_reader& tables, std::uint64_t
 }
 
 expr::value item_reader::at(std::uint32_t index) {
-  if (row_.has_range_first()) return with_leading_zeros(row_.range_first() + std::int64_t{index}, row_.range_digits());
+  if (row_.has_range_first()) return range_item(row_.range_first() + std::int64_t{index}, row_.range_digits());
   if (index < first_ || index - first_ >= values_.size()) {
     std::string json;
     tables_.scan_back(table::array_value, key{}.u64(array_).u32(index + 1),

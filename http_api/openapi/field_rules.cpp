@@ -36,7 +36,7 @@ json required_in_requests(const std::string& name) {
       {"LimitUse", {"name"}},
       {"Fairness", {"key"}},
       {"Unique", {"key"}},
-      {"OutputSpec", {"name", "path"}},
+      {"OutputSpec", {"name"}},
       {"CreatePlanRequest", {"document"}},
       {"PlanDocument", {"steps"}},
       {"PlanStepSpec", {"name"}},

@@ -17,6 +17,7 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
+#include "apps/hivectl/results/plan_outputs.hpp"
 #include "base/text.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "wire/schema/message_json.hpp"
@@ -28,11 +29,12 @@ struct definition_options {
   std::string name;  // NAME[@VERSION], or the file of `define`
   std::string other;
   source_options source;
-  std::vector<std::string> parameters;
+  parameter_options parameters;
   std::vector<std::string> targets;
   std::vector<std::string> no_cache;
   std::string title;
   std::string key;
+  std::string output_dir;
   std::uint32_t limit = 100;
   bool is_dry_run = false;
   bool is_waiting = false;
@@ -63,13 +65,15 @@ std::string document_text(const v1::GetDefinitionResponse& stored) {
 }
 
 result<int> define_file(const session& context, client& connection, const definition_options& options) {
-  const auto source = read_plan_source(options.name, options.source);
+  local_files files{options.parameters.follows_links};
+  const auto source = read_plan_source(options.name, options.source, files);
   if (!source) return source.failure();
   v1::DefinePlanRequest request = make_define_request(source->plan, options.name);
   if (auto fits = core::check_definition_document(request.document(), request.source()); !fits) return fits.failure();
   request.set_name(options.other);
   request.set_is_dry_run(options.is_dry_run);
   if (!options.is_dry_run) {
+    if (const auto sent = files.upload(connection); !sent) return sent.failure();
     if (const auto provided = provide_locks(connection, source->locks); !provided) return provided.failure();
   }
   const auto defined = connection.define_plan(std::move(request));
@@ -82,9 +86,15 @@ result<int> define_file(const session& context, client& connection, const defini
 }
 
 result<int> start_definition(const session& context, client& connection, const definition_options& options) {
+  local_files files{options.parameters.follows_links};
   const auto call =
-      read_definition_call(connection, options.name, options.parameters, uploader_of(connection, options.is_dry_run));
+      read_definition_call(connection, options.name, options.parameters, files, /*warns_of_links=*/options.is_dry_run);
   if (!call) return call.failure();
+  if (!options.is_dry_run) {
+    if (const auto sent = files.upload(connection); !sent) return sent.failure();
+  }
+  const auto waiter = plan_waiter::prepare(options.output_dir);
+  if (!waiter) return fail(waiter.failure(), {});
   v1::RunDefinitionRequest request;
   request.set_name(call->name());
   request.set_version(call->version());
@@ -108,10 +118,7 @@ result<int> start_definition(const session& context, client& connection, const d
     const char* const replay = started->is_replay() ? "  (already started with this idempotency key)" : "";
     return print_outcome(context, *started, one_line(to_string(id) + "  " + what + replay));
   }
-  const auto plan = watch_plan(connection, id, 0, options.is_watching);
-  if (!plan) return plan.failure();
-  print_plan(context.out, *plan);
-  return plan->status().state() == v1::PLAN_STATE_COMPLETED ? 0 : exit_not_completed;
+  return waiter->wait(context, connection, id, options.is_watching);
 }
 
 result<int> show_definition(const session& context, client& connection, const definition_options& options) {
@@ -243,6 +250,7 @@ void add_define(CLI::App& plans, session& context) {
   command.add_option("file", options.name, "Plan file in YAML or JSON, or - for standard input")->required();
   command.add_option("--name", options.other, "Name of the definition (default: the plan's name)");
   add_source_options(command, options.source);
+  add_follow_links_option(command, options.parameters.follows_links);
   command.add_flag("--dry-run", options.is_dry_run, "Only validate the file, and show whether it has changed");
 }
 
@@ -250,10 +258,7 @@ void add_run(CLI::App& plans, session& context) {
   const auto [command, options] = add_definition_command(
       plans, context, "run", "Start a plan from a definition and print the plan's id.", start_definition);
   command.add_option("name", options.name, "Definition, as NAME or NAME@VERSION")->required();
-  command
-      .add_option("-p,--param", options.parameters,
-                  "Set a plan parameter, as NAME=VALUE, or NAME=@PATH for a file; repeatable")
-      ->allow_extra_args(false);
+  add_parameter_options(command, options.parameters);
   command
       .add_option("--target", options.targets,
                   "Run only this step, its dependencies and the `finally` steps; repeatable")
@@ -265,6 +270,7 @@ void add_run(CLI::App& plans, session& context) {
   command.add_flag("--wait", options.is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
       ->excludes(dry_run);
   command.add_flag("--watch", options.is_watching, "Like --wait, with live progress")->excludes(dry_run);
+  add_output_dir_option(command, options.output_dir, options.is_waiting)->excludes(dry_run);
 }
 
 }  // namespace

@@ -53,10 +53,12 @@ def find_breaks(folder: pathlib.Path, current: set[str], release: pathlib.Path) 
             for item in settings:
                 if programs.accepts_setting(folder, item.removeprefix("setting "), f"127.0.0.1:{ports['clients']}"):
                     missing.remove(item)
-    for plan in release.glob("*.yaml"):
-        checked = programs.run(folder / "hivectl", "plan", "submit", "--dry-run", plan)
-        if checked.returncode != 0:
-            missing.append(f"plan {checked.stderr.strip()}")
+    with programs.node(folder) as ports:  # a dry run asks a node about its cache
+        endpoint = f"127.0.0.1:{ports['clients']}"
+        for plan in release.glob("*.yaml"):
+            checked = programs.run(folder / "hivectl", "plan", "submit", "--dry-run", plan, HIVE_ENDPOINT=endpoint)
+            if checked.returncode != 0:
+                missing.append(f"plan {checked.stderr.strip()}")
     return missing
 
 

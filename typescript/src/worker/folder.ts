@@ -3,8 +3,11 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { hasCode } from "../base/errors.js";
+import type { FileRef } from "../base/values.js";
+import { findMatches } from "../files/globs.js";
+import { listChosen } from "../files/listing.js";
 import { isUpload } from "../files/renewal.js";
-import type { Files } from "../files/transfer.js";
+import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { TaskError } from "../reports/failures.js";
 
@@ -20,7 +23,7 @@ export async function withoutData(files: Files, named: Api.NamedFile[]): Promise
   for (const one of named) {
     const { tree = "", bytes = 0 } = one.file ?? {};
     try {
-      if (!isUpload(tree)) await files.list({ $file: tree, bytes });
+      if (!isUpload(tree)) await Files.lookUp(files, { $file: tree, bytes });
     } catch (error) {
       if (hasCode(error, "not_found")) data.add(one);
       else if (!hasCode(error, "permission_denied")) break;
@@ -50,18 +53,29 @@ export class Folder {
   /** After a failure only the outputs marked `always` are stored, as far as that works. */
   async storeOutputs(hasCompleted: boolean): Promise<Api.NamedFile[]> {
     const stored: Api.NamedFile[] = [];
-    for (const { name, path = "", is_always, is_optional } of this.spec.outputs ?? []) {
-      const place = join(this.path, path);
-      if (!(hasCompleted || is_always) || (is_optional && !existsSync(place))) continue;
+    for (const { name, path = "", is_always, is_optional, is_glob } of this.spec.outputs ?? []) {
+      if (!(hasCompleted || is_always)) continue;
       try {
-        if (!existsSync(place)) throw new Error(`the task did not create ${path}`);
-        const file = await this.files.put(place);
-        stored.push({ name, file: { tree: file.$file, bytes: file.bytes } });
+        const file = await (is_glob ? this.#putMatches(path) : this.#putPath(path));
+        if (file) stored.push({ name, file: { tree: file.$file, bytes: file.bytes } });
+        else if (!is_optional) throw new Error(is_glob ? `no file matches ${path}` : `the task did not create ${path}`);
       } catch (error) {
         if (hasCompleted) throw fileError(`output '${name}'`, error);
       }
     }
     return stored;
+  }
+
+  async #putPath(path: string): Promise<FileRef | undefined> {
+    const place = join(this.path, path);
+    return existsSync(place) ? this.files.put(place) : undefined;
+  }
+
+  async #putMatches(pattern: string): Promise<FileRef | undefined> {
+    const inputs = (this.spec.input_files ?? []).flatMap(({ path = "", file }) => (file ? [path] : []));
+    const { base, paths } = findMatches(this.path, pattern, inputs);
+    const entries = await listChosen(base, paths);
+    return entries.length > 0 ? Files.putListed(this.files, base, entries) : undefined;
   }
 
   remove(): Promise<void> {

@@ -89,7 +89,7 @@ class Signature:
         left_out = self._names.difference(self._signature.bind_partial(*args, **kwargs).arguments)
         if missing := left_out & self._required:
             return min(missing) if len(missing) == 1 else ""
-        if not left_out or self._reads_item or _has_item_template(args, kwargs, options):
+        if not left_out or self._reads_item or options.get("items_of") or _has_item_template(args, kwargs, options):
             return ""
         if left_out not in self._warned:
             self._warned.add(left_out)

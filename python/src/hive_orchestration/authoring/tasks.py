@@ -35,6 +35,7 @@ from ..messages.entries import check_name
 from ..messages.specs import Spec
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
+from .function_source import FunctionSource
 from .signatures import ITEM_MARKER, Signature
 from .task_options import UnknownOptionError, split_options
 
@@ -66,6 +67,7 @@ class TaskFunction(Generic[P, Returned, Result]):
     def __init__(self, function: Callable[..., Any], task_type: str = "", **options: Any) -> None:
         functools.update_wrapper(self, function)
         self.function = function
+        self._source = FunctionSource(function)
         self.task_type = task_type or function.__name__
         self.is_default_type = not task_type
         self.type_module = "" if task_type else _module_of(function)
@@ -170,7 +172,10 @@ class TaskFunction(Generic[P, Returned, Result]):
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
         options, items = self.options, self.options.get("items")
-        name = "" if items is None else self.signature.item_parameter(args, kwargs, options)
+        if is_step and options.get("cache"):
+            options = {**options, "cache": self._source.cache_option(options["cache"], self.task_type) or True}
+        is_array = items is not None or options.get("items_of")
+        name = self.signature.item_parameter(args, kwargs, options) if is_array else ""
         if name:
             kwargs = {**kwargs, name: ITEM_MARKER}
             if isinstance(items, Collection) and not isinstance(items, (str, range, Mapping)):

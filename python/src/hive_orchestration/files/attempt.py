@@ -15,6 +15,8 @@ from ..errors import HiveError, NotFoundError, PermissionDeniedError
 from ..reports.encoding import Report, to_json
 from ..transport.settings import Settings
 from ..values.references import file_refs_in
+from .globs import find_matches
+from .listing import list_chosen
 from .piece_cache import PieceCache
 from .renewal import Upload, due_in, is_watched, renew, upload_and_watch
 from .transfer import Progress, Transfer
@@ -74,7 +76,7 @@ class AttemptFiles:
             transfer.give_up_after(_LOOKUP_SECONDS)
             for tree in (file["tree"] for file in files if not is_watched(file["tree"])):
                 try:
-                    transfer.entries(tree)
+                    transfer.look_up(tree)
                 except NotFoundError:
                     data.add(tree)
                 except PermissionDeniedError:
@@ -94,18 +96,34 @@ class AttemptFiles:
         stored = []
         with self.transfer() as transfer:
             for output in self._spec.get("outputs", ()):
-                path = self.folder / output["path"]
-                if not (has_completed or output.get("is_always")) or (output.get("is_optional") and not path.exists()):
+                if not (has_completed or output.get("is_always")):
                     continue
                 try:
-                    reference, upload = upload_and_watch(transfer, path)
-                    self._uploads.append(upload)
-                    stored.append({"name": output["name"], "file": file_refs_in(reference)[0]})
+                    if file := self._store_output(transfer, output):
+                        stored.append({"name": output["name"], "file": file})
                 except (HiveError, OSError) as failure:
-                    why = failure if path.exists() else f"the step did not create {output['path']}"
                     if has_completed:
-                        raise TaskError(f"output '{output['name']}': {why}", is_retryable=False) from None
+                        raise TaskError(f"output '{output['name']}': {failure}", is_retryable=False) from None
         return stored
+
+    def _store_output(self, transfer: Transfer, output: Mapping[str, Any]) -> dict[str, Any] | None:
+        """The FileRef, or None if an optional output is missing. Raises HiveError or OSError."""
+        path = output["path"]
+        if output.get("is_glob"):
+            inputs = {self.folder / one["path"] for one in self._spec.get("input_files", ()) if "file" in one}
+            root, matches = find_matches(self.folder, path, inputs)
+            entries = list_chosen(root, matches)
+            missing = "" if entries else f"no file matches {path}"
+        else:
+            root, entries = self.folder / path, None
+            missing = "" if root.exists() else f"the step did not create {path}"
+        if missing and output.get("is_optional"):
+            return None
+        if missing:
+            raise FileNotFoundError(missing)
+        reference, upload = upload_and_watch(transfer, root, entries)
+        self._uploads.append(upload)
+        return file_refs_in(reference)[0]
 
     def close(self) -> None:
         """Removes the folder and the downloads."""
