@@ -46,10 +46,11 @@ result<plan_source> read_plan_source(const std::string& path, const source_optio
   return plan_source{*std::move(plan), std::move(locks)};
 }
 
-void print_plan_warnings(const packed_plan& plan, const source_options& options) {
-  if (options.from == "wfformat") return;
-  const auto lines = options.from == "hive" ? plan_files::find_warnings(plan) : plan_files::find_result_warnings(plan);
+std::vector<std::string> print_plan_warnings(const packed_plan& plan, const source_options& options) {
+  if (options.from == "wfformat") return {};
+  auto lines = options.from == "hive" ? plan_files::find_warnings(plan) : plan_files::find_result_warnings(plan);
   for (const std::string& line : lines) std::cerr << "warning: " << one_line(line) << "\n";
+  return lines;
 }
 
 result<void> provide_locks(client& connection, const std::vector<v1::Limit>& locks) {

@@ -35,7 +35,8 @@ result<plan_source> read_plan_source(const std::string& path, const source_optio
                                      v1::ScheduleSpec* schedule = nullptr);
 
 /// Prints the likely mistakes of a plan that is about to be submitted.
-void print_plan_warnings(const packed_plan& plan, const source_options& options);
+/// Returns the lines that it has printed.
+std::vector<std::string> print_plan_warnings(const packed_plan& plan, const source_options& options);
 
 /// A limit that is not set restricts nothing. So this sets the limit for mutexes, and fails if a semaphore has no
 /// limit.

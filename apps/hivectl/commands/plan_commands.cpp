@@ -135,7 +135,7 @@ int submit(session& context, const submit_options& options) {
   packed_plan* const document = &source->plan;
   const auto waiter = plan_waiter::prepare(options.output_dir, &document->head());
   if (!waiter) return fail(waiter.failure(), {});
-  print_plan_warnings(*document, options.source);
+  const std::vector<std::string> warned = print_plan_warnings(*document, options.source);
   const bool has_values = !options.is_dry_run || !options.parameters.empty();
   if (const auto set = set_no_cache(options.no_cache, *document); !set) return fail(context, set.failure());
   if (const auto set = has_values ? set_plan_arguments(options.parameters, files, *document) : result<void>{}; !set) {
@@ -160,10 +160,12 @@ int submit(session& context, const submit_options& options) {
     return fail(context, provided.failure());
   const auto created = create_plan(*connection, std::move(*document), *parent, options);
   if (!created) return fail(context, created.failure());
-  for (int i = 0; const std::string& line : created->warnings()) {  // print_plan_warnings() has found the others
+  for (int i = 0; const std::string& line : created->warnings()) {
     const auto kind = warning_code_of(*created, i++, line).kind();
-    if (kind == v1::WarningCode::KIND_RESOURCES || kind == v1::WarningCode::KIND_SKIPPED_LINKS)
-      std::cerr << "warning: " << line << "\n";
+    // A node of another release can find other mistakes in the file, such as a value that it would run as code.
+    const bool is_new = options.source.from == "hive" && std::ranges::find(warned, line) == warned.end();
+    if (is_new || kind == v1::WarningCode::KIND_RESOURCES || kind == v1::WarningCode::KIND_SKIPPED_LINKS)
+      std::cerr << "warning: " << one_line(line) << "\n";
   }
   const plan_id id{created->plan_id()};
   if (options.is_watching || options.is_waiting) return waiter->wait(context, *connection, id, options.is_watching);

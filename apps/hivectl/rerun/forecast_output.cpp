@@ -5,12 +5,15 @@
 #include <utility>
 
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "apps/hivectl/output/text_width.hpp"
+#include "base/forecast_requests.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::hivectl {
 namespace {
 
-constexpr std::size_t forecast_request_bytes_max = 2'000'000;  // without the arguments
+constexpr std::size_t plain_request_bytes_max = 2'000'000;  // without the arguments
+constexpr std::size_t forecast_request_bytes_max = plain_request_bytes_max + forecast_extra_bytes;
 constexpr std::size_t listing_frame_bytes = 4;
 // A dry run also works without a node, so it must not wait long for one.
 constexpr milliseconds forecast_patience{1'000};
@@ -30,11 +33,24 @@ bool may_use_cache(const v1::PlanDocument& document) {
 }
 // NOLINTEND(misc-no-recursion)
 
+google::protobuf::RepeatedPtrField<v1::TreeListing> listings_within(const local_files& files, std::size_t bytes,
+                                                                    std::size_t bytes_max) {
+  google::protobuf::RepeatedPtrField<v1::TreeListing> listings;
+  for (const bool takes_folders : {true, false}) {
+    for (const scanned_file& file : files.all()) {
+      const std::size_t with_it = bytes + file.listing.ByteSizeLong() + listing_frame_bytes;
+      if ((file.listing.entries_size() > 1) != takes_folders || with_it > bytes_max) continue;
+      *listings.Add() = file.listing;
+      bytes = with_it;
+    }
+  }
+  return listings;
+}
+
 result<v1::SubmitPlanFileResponse> send_for_forecast(session& context, const packed_plan& plan,
                                                      const local_files& files) {
-  const std::size_t head_bytes = plan.head().ByteSizeLong() - plan.head().arguments().size();
-  if (head_bytes + plan.step_bytes_total() > forecast_request_bytes_max)
-    return error{errc::resource_exhausted, "the plan is larger than 2 MB", {}};
+  if (plan.head().ByteSizeLong() + plan.step_bytes_total() > forecast_request_bytes_max)
+    return error{errc::resource_exhausted, "the plan and its parameters exceed 10 MB", {}};
   const milliseconds patience = context.timeout.empty() ? forecast_patience : context.call_timeout();
   if (const auto reached = context.connect_to({}, patience); !reached) return reached.failure();
   const auto leader = context.connection();
@@ -43,25 +59,33 @@ result<v1::SubmitPlanFileResponse> send_for_forecast(session& context, const pac
   request.set_is_dry_run(true);
   request.set_with_forecast(true);
   *request.mutable_document() = plan.document();
-  *request.mutable_local_trees() = listings_for_forecast(files, request.document());
+  *request.mutable_local_trees() = listings_within(files, request.ByteSizeLong(), forecast_request_bytes_max);
   return leader->submit_plan_file(std::move(request));
+}
+
+std::string describe_forecast(const v1::CacheForecast& forecast) {
+  const std::size_t action_width = width_of("unknown");
+  std::size_t name_width = width_of("STEP");
+  for (const v1::StepForecast& step : forecast.steps())
+    name_width = std::max(name_width, width_of(one_line(step.name())));
+  std::string text;
+  const auto add_row = [&](const std::string& name, const std::string& action, const std::string& reason) {
+    text.append(name).append(name_width - width_of(name) + 2, ' ');
+    text.append(action).append(action_width - width_of(action) + 2, ' ').append(reason).append("\n");
+  };
+  add_row("STEP", "ACTION", "REASON");
+  for (const v1::StepForecast& step : forecast.steps())
+    add_row(one_line(step.name()), forecast_action(step), one_line(step.reason()));
+  if (forecast.steps_omitted() != 0) text += "and " + std::to_string(forecast.steps_omitted()) + " more steps\n";
+  return text + std::to_string(forecast.cached_count()) + " cached, " + std::to_string(forecast.run_count()) +
+         " to run, " + std::to_string(forecast.unknown_count()) + " unknown\n";
 }
 
 }  // namespace
 
 google::protobuf::RepeatedPtrField<v1::TreeListing> listings_for_forecast(const local_files& files,
                                                                           const v1::PlanDocument& document) {
-  google::protobuf::RepeatedPtrField<v1::TreeListing> listings;
-  std::size_t bytes = document.ByteSizeLong() - document.arguments().size();
-  for (const bool takes_folders : {true, false}) {
-    for (const scanned_file& file : files.all()) {
-      const std::size_t with_it = bytes + file.listing.ByteSizeLong() + listing_frame_bytes;
-      if ((file.listing.entries_size() > 1) != takes_folders || with_it > forecast_request_bytes_max) continue;
-      *listings.Add() = file.listing;
-      bytes = with_it;
-    }
-  }
-  return listings;
+  return listings_within(files, document.ByteSizeLong() - document.arguments().size(), plain_request_bytes_max);
 }
 
 std::optional<v1::CacheForecast> ask_for_forecast(session& context, const packed_plan& plan, const local_files& files) {
@@ -93,16 +117,8 @@ int print_with_forecast(const session& context, nlohmann::ordered_json value, co
                         const std::optional<v1::CacheForecast>& forecast) {
   if (forecast) value["forecast"] = schema::to_json(*forecast);
   const int status = print_outcome(context, value, line);
-  if (!forecast || !context.out.is_table()) return status;
-  table rows{{"STEP", "ACTION", "REASON"}, {}};
-  for (const v1::StepForecast& step : forecast->steps())
-    rows.rows.push_back({step.name(), forecast_action(step), step.reason()});
-  context.out.print(rows);
-  if (forecast->steps_omitted() != 0)
-    context.out.print_line("and " + std::to_string(forecast->steps_omitted()) + " more steps");
-  context.out.print_line(std::to_string(forecast->cached_count()) + " cached, " +
-                         std::to_string(forecast->run_count()) + " to run, " +
-                         std::to_string(forecast->unknown_count()) + " unknown");
+  // Scripts read the one line on stdout, so it must not depend on whether a node answers.
+  if (forecast && context.out.is_table()) std::cerr << describe_forecast(*forecast);
   return status;
 }
 

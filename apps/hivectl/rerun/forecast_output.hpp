@@ -21,7 +21,7 @@ std::optional<v1::CacheForecast> ask_for_forecast(session& context, const packed
 /// The word for the ACTION column.
 std::string forecast_action(const v1::StepForecast& step);
 
-/// Prints the outcome of a dry run as print_outcome() does, followed by the forecast if there is one.
+/// Prints the outcome of a dry run as print_outcome() does. The forecast's table goes to stderr.
 int print_with_forecast(const session& context, nlohmann::ordered_json value, const std::string& line,
                         const std::optional<v1::CacheForecast>& forecast);
 

@@ -1,4 +1,4 @@
-"""Reruns of plans that release 1.1.0 stored. HIVE_RELEASE_HIVED names its node. Run by scripts/dev/test-upgrade."""
+"""Plans on the node of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by scripts/dev/test-upgrade."""
 
 import os
 from contextlib import contextmanager
@@ -21,6 +21,49 @@ def started(data):
             for machine in MACHINES:
                 rig.start_worker("--name", machine, "--label", f"machine={machine}")
             yield rig
+
+
+def test_hivectl_prints_each_warning_of_the_older_node_once(tmp_path, monkeypatch):
+    text = """
+    params: {word: a}
+    steps:
+      - {name: wrapped, interpreter: [micromamba, run, bash], script: "echo ${{ params.word }}"}
+      - {name: python, interpreter: [python3], script: "print(${{ params.word }})"}
+    """
+    monkeypatch.setenv("HIVED", os.environ["HIVE_RELEASE_HIVED"])
+    with Server() as node:
+        monkeypatch.undo()
+        warnings = Rig([node], tmp_path).try_submit(text).stderr
+    assert [warnings.count(f"{name} would run any code") for name in ("micromamba", "python3")] == [1, 1]
+
+
+def test_running_plans_keep_their_keys_and_a_new_plan_runs_each_step_once_more(tmp_path, monkeypatch):
+    text = """
+    steps:
+      - {name: each, foreach: [a, b], run: echo $HIVE_ITEM | tee -a $RUNS > o, outputs: {o: o}, cache: true}
+      - name: join
+        needs: each
+        requires: [late]
+        files: {in: "${{ steps.each.files.o }}"}
+        run: echo in/*/o >> $RUNS
+        cache: true
+    """
+    data, join = tmp_path / "data", "in/0000/o in/0001/o"
+    with monkeypatch.context() as patch:
+        patch.setenv("HIVED", os.environ["HIVE_RELEASE_HIVED"])
+        with started(data) as rig:
+            twins = [rig.submit(text), rig.submit(text)]
+            for plan in twins:
+                rig.ctl("task", "wait", rig.steps(plan)["each"]["task_id"])
+            assert rig.runs() == ["a", "b"]
+    with started(data) as rig:
+        rig.start_worker("--capability", "late")
+        assert [rig.wait(plan)["join"]["state"] for plan in twins] == ["completed", "completed"]
+        assert rig.runs() == [join]
+        for expected in (["a", "b", join], []):
+            rig.run(text)
+            assert rig.runs() == expected
+        rig.check_tables()
 
 
 def test_a_rerun_after_the_upgrade_repeats_only_the_step_with_stale_inputs(tmp_path, monkeypatch):

@@ -15,6 +15,12 @@ steps:
 TEXTS = ("-p", "texts=@texts")
 
 
+def forecast(rig, *command):
+    ended = rig.try_ctl(*command)
+    assert (ended.returncode, ended.stdout) == (0, "test  5 steps, 1 needs: valid; nothing was submitted\n")
+    return ended.stderr
+
+
 def actions(output):
     rows = output[output.index("STEP") :].splitlines()[1:-1]
     return dict(row.split()[:2] for row in rows)
@@ -27,15 +33,15 @@ def test_a_dry_run_says_which_steps_would_hit_the_cache_and_changes_nothing(bare
     command = ["plan", "submit", "--dry-run", rig.write_plan(PLAN), *TEXTS]
     cold = {"each": "run", "join": "unknown", "inner": "run", "never": "skip", "plain": "run"}
     warm = {**cold, "each": "cached", "join": "cached", "inner": "cached"}
-    assert actions(rig.ctl(*command)) == cold
+    assert actions(forecast(rig, *command)) == cold
     rig.start_worker()
     rig.run(PLAN, *TEXTS)
     before = rig.totals(), rig.json("plan", "list")
-    assert actions(rig.ctl(*command)) == warm
-    assert actions(rig.ctl(*command, "-p", "word=b")) == {**warm, "join": "run"}
-    assert actions(rig.ctl(*command, "--no-cache=inner")) == {**warm, "inner": "run"}
+    assert actions(forecast(rig, *command)) == warm
+    assert actions(forecast(rig, *command, "-p", "word=b")) == {**warm, "join": "run"}
+    assert actions(forecast(rig, *command, "--no-cache=inner")) == {**warm, "inner": "run"}
     rig.write("texts/a", "new")
-    output = rig.ctl(*command)
+    output = forecast(rig, *command)
     assert "2 of 3 items are cached" in output
     assert output.endswith("1 cached, 2 to run, 1 unknown\n")
     assert (rig.totals(), rig.json("plan", "list")) == before
