@@ -16,7 +16,6 @@ namespace {
 constexpr std::uint64_t output_name_bytes_max = 128;
 constexpr std::uint64_t source_bytes_max = 4'096;
 constexpr std::uint64_t cache_version_bytes_max = 4'096;
-constexpr std::uint64_t source_hash_bytes_max = 128;
 constexpr int cache_vary_max = 16;
 
 /// Accepts "./dist/" for "dist".

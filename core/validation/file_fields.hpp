@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -9,6 +10,7 @@
 
 namespace hive::core {
 
+constexpr std::uint64_t source_hash_bytes_max = 128;
 constexpr int spec_files_max = 1'000;
 constexpr int input_files_max = 256;
 constexpr int outputs_max = 32;

@@ -17,6 +17,7 @@
 #include "core/state/plan_record.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/task_rows.hpp"
+#include "core/validation/file_fields.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/worker_rules.hpp"
 
@@ -278,6 +279,8 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
   const std::int64_t retry_after_ms = report.failed().retry_after_ms();
   if (retry_after_ms < 0 || retry_after_ms > retry_after_ms_max)
     return refuse(out_of_range("failed.retry_after_ms", retry_after_ms, 0, retry_after_ms_max));
+  if (report.source_hash().size() > source_hash_bytes_max && on.has(feature::lineage_keys))
+    return refuse(invalid("source_hash", "is longer than " + std::to_string(source_hash_bytes_max) + " bytes"));
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
   auto found = load_visible_status(on, id);
   const bool is_holder = found && found->worker_id() == worker.value && found->attempt() == report.attempt();
