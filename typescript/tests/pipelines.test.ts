@@ -158,3 +158,9 @@ test("a worker warns once that it cannot enforce memory", async () => {
   for (const x of [1, 2]) await double.run(x, { resources: { memory: "1Mi" } });
   expect(warnings.filter((text) => text.startsWith("the worker cannot enforce memory"))).toHaveLength(1);
 });
+
+test("a worker warns once that it cannot hide GPUs", async () => {
+  await work([double], { resources: { cpus: 1 } });
+  for (const x of [1, 2]) await double.run(x, { resources: { gpus: 0 } });
+  expect(warnings.filter((text) => text.startsWith("the worker cannot hide GPUs"))).toHaveLength(1);
+});

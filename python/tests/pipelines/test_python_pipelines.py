@@ -162,12 +162,13 @@ def test_a_pool_with_a_unit_holds_two_halves(pool, half):
     assert [shares.take({"disk": Share(amount)}) for amount in (half, half, 0.0001)] == [True, True, False]
 
 
-def test_a_worker_with_threads_warns_once_that_it_cannot_enforce_memory(hive_server, caplog):
-    idle = task("idle", resources={"memory": "1Mi"})(lambda: None)
+@pytest.mark.parametrize(("resources", "what"), [({"memory": "1Mi"}, "enforce memory"), ({"gpus": 0}, "hide GPUs")])
+def test_a_worker_with_threads_warns_once_of_what_it_cannot_enforce(hive_server, caplog, resources, what):
+    idle = task("idle", resources=resources)(lambda: None)
     with Worker(tasks=[idle], url=hive_server.url):
         for _ in range(2):
             idle.submit().result(SECONDS)
-    assert caplog.text.count("cannot enforce memory") == 1
+    assert caplog.text.count(f"cannot {what}") == 1
 
 
 CHILDREN = """

@@ -42,20 +42,29 @@ function partsOf(shares: readonly Api.ResourceShare[]): [string, bigint][] {
 export class HeldShares {
   readonly #sizes: Map<string, bigint | undefined>;
   readonly #used = new Map<string, bigint>();
-  #hasWarnedOfMemory = false;
+  readonly #warned = new Set<string>();
 
   /** `pools`: as the worker offers them. */
   constructor(pools: Record<string, string> = {}) {
     this.#sizes = new Map(Object.entries(pools).map(([name, text]) => [name, amountOf(text)]));
   }
 
+  #warnOfUnenforced({ assignment, spec, services }: Attempt): void {
+    const isGranted = (name: string) => assignment.grant?.shares?.some((share) => share.name === name);
+    const warnOnce = (what: string) => {
+      if (this.#warned.has(what)) return;
+      this.#warned.add(what);
+      services.connection.logger.warn(`the worker cannot ${what}: its tasks share one process`);
+    };
+    if (isGranted("memory")) warnOnce("enforce memory requests");
+    const namesGpus = [spec, ...(spec.resource_variants ?? [])].some(({ resources = {} }) => "gpus" in resources);
+    if (namesGpus && !isGranted("gpus")) warnOnce("hide GPUs from tasks with gpus: 0");
+  }
+
   /** Executes the attempt once no other is in its way, and returns the report of its end. */
   async execute(attempt: Attempt): Promise<Body> {
     const parts = partsOf(attempt.assignment.grant?.shares ?? []);
-    if (!this.#hasWarnedOfMemory && parts.some(([pool]) => pool === "memory")) {
-      this.#hasWarnedOfMemory = true;
-      attempt.services.connection.logger.warn("the worker cannot enforce memory requests: its tasks share one process");
-    }
+    this.#warnOfUnenforced(attempt);
     for (const givesUpAt = performance.now() + PATIENCE_MS; !this.#hasRoom(parts); await sleep(POLL_MS)) {
       if (attempt.stopReason) return attempt.stoppedReport();
       if (performance.now() > givesUpAt) {
