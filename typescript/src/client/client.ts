@@ -243,7 +243,8 @@ export class Client {
     const choices = { arguments: values, targets, no_cache };
     const source =
       "file" in plan ? { file: await planFileOf(plan.file), ...choices } : { document: documentWith(plan, choices) };
-    const request = { body: { with_forecast: true, is_dry_run: true, ...source }, isRepeatable: true };
+    // Another try would start the node's simulation again, so the first one gets more time.
+    const request = { body: { with_forecast: true, is_dry_run: true, ...source }, isRepeatable: true, waitMs: 50_000 };
     const { forecast } = await this.request<Api.SubmitPlanFileResponse>("POST", "/plan_files", request);
     return forecast as Api.CacheForecast;
   }

@@ -5,13 +5,14 @@ from __future__ import annotations
 import codecs
 import os
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Optional, Union, cast
 
 from ..context.tracing import traced
 from ..errors import InvalidArgumentError
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, once, text_of, texts_of
-from ..messages.forecasts import CacheForecast
+from ..messages.forecasts import FORECAST_SECONDS, CacheForecast
 from ..messages.records import Items
 from ..messages.specs import unique_key
 from ..transport.calls import Calls
@@ -93,7 +94,7 @@ class DefinitionCalls(Calls):
             body.update(choices, file=_plan_file(plan, text, includes))
         else:
             body["document"] = {**(plan.document() if hasattr(plan, "document") else plan_document(plan)), **choices}
-        request = change("POST", "/plan_files", body, is_repeatable=True)
+        request = replace(change("POST", "/plan_files", body, is_repeatable=True), wait=FORECAST_SECONDS)
         return self.ask(request, lambda answer: CacheForecast.of(answer["forecast"]))
 
     def define_plan(

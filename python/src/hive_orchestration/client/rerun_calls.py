@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any, Optional, Union
 
 from ..messages.exchange import change, in_path
-from ..messages.forecasts import StepForecast
+from ..messages.forecasts import FORECAST_SECONDS, StepForecast
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Record
 from ..messages.specs import unique_key
@@ -105,7 +106,8 @@ class RerunCalls(Calls):
         if plan is not None:
             body["document"] = plan_document(plan)
         path = f"/plans/{in_path(plan_id, 'plan_id')}/reruns"
-        return self.ask(change("POST", path, body, is_repeatable=True), PlanRerun.of)
+        request = change("POST", path, body, is_repeatable=True)
+        return self.ask(replace(request, wait=FORECAST_SECONDS) if dry_run else request, PlanRerun.of)
 
 
 def _step_names(steps: Union[str, Iterable[str]]) -> list[str]:

@@ -7,6 +7,9 @@ from typing import Any
 
 from .records import Record
 
+FORECAST_SECONDS = 50.0
+"""The extra time that a node gets to simulate a plan. Another try would start the simulation again."""
+
 
 class StepForecast(Record):
     """What the cache would do for one step."""
