@@ -27,6 +27,9 @@ client = get_client()
 with Worker(tasks=[echo, parent]):
     created = plan_of().submit()
     assert created.result() == parent.submit().result() == DATA
+outer = PlanBuilder("outer", sub_plans=[{"name": "inner", "document": plan_of().document()}])
+outer.step("call", "", sub_plan={"name": "inner"})
+outer.submit()
 client.define_plan(plan_of())
 client.set_schedule("yearly", plan=plan_of(), cron="0 0 1 1 *")
 assert client.run_definition("echo").result() == DATA

@@ -20,7 +20,7 @@ export const IGNORED_SOURCE = `the cache ignores edits to handlers until all nod
 
 const VARIABLES = { itemIndex: "HIVE_ITEM_INDEX", itemCount: "HIVE_ITEM_COUNT", stepName: "HIVE_STEP" } as const;
 /** The members of a request that lead to cache policies. */
-const HOLDERS = ["spec", "plan", "document", "steps", "sub_plan", "task", "cache"];
+const HOLDERS = ["spec", "plan", "document", "steps", "sub_plan", "sub_plans", "task", "cache"];
 
 const warned = new WeakMap<TaskRef, string[]>();
 

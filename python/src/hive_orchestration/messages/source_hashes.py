@@ -9,7 +9,8 @@ from typing import Any
 FIELD = "cache.source_hash"
 
 _log = logging.getLogger("hive_orchestration")
-_HOLDERS = ("spec", "task", "plan", "document", "steps", "sub_plan", "cache")  # the members that lead to the field
+# The members that lead to the field.
+_HOLDERS = ("spec", "task", "plan", "document", "steps", "sub_plan", "sub_plans", "cache")
 
 
 def without_source_hashes(value: Any) -> Any:
