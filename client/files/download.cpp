@@ -2,7 +2,9 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <ctime>
 #include <deque>
 #include <optional>
 #include <utility>
@@ -205,7 +207,9 @@ class unfinished_tree {
   unfinished_tree(const std::filesystem::path& destination, const std::string& content)
       : destination_(destination),
         root_(destination.parent_path() / (".hive-" + name_of(destination, content) + ".part")),
-        is_resumed_(::access(root_.c_str(), F_OK) == 0) {}
+        is_resumed_(::access(root_.c_str(), F_OK) == 0) {
+    ::clock_gettime(CLOCK_REALTIME_COARSE, &written_at_);  // the clock of file times
+  }
 
   [[nodiscard]] result<void> make_folders(const v1::TreeListing& listing) const {
     std::error_code failure;
@@ -264,12 +268,17 @@ class unfinished_tree {
     const mode_t executable = facts.st_mode | S_IXUSR | ((facts.st_mode & (S_IRGRP | S_IROTH)) >> 2U);
     const bool is_done = (!is_resumed_ || ::ftruncate(file.get(), static_cast<off_t>(entry.bytes())) == 0) &&
                          (!entry.is_executable() || ::fchmod(file.get(), executable) == 0);
-    return is_done ? result<void>{} : local_failure("write", path, errno);
+    if (!is_done) return local_failure("write", path, errno);
+    const std::array times{written_at_, written_at_};
+    ::futimens(file.get(), times.data());  // not every file system allows it
+    return {};
   }
 
   const std::filesystem::path destination_;
   const std::filesystem::path root_;
   const bool is_resumed_;
+  // One time for all files, because tools distrust an index that is older than its data.
+  std::timespec written_at_{};
 };
 
 result<void> fetch_files(download& from, const v1::TreeListing& listing, const unfinished_tree& into) {

@@ -133,14 +133,15 @@ int submit(session& context, const submit_options& options) {
   auto source = read_plan_source(options.file, options.source, files);
   if (!source) return fail(context, source.failure());
   packed_plan* const document = &source->plan;
-  const auto waiter = plan_waiter::prepare(options.output_dir, &document->head());
-  if (!waiter) return fail(waiter.failure(), {});
   const std::vector<std::string> warned = print_plan_warnings(*document, options.source);
   const bool has_values = !options.is_dry_run || !options.parameters.empty();
   if (const auto set = set_no_cache(options.no_cache, *document); !set) return fail(context, set.failure());
   if (const auto set = has_values ? set_plan_arguments(options.parameters, files, *document) : result<void>{}; !set) {
     return fail(context, set.failure());
   }
+  if (const auto checked = files.check_output_dir(options.output_dir); !checked) return fail(checked.failure(), {});
+  const auto waiter = plan_waiter::prepare(options.output_dir, &document->head());
+  if (!waiter) return fail(waiter.failure(), {});
   for (const std::string& target : options.targets) document->head().add_targets(target);
   for (const std::string& text : options.limits) {
     const auto use = parse_limit_option(text);

@@ -10,6 +10,7 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/file_tree.hpp"
+#include "base/utf8.hpp"
 #include "core/plan_documents/skipped_links.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 
@@ -28,6 +29,25 @@ error with_link_advice(error failure, const std::filesystem::path& path, bool fo
     break;
   }
   return failure;
+}
+
+/// Whether an upload of `folder` would include the canonical path `inner`. The scan has ruled out loops of links.
+bool upload_includes(const std::filesystem::path& folder, const std::filesystem::path& inner, bool follows_links) {
+  namespace fs = std::filesystem;
+  const auto holds_it = [&inner](const fs::path& path) {
+    std::error_code failure;
+    const fs::path real = fs::canonical(path, failure);
+    return !failure && std::mismatch(real.begin(), real.end(), inner.begin(), inner.end()).first == real.end();
+  };
+  std::error_code unknown;
+  if (!fs::is_directory(folder, unknown)) return false;
+  if (holds_it(folder)) return true;
+  if (!follows_links) return false;
+  for (fs::recursive_directory_iterator at{folder, fs::directory_options::follow_directory_symlink, unknown}, end;
+       !unknown && at != end; at.increment(unknown)) {
+    if (at->is_symlink(unknown) && holds_it(at->path())) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -62,6 +82,20 @@ bool local_files::covers(const std::filesystem::path& path) const {
     const auto below = wanted.lexically_relative(std::filesystem::absolute(added.first, unknown).lexically_normal());
     return !below.empty() && *below.begin() != "..";
   });
+}
+
+result<void> local_files::check_output_dir(const std::string& output_dir) const {
+  if (output_dir.empty()) return {};
+  std::error_code unknown;  // opening the folder reports it
+  const auto real = std::filesystem::weakly_canonical(std::filesystem::absolute(output_dir, unknown), unknown);
+  for (const auto& added : by_path_) {
+    if (!upload_includes(added.first, real, follows_links_)) continue;
+    return error{errc::invalid_argument,
+                 as_utf8(output_dir + " is in the uploaded folder " + added.first) +
+                     ", so the results would become inputs of the next run; use a folder outside it",
+                 "--output-dir"};
+  }
+  return {};
 }
 
 result<void> local_files::check_links(const packed_plan& plan, bool warns) const {

@@ -31,6 +31,9 @@ class local_files {
   /// Whether `path` was added, or lies in a folder that was.
   [[nodiscard]] bool covers(const std::filesystem::path& path) const;
 
+  /// Fails if `output_dir` is in one of these folders, so that the next run would upload the results. Empty means none.
+  [[nodiscard]] result<void> check_output_dir(const std::string& output_dir) const;
+
   /// Finds the links in these folders that a `foreach` of the plan would skip, as the node will after the upload. Fails
   /// for a strict plan, and otherwise prints warnings if `warns` is set.
   [[nodiscard]] result<void> check_links(const packed_plan& plan, bool warns) const;

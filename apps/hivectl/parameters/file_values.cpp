@@ -9,6 +9,7 @@
 
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/transfer_line.hpp"
+#include "apps/hivectl/parameters/column_names.hpp"
 #include "apps/hivectl/parameters/sample_sheet.hpp"
 #include "base/argument_limits.hpp"
 #include "base/file_tree.hpp"
@@ -152,6 +153,9 @@ result<void> warn_of_path_as_text(const v1::PlanParameter& parameter, const std:
 result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& parameter, const value_origin& origin,
                                  local_files& files, plan_files::json& value) {
   if (value.is_array()) {
+    const auto warnings = match_record_columns(parameter, value);
+    if (!warnings) return warnings.failure();
+    for (const std::string& line : *warnings) std::cerr << "warning: " << one_line(line) << "\n";
     const auto index_of = [&](std::size_t i) { return parameter.name() + "[" + std::to_string(i) + "]"; };
     return resolve_file_columns(parameter, origin.folder, index_of, files, value);
   }

@@ -1,6 +1,8 @@
 #include "apps/hivectl/parameters/parameter_file.hpp"
 
+#include <array>
 #include <iostream>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -18,6 +20,22 @@ constexpr plan_files::expanded_size parameter_file_size_max{2'000'000, 4 * plan_
 
 void warn_of_parameter_file(const std::string& path, const std::string& message) {
   std::cerr << "warning: " << one_line(path + ": " + message) << "\n";
+}
+
+/// The YAML reader's messages speak of plans.
+error in_parameter_words(error failure) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 4> wordings{{
+      {"a file can hold only one plan", "a parameter file can hold only one mapping"},
+      {"unexpected text after the plan", "unexpected text after the parameters"},
+      {"the plan is empty", "a parameter file must be a mapping of names to values"},
+      {"the plan is too large for the node to read once its aliases and defaults are expanded; submit it with hivectl",
+       "the parameters are too large once their aliases are expanded; split them between several plans"},
+  }};
+  for (const auto& [of_plan, of_parameters] : wordings) {
+    if (const auto at = failure.message.find(of_plan); at != std::string::npos)
+      failure.message.replace(at, of_plan.size(), of_parameters);
+  }
+  return failure;
 }
 
 /// Throws refusal.
@@ -68,7 +86,7 @@ result<parameter_values> read_parameter_file(const std::string& path, const v1::
     const auto converted = plan_files::json_as_yaml(*text);
     return parse_parameter_file(converted ? *converted : *text, path, head);
   } catch (const plan_files::refusal& refused) {
-    return refused.failure;
+    return in_parameter_words(refused.failure);
   }
 }
 

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
+#include <set>
 #include <system_error>
 #include <utility>
 
+#include "apps/hivectl/parameters/column_names.hpp"
 #include "apps/hivectl/parameters/sheet_header.hpp"
 #include "base/argument_limits.hpp"
 #include "base/file_io.hpp"
@@ -80,12 +82,32 @@ result<plan_files::json> read_sheet_cell(const std::string& cell, const v1::Para
   return bad_sheet(in_quotes(cell) + " is neither true nor false");
 }
 
+/// Whether a row names the header's columns, in any order and spelling. Two or more declared ones suffice if they are
+/// all there.
+bool is_another_header(const csv_row& row, const sheet_header& header) {
+  std::set<std::string> cells;
+  for (const std::string& cell : row.cells) cells.insert(loose_column_name(without_byte_order_mark(cell)));
+  std::size_t declared_count = 0;
+  bool has_all = true;
+  for (const auto& [name, declared] : header.columns) {
+    if (name.empty()) continue;
+    const bool is_there = cells.contains(loose_column_name(name));
+    if (declared != nullptr && !is_there) return false;
+    if (declared != nullptr) ++declared_count;
+    has_all = has_all && is_there;
+  }
+  return has_all || declared_count >= 2;
+}
+
 /// Refuses a row that is probably not a record, or whose cells have shifted.
 result<void> check_sheet_row(const csv_row& row, const sheet_header& header) {
   if (row.is_comment)
     return bad_sheet("begins with '#'; delete the row if it is a comment, or else quote its first cell");
   if (without_byte_order_mark(join(row.cells)) == join(header.row.cells))
     return bad_sheet("repeats the header; delete it");
+  if (is_another_header(row, header))
+    return bad_sheet(
+        "is a second header; give the rows below it the columns of the first, in their order, and delete it");
   const auto wrong_count = [&](const char* advice) {
     return bad_sheet("has " + plural(row.cells.size(), "cell") + ", but the header in line " +
                      std::to_string(header.row.line) + " names " + plural(header.columns.size(), "column") + advice);
@@ -98,11 +120,8 @@ result<void> check_sheet_row(const csv_row& row, const sheet_header& header) {
       return bad_sheet("has a value in column " + std::to_string(i + 1) +
                        ", which has no name in the header; name or delete that column");
   }
-  for (std::size_t i = row.cells.size(); i < header.columns.size(); ++i) {
-    const v1::ParameterColumn* const declared = header.columns[i].declared;
-    if (declared == nullptr || !declared->is_optional())
-      return wrong_count("; add the missing cells, or delete the row");
-  }
+  if (row.cells.size() < header.columns.size())
+    return wrong_count("; add the missing cells, even if they are empty, or delete the row");
   return {};
 }
 
@@ -110,7 +129,7 @@ result<void> check_sheet_row(const csv_row& row, const sheet_header& header) {
 result<plan_files::json> read_sheet_record(const csv_row& row, const sheet_header& header, std::size_t& bytes) {
   if (auto checked = check_sheet_row(row, header); !checked) return checked.failure();
   plan_files::json record = plan_files::json::object();
-  for (std::size_t i = 0; i < std::min(row.cells.size(), header.columns.size()); ++i) {
+  for (std::size_t i = 0; i < header.columns.size(); ++i) {
     const auto& [name, declared] = header.columns[i];
     if (name.empty()) continue;
     auto value = read_sheet_cell(row.cells[i], declared, header.separator);

@@ -1,12 +1,12 @@
 #include "apps/hivectl/parameters/sheet_header.hpp"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <set>
 #include <tuple>
 #include <utility>
 
+#include "apps/hivectl/parameters/column_names.hpp"
 #include "base/nearest_name.hpp"
 #include "base/text.hpp"
 #include "core/validation/text_rules.hpp"
@@ -18,14 +18,6 @@ using core::in_quotes;
 
 constexpr std::size_t header_rows_max = 50;
 constexpr std::string_view sheet_separators = ",;\t|";
-
-/// "Sample ID" and "sample_id" name the same column.
-std::string loose_column_name(std::string_view name) {
-  std::string loose = to_lower(trim(name, " \t#"));
-  std::ranges::replace_if(
-      loose, [](char one) { return one == ' ' || one == '-' || one == '\n'; }, '_');
-  return loose;
-}
 
 /// One reading of the sheet's first rows.
 struct header_candidate {
@@ -41,20 +33,16 @@ struct header_candidate {
 };
 
 header_candidate take_as_header(const csv_row& row, char separator, const v1::PlanParameter& parameter) {
-  std::map<std::string, const v1::ParameterColumn*> by_name;
-  for (const v1::ParameterColumn& column : parameter.columns()) {
-    by_name.emplace(loose_column_name(column.name()), &column);
-    by_name[column.name()] = &column;
-  }
+  const column_finder finder{parameter};
   header_candidate made{{separator, row, {}, {}}, {}, {}};
   auto& columns = made.header.columns;
   for (const std::string& cell : row.cells) {
-    const auto declared = by_name.find(by_name.contains(cell) ? cell : loose_column_name(cell));
-    if (declared == by_name.end()) {
+    const v1::ParameterColumn* const declared = finder.find(cell);
+    if (declared == nullptr) {
       columns.push_back({std::string{trim(cell)}, nullptr});
     } else {
-      columns.push_back({declared->second->name(), declared->second});
-      made.found.insert(declared->second);
+      columns.push_back({declared->name(), declared});
+      made.found.insert(declared);
     }
   }
   while (!columns.empty() && columns.back().name.empty()) columns.pop_back();

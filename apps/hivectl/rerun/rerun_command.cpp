@@ -98,14 +98,21 @@ result<v1::RerunPlanRequest> make_rerun_request(plan_id id, const plan_rerun_opt
   return request;
 }
 
+/// Prepares `waiter` once the local files are known, and before the plan starts.
 result<v1::RerunPlanResponse> send_rerun(client& connection, v1::RerunPlanRequest request,
-                                         const parameter_options& parameters, local_files& files) {
+                                         const plan_rerun_options& options, local_files& files, plan_waiter& waiter) {
+  const parameter_options& parameters = options.parameters;
   const auto send = [&]() -> result<v1::RerunPlanResponse> {
+    if (const auto checked = files.check_output_dir(options.output_dir); !checked) return checked.failure();
+    auto prepared = plan_waiter::prepare(options.output_dir);
+    if (!prepared) return prepared.failure();
     if (!request.dry_run()) {
       if (const auto sent = files.upload(connection); !sent) return sent.failure();
     }
     if (request.dry_run()) *request.mutable_local_trees() = listings_for_forecast(files, request.document());
-    return connection.rerun_plan(request);
+    auto response = connection.rerun_plan(request);
+    if (response) waiter = std::move(*prepared);
+    return response;
   };
   if (parameters.empty()) return send();
   auto head = parameters_of(connection, request);
@@ -150,19 +157,17 @@ int rerun_plan(session& context, const plan_rerun_options& options) {
     return fail(context, {errc::invalid_argument, "choose one of --from, --failed, --only and --all", {}});
   const auto id = read_plan_id(options.plan);
   if (!id) return fail(context, id.failure());
-  const auto waiter = plan_waiter::prepare(options.output_dir);
-  if (!waiter) return fail(waiter.failure(), {});
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   local_files files{options.parameters.follows_links};
   const auto request = make_rerun_request(*id, options, files);
   if (!request) return fail(context, request.failure());
-  const auto response = send_rerun(*connection, *request, options.parameters, files);
+  plan_waiter waiter;
+  const auto response = send_rerun(*connection, *request, options, files, waiter);
   if (!response) return fail(context, response.failure());
   for (const std::string& line : response->warnings()) std::cerr << "warning: " << one_line(line) << "\n";
   const plan_id created{response->plan_id()};
-  if (options.is_waiting || options.is_watching)
-    return waiter->wait(context, *connection, created, options.is_watching);
+  if (options.is_waiting || options.is_watching) return waiter.wait(context, *connection, created, options.is_watching);
   if (!context.out.is_table()) {
     context.out.print(*response);
   } else if (options.is_dry_run) {

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <system_error>
@@ -100,6 +101,12 @@ result<void> confined_folder::move(const std::string& from, const std::string& t
   const unique_fd target = open_parent(to, /*creates=*/true);
   if (target.is_open() && ::renameat(source.get(), last_name_of(from), target.get(), last_name_of(to)) == 0) return {};
   return failure("write", to);
+}
+
+void confined_folder::set_time(const std::string& path, std::timespec time) const {
+  const unique_fd parent = open_parent(path, /*creates=*/false);
+  const std::array times{time, time};
+  if (parent.is_open()) ::utimensat(parent.get(), last_name_of(path), times.data(), AT_SYMLINK_NOFOLLOW);
 }
 
 result<void> confined_folder::remove(std::string path) const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <ctime>
 #include <filesystem>
 #include <string>
 #include <utility>
@@ -33,6 +34,9 @@ class confined_folder {
   [[nodiscard]] result<void> make_folder(const std::string& path) const;
   [[nodiscard]] result<void> make_link(const std::string& path, const std::string& target) const;
   [[nodiscard]] result<void> move(const std::string& from, const std::string& to) const;
+
+  /// Sets the modification time, if the file system allows it.
+  void set_time(const std::string& path, std::timespec time) const;
 
   /// Removes a file, link or empty folder, and the folders above it that become empty. Leaves a folder with content.
   [[nodiscard]] result<void> remove(std::string path) const;

@@ -1,6 +1,7 @@
 #include "apps/hivectl/results/folder_update.hpp"
 
 #include <algorithm>
+#include <ctime>
 #include <filesystem>
 #include <map>
 #include <set>
@@ -241,6 +242,7 @@ class folder_update {
   }
 
   result<void> put_in_place() {
+    ::clock_gettime(CLOCK_REALTIME_COARSE, &written_at_);  // the clock of file times
     for (auto& [path, change] : changes_) {
       if (change.wanted.empty()) continue;
       const auto before = change.wanted == folder_content ? folder_.inspect(path) : result<path_state>{path_state{}};
@@ -257,6 +259,7 @@ class folder_update {
 
   result<void> write(const std::string& path, path_change& change) {
     if (auto checked = check_untouched(path, change); !checked) return checked;
+    if (change.wanted != folder_content) folder_.set_time(change.staged, written_at_);
     auto placed = change.wanted == folder_content ? folder_.make_folder(path) : folder_.move(change.staged, path);
     if (!placed) return placed;
     const auto state = folder_.inspect(path);
@@ -275,6 +278,8 @@ class folder_update {
   std::string downloads_ = std::string{output_state_folder} + "/downloads";
   std::map<std::string, path_change> changes_;
   std::uint64_t staged_count_ = 0;
+  // One time for all files, because tools distrust an index that is older than its data.
+  std::timespec written_at_{};
   update_counts counts_;
 };
 

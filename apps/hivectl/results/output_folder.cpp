@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <vector>
 
 #include "apps/hivectl/results/output_record.hpp"
 #include "base/file_tree.hpp"
@@ -23,6 +24,19 @@ std::string output_name_fault(const std::string& name, const declared_outputs& o
     if (name.starts_with(other.key() + "/")) return "is inside the output '" + other.key() + "'";
   }
   return path_fault(name);
+}
+
+/// An earlier result that still exists, and belongs to none of the outputs in `names`. Empty if there is none.
+result<std::string> find_other_result(const confined_folder& folder, const output_record& earlier,
+                                      const std::vector<std::string>& names) {
+  for (const auto& written : earlier.paths) {
+    const std::string& path = written.first;
+    if (std::ranges::any_of(names, [&](const std::string& name) { return is_at_or_below(path, name); })) continue;
+    const auto state = folder.inspect(path);
+    if (!state) return state.failure();
+    if (state->what != path_state::kind::absent) return as_utf8((folder.root() / path).string());
+  }
+  return std::string{};
 }
 
 }  // namespace
@@ -61,18 +75,29 @@ result<void> output_folder::check(const std::string& plan_name, const declared_o
   const auto earlier = read_output_record(folder_);
   if (!earlier) return earlier.failure();
   if (earlier->plan_name == plan_name) return {};
-  for (const auto& written : earlier->paths) {
-    const std::string& path = written.first;
-    if (std::ranges::any_of(outputs, [&](const v1::Label& one) { return is_at_or_below(path, one.key()); })) continue;
-    const auto state = folder_.inspect(path);
-    if (!state) return state.failure();
-    if (state->what == path_state::kind::absent) continue;
-    return error{errc::failed_precondition,
-                 as_utf8((folder_.root() / path).string() + " is an output of another plan, '" + earlier->plan_name) +
-                     "'; remove that plan's outputs, or use another folder",
-                 "--output-dir"};
-  }
-  return {};
+  std::vector<std::string> names;
+  for (const v1::Label& output : outputs) names.push_back(output.key());
+  const auto other = find_other_result(folder_, *earlier, names);
+  if (!other) return other.failure();
+  if (other->empty()) return {};
+  return error{errc::failed_precondition,
+               *other + " is an output of another plan, '" + as_utf8(earlier->plan_name) +
+                   "'; remove that plan's outputs, or use another folder",
+               "--output-dir"};
+}
+
+result<void> output_folder::check_partial(const v1::TaskResult& outputs) const {
+  const auto earlier = read_output_record(folder_);
+  if (!earlier) return earlier.failure();
+  std::vector<std::string> names;
+  for (const v1::NamedFile& output : outputs.files()) names.push_back(output.name());
+  const auto other = find_other_result(folder_, *earlier, names);
+  if (!other) return other.failure();
+  if (other->empty()) return {};
+  return error{errc::failed_precondition,
+               "the plan ran only some of its steps, and did not produce " + *other +
+                   "; no result was changed; use another folder, or run the whole plan",
+               "--output-dir"};
 }
 
 result<void> output_folder::announce(const v1::Plan& plan) const {

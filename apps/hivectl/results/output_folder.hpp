@@ -22,6 +22,8 @@ class output_folder {
 
   /// Fails if the names are unfit, or if writing these outputs would remove those of a plan with another name.
   [[nodiscard]] result<void> check(const std::string& plan_name, const declared_outputs& outputs) const;
+  /// For a plan that has left steps out. Fails if the folder has earlier results of outputs other than these.
+  [[nodiscard]] result<void> check_partial(const v1::TaskResult& outputs) const;
   /// Checks the plan, and puts a notice into the folder that its content is out of date.
   [[nodiscard]] result<void> announce(const v1::Plan& plan) const;
   /// Writes the outputs of the announced plan, and removes the notice.

@@ -17,8 +17,44 @@ struct plan_outputs_options {
   std::string output_dir;
 };
 
+/// Whether --target or --only has left out steps of a finished plan.
+result<bool> is_partial_plan(client& connection, const v1::Plan& plan) {
+  if (plan.status().steps_skipped() == 0) return false;
+  v1::GetPlanStatusRequest request;
+  request.set_plan_id(plan.id());
+  request.set_with_steps(true);
+  for (;;) {
+    const auto page = connection.get_execution_plan_status(request);
+    if (!page) return page.failure();
+    if (std::ranges::any_of(page->steps(), [](const auto& step) { return step.reason() == v1::REASON_NOT_TARGETED; }))
+      return true;
+    if (page->next_steps_offset() == 0) return false;
+    request.set_steps_offset(page->next_steps_offset());
+  }
+}
+
+/// A partial plan cannot tell whether the earlier results of its missing outputs are current.
+result<void> check_partial_plan(client& connection, const v1::Plan& plan, const v1::TaskResult& outputs,
+                                const output_folder& folder) {
+  const auto is_partial = is_partial_plan(connection, plan);
+  if (!is_partial) return is_partial.failure();
+  return *is_partial ? folder.check_partial(outputs) : result<void>{};
+}
+
 /// The result of a plan that has completed. Says which of its outputs are null.
 result<v1::TaskResult> read_plan_outputs(client& connection, const v1::Plan& plan) {
+  if (plan.spec().outputs().empty() && plan.spec().rerun_of_plan_id() != 0) {
+    const auto is_partial = is_partial_plan(connection, plan);
+    if (!is_partial) return is_partial.failure();
+    if (*is_partial) {
+      const std::string id = to_string(plan_id{plan.id()});
+      return error{
+          errc::failed_precondition,
+          "this rerun left steps out, and has no outputs; after --only, run the rest with hivectl plan rerun " + id +
+              " --failed, or see its steps' files with hivectl file list " + id,
+          {}};
+    }
+  }
   const auto task = connection.get_task(task_id{plan.id()}, {/*with_payload=*/false, /*with_result=*/true});
   if (!task) return task.failure();
   if (task->status().state() != v1::TASK_STATE_COMPLETED)
@@ -48,11 +84,12 @@ int list_plan_outputs(const session& context, const v1::TaskResult& outputs) {
   return 0;
 }
 
-result<update_counts> write_plan_outputs(const client& connection, const v1::Plan& plan, const v1::TaskResult& outputs,
+result<update_counts> write_plan_outputs(client& connection, const v1::Plan& plan, const v1::TaskResult& outputs,
                                          const std::string& output_dir) {
   if (const auto checked = check_output_names(plan.spec().outputs()); !checked) return checked.failure();
   const auto folder = output_folder::open(output_dir);
   if (!folder) return folder.failure();
+  if (const auto checked = check_partial_plan(connection, plan, outputs, *folder); !checked) return checked.failure();
   if (const auto announced = folder->announce(plan); !announced) return announced.failure();
   return folder->write(connection, plan, outputs);
 }
@@ -126,6 +163,9 @@ int plan_waiter::wait(const session& context, client& connection, plan_id id, bo
   }
   if (!folder_) return 0;
   const auto outputs = read_plan_outputs(connection, *plan);
+  if (const auto checked = outputs ? check_partial_plan(connection, *plan, *outputs, *folder_) : result<void>{};
+      !checked)
+    return fail(checked.failure(), "hivectl plan outputs " + to_string(id) + " --output-dir OTHER_FOLDER");
   const auto counts = outputs ? folder_->write(connection, *plan, *outputs) : result<update_counts>{outputs.failure()};
   if (!counts)
     return fail(counts.failure(), "hivectl plan outputs " + to_string(id) + " --output-dir " + one_line(output_dir_));

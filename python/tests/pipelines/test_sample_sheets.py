@@ -97,6 +97,9 @@ FAULTS = {
     "line 4: a quote is never closed": SHEET + '"x\n\n',
     "line 4: has 2 cells": SHEET + "Total,2\n",
     "line 4: repeats the header": SHEET + SHEET,
+    "line 4: is a second header": SHEET + "note,R2,R1,lane,ID\n",
+    "line 2: is a second header": "id,r1,lane,note\nlane,id,r1,remark\n",
+    "line 2: has 3 cells": "id,r1,lane,r2\n7,a.fq,1\n",
 }
 
 
@@ -150,6 +153,28 @@ def test_a_parameter_file_gives_typed_values_and_paths_relative_to_itself(shared
     assert "values.json:2" in shared.try_submit(plan, "--params-file", "values.json").stderr
     shared.write("none.yaml", "# n: 2\n")
     assert arguments_of(shared, shared.submit(plan, "--params-file", "none.yaml"))["n"] == 1
+
+
+def test_records_name_their_columns_as_a_sheet_does(shared, records):
+    def submit(text):
+        return shared.try_submit(DECLARED, "--params-file", shared.write("in/records.yaml", f"samples: [{text}]"))
+
+    ended = submit("{ID: 007, r1: a.fq, R2: b.fq, Lane: 1, note: Köln}, {id: b, r1: a.fq, lane: 1, note: x}")
+    assert arguments_of(shared, ended.stdout.split()[0])["samples"][0] == records[0]
+    assert "warning" not in ended.stderr
+    assert 'samples[0]: two columns are named "id"' in submit("{id: a, ID: b, r1: a.fq, lane: 1}").stderr
+    assert 'with "read2" have no column "r2"' in submit("{id: a, r1: a.fq, read2: b.fq, lane: 1}").stderr
+
+
+def test_a_faulty_parameter_file_is_not_called_a_plan(shared):
+    aliases = "x-0: &a0 [1]\n" + "".join(f"x-{i + 1}: &a{i + 1} [*a{i}, *a{i}]\n" for i in range(25))
+    for text, message in {
+        "n: 2\n---\nn: 3": "a parameter file can hold only one mapping",
+        '{"n": 2},': "unexpected text after the parameters",
+        "null": "a parameter file must be a mapping",
+        aliases: "the parameters are too large",
+    }.items():
+        assert message in shared.try_submit(plan_with("{n: 1}"), "--params-file", shared.write("v.yaml", text)).stderr
 
 
 def test_an_empty_value_in_a_parameter_file_replaces_the_default_unless_it_is_null(shared):
