@@ -99,7 +99,8 @@ class forecast_reader {
       const v1::Array row = core::read_array(tables_, status.array_id());
       made.set_items(row.count());
       made.set_items_cached(row.completed());
-      made.set_reason(std::to_string(row.completed()) + " of " + std::to_string(row.count()) + " items are cached");
+      made.set_reason((row.next() < row.count() ? "at least " : "") + std::to_string(row.completed()) + " of " +
+                      std::to_string(row.count()) + " items are cached");
       if (row.failed() != 0 && made.outcome() == StepForecast::OUTCOME_CACHED)
         made.set_outcome(StepForecast::OUTCOME_UNKNOWN);
     } else {

@@ -1,6 +1,7 @@
 #include "apps/hivectl/definitions/definition_commands.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <iostream>
 #include <memory>
 #include <string>
@@ -17,6 +18,7 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
+#include "apps/hivectl/rerun/forecast_output.hpp"
 #include "apps/hivectl/results/plan_outputs.hpp"
 #include "base/text.hpp"
 #include "core/plan_validation/definition_check.hpp"
@@ -43,7 +45,7 @@ struct definition_options {
 };
 
 /// Returns the exit status, or the failure to print.
-using definition_action = result<int> (*)(const session&, client&, const definition_options&);
+using definition_action = std::function<result<int>(session&, client&, const definition_options&)>;
 
 std::string versioned_name_of(const v1::Definition& definition) {
   return versioned_name(definition.name(), definition.version());
@@ -85,7 +87,19 @@ result<int> define_file(const session& context, client& connection, const defini
   return print_outcome(context, *defined, one_line(versioned_name_of(defined->definition()) + "  " + outcome));
 }
 
-result<int> start_definition(const session& context, client& connection, const definition_options& options) {
+/// The plan that the node makes of this version of the definition.
+result<packed_plan> plan_of_call(client& connection, const v1::DefinitionCall& call, std::uint32_t version,
+                                 const definition_options& options) {
+  auto stored = connection.get_definition(call.name(), version);
+  if (!stored) return stored.failure();
+  v1::PlanDocument& document = *stored->mutable_document();
+  core::set_call_arguments(call, document);
+  document.mutable_targets()->Assign(options.targets.begin(), options.targets.end());
+  document.mutable_no_cache()->Add(options.no_cache.begin(), options.no_cache.end());
+  return packed_plan{document};
+}
+
+result<int> start_definition(session& context, client& connection, const definition_options& options) {
   local_files files{options.parameters.follows_links};
   const auto call =
       read_definition_call(connection, options.name, options.parameters, files, /*warns_of_links=*/options.is_dry_run);
@@ -112,7 +126,12 @@ result<int> start_definition(const session& context, client& connection, const d
   print_warnings_of(*started);
   const std::string what =
       versioned_name(call->name(), started->version()) + "  " + std::to_string(started->step_count()) + " steps";
-  if (options.is_dry_run) return print_outcome(context, *started, one_line(what + ": valid; nothing was started"));
+  if (options.is_dry_run) {
+    const auto plan = plan_of_call(connection, *call, started->version(), options);
+    if (!plan) return plan.failure();
+    return print_with_forecast(context, schema::to_json(*started), one_line(what + ": valid; nothing was started"),
+                               ask_for_forecast(context, *plan, files));
+  }
   const plan_id id{started->plan_id()};
   if (!options.is_waiting && !options.is_watching) {
     const char* const replay = started->is_replay() ? "  (already started with this idempotency key)" : "";
@@ -230,7 +249,7 @@ struct definition_command {
 };
 
 definition_command add_definition_command(CLI::App& plans, session& context, const char* name, const char* about,
-                                          definition_action action) {
+                                          const definition_action& action) {
   auto* command = plans.add_subcommand(name, about);
   const auto options = std::make_shared<definition_options>();
   command->callback([&context, options, action] {
@@ -266,7 +285,8 @@ void add_run(CLI::App& plans, session& context) {
   add_no_cache_option(command, options.no_cache);
   command.add_option("--title", options.title, "Title of the plan's task");
   command.add_option("--key", options.key, "Idempotency key: a repeat returns the original plan");
-  auto* dry_run = command.add_flag("--dry-run", options.is_dry_run, "Only validate the parameters");
+  auto* dry_run =
+      command.add_flag("--dry-run", options.is_dry_run, "Only validate the parameters, and predict cache hits");
   command.add_flag("--wait", options.is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
       ->excludes(dry_run);
   command.add_flag("--watch", options.is_watching, "Like --wait, with live progress")->excludes(dry_run);

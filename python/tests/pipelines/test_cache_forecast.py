@@ -65,3 +65,20 @@ def test_a_dry_run_without_a_node_still_validates(bare_rig):
         ended = bare_rig.try_submit(PLAN, "--dry-run", "--endpoint", endpoint, "--timeout", "100ms")
     assert (ended.returncode, ended.stdout) == (0, "test  5 steps, 1 needs: valid; nothing was submitted\n")
     assert "cannot tell which steps would hit the cache" in ended.stderr
+
+
+def test_a_dry_run_of_a_definition_predicts_cache_hits(rig):
+    rig.write("texts/a", "a")
+    rig.ctl("plan", "define", rig.write_plan(PLAN))
+    rig.ctl("plan", "run", "test", "--wait", *TEXTS)
+    command = ["plan", "run", "test", "--dry-run", *TEXTS]
+    assert rig.json(*command)["forecast"]["cached_count"] == 3
+    assert rig.json(*command, "-p", "word=b", "--no-cache=inner")["forecast"]["cached_count"] == 1
+    rig.write("texts/b", "new")
+    assert "1 of 2 items are cached" in rig.try_ctl(*command).stderr
+
+
+def test_a_plan_that_exceeds_the_usual_size_of_a_request_gets_a_forecast(bare_rig):
+    steps = "".join(f"- {{name: s{n}, type: t{n}, payload: {'x' * 60_000}, cache: true}}\n" for n in range(40))
+    answer = bare_rig.json("plan", "submit", "--dry-run", bare_rig.write_plan("steps:\n" + steps))
+    assert answer["forecast"]["run_count"] == 40
