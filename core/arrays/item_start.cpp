@@ -80,6 +80,16 @@ std::optional<ending> check_earlier_items(const context& on, const v1::TaskStatu
   return ending{v1::TASK_STATE_SKIPPED, (*unmet)->reason, hive_text(on, (*unmet)->name + " did not complete")};
 }
 
+void begin_item_wait(context& on, item_source& items, started_item& item) {
+  transition(on, item.id, item.status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
+  on.work_done += wait_work;
+  const auto kept = items.step().wait().is_approval() ? find_kept_answer(on, item.id, item.status) : std::nullopt;
+  if (!kept) return begin_wait(on, item.id, item.status, items.step());
+  items.store();
+  end_with_answer(on, item.id, item.status, *kept);
+  items.reload();
+}
+
 v1::TaskSpec require_shared_spec(const context& on, std::uint64_t array) {
   auto shared = views::read_shared_spec(on.tables, array);
   if (!shared) throw broken_invariant{"the array of " + to_string(task_id{array}) + " has no spec"};
@@ -221,9 +231,7 @@ void queue_items(context& on, const array_record& array) {
     auto item = items.start_next();
     if (!item) break;
     if (items.step().has_wait()) {
-      transition(on, item->id, item->status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
-      on.work_done += wait_work;
-      begin_wait(on, item->id, item->status, items.step());
+      begin_item_wait(on, items, *item);
       continue;
     }
     if (items.step().is_cached() && !is_active_function(item->status)) {

@@ -15,9 +15,11 @@
 #include "core/records/step_end.hpp"
 #include "core/rerun/guarded_steps.hpp"
 #include "core/rerun/kept_approvals.hpp"
+#include "core/rerun/nested_approvals.hpp"
 #include "core/rerun/nested_work.hpp"
 #include "core/rerun/stale_inputs.hpp"
 #include "core/rerun/step_changes.hpp"
+#include "core/rerun/unseen_work.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -183,6 +185,7 @@ class reuse_chooser {
     if (is_chosen_[index]) {
       if (auto wrong = request_.only_steps().empty() ? std::nullopt : check_inputs_of(step)) return *wrong;
       step.set_is_left_out(false);
+      if (auto wrong = step.sub_plan() == 0 ? std::nullopt : carry_answer(index, made)) return *wrong;
     } else if (choice.action == rerun_step::ACTION_REUSE) {
       step.mutable_reuse()->set_task_id(choice.source.value);
       step.mutable_reuse()->set_state(choice.state);
@@ -195,9 +198,6 @@ class reuse_chooser {
     }
     return made;
   }
-
-  /// The first step whose approvals were to be kept, but are asked again; empty if there is none.
-  [[nodiscard]] const std::string& first_unkept_approval() const { return first_unkept_approval_; }
 
   /// The first reused step that a worker ran and that a running step depends on; empty if there is none. Call this
   /// after the last apply().
@@ -318,10 +318,7 @@ class reuse_chooser {
     v1::PlannedStep& planned = next_.steps[index];
     if (!request_.keep_approvals() || !choice.source.is_set() || !approvals_.finds_in(planned)) return std::nullopt;
     const v1::PlannedStep& old = earlier_.draft.steps[choice.earlier_index];
-    if (!is_single_approval(planned)) {
-      if (first_unkept_approval_.empty()) first_unkept_approval_ = planned.step().name();
-      return std::nullopt;
-    }
+    if (!is_single_approval(planned)) return carry_nested_answers(choice.source, old, planned, made);
     if (choice.state != v1::TASK_STATE_COMPLETED || !is_single_approval(old)) return std::nullopt;
     auto answer = kept_answer(tables_, choice.source, caller_);
     if (!answer) return std::nullopt;
@@ -329,6 +326,20 @@ class reuse_chooser {
     if (auto refused = check_may_keep({}, planned, caller_)) return refused;
     *planned.mutable_step()->mutable_early_answer() = *std::move(answer);
     made.set_reason(made.reason() + "; its approval is kept");
+    return std::nullopt;
+  }
+
+  std::optional<error> carry_nested_answers(task_id source, const v1::PlannedStep& old, v1::PlannedStep& planned,
+                                            rerun_step& made) const {
+    const auto may_have_answer = [](task_id, const v1::TaskStatus& part) {
+      return part.state() == v1::TASK_STATE_COMPLETED &&
+             (part.reason() == v1::REASON_UPDATED_BY_CLIENT || part.reason() == v1::REASON_REUSED);
+    };
+    if (planned.step().has_repeat() || !has_task_within(tables_, source, may_have_answer)) return std::nullopt;
+    if (auto refused = check_may_keep(earlier_.draft.begin.documents(), old, caller_)) return refused;
+    if (auto refused = check_may_keep(next_.begin.documents(), planned, caller_)) return refused;
+    keep_nested_approvals(*planned.mutable_step(), caller_);
+    made.set_reason(made.reason() + "; its approvals are kept");
     return std::nullopt;
   }
 
@@ -353,7 +364,6 @@ class reuse_chooser {
   step_changes changes_;
   step_search approvals_;
   std::vector<step_choice> steps_;
-  std::string first_unkept_approval_;
 };
 
 void add_to_response(rerun_step step, v1::RerunPlanResponse& response) {
@@ -410,9 +420,9 @@ result<v1::RerunPlanResponse> choose_reuse(const table_reader& tables, const sto
     auto linked = link_definitions(tables, *begin.mutable_documents(), begin.document().arguments(), limits);
     if (!linked) return linked.failure();
   }
-  auto is_chosen = find_chosen(request, next);
+  const auto is_chosen = find_chosen(request, next);
   if (!is_chosen) return is_chosen.failure();
-  reuse_chooser chooser{tables, earlier, request, next, *std::move(is_chosen), caller};
+  reuse_chooser chooser{tables, earlier, request, next, *is_chosen, caller};
   if (auto chosen = chooser.choose(); !chosen) return chosen.failure();
   v1::RerunPlanResponse response;
   for (std::uint32_t index = 0; index < next.steps.size(); ++index) {
@@ -420,10 +430,7 @@ result<v1::RerunPlanResponse> choose_reuse(const table_reader& tables, const sto
     if (!step) return step.failure();
     add_to_response(*std::move(step), response);
   }
-  if (const std::string& name = chooser.first_unkept_approval(); !name.empty()) {
-    response.add_warnings("step " + in_quotes(name) +
-                          " asks again, because approvals cannot be kept in an array or a sub-plan that runs again");
-  }
+  if (std::string line = warn_of_unseen_work(next, *is_chosen); !line.empty()) response.add_warnings(std::move(line));
   if (request.from_steps().empty() && has_run_finally(tables, earlier)) {
     if (const std::string reused = chooser.first_reused_input(); !reused.empty())
       response.add_warnings(set_up_warning(earlier.id, reused));

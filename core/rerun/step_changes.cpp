@@ -210,6 +210,7 @@ std::size_t step_changes::document_id(version& plan, std::uint32_t number) {
     step.set_sub_plan(static_cast<std::uint32_t>(document_id(plan, step.sub_plan())));
     step.clear_zone_offsets();
     planned.mutable_task()->clear_type_module();
+    planned.mutable_task()->clear_worker_features();
     if (!compares_sub_plan_sources_) planned.mutable_task()->mutable_cache()->clear_source_hash();
   }
   const std::size_t next = ids_by_content_.size() + 1;

@@ -95,4 +95,54 @@ def test_an_approval_in_a_sub_plan_guards_the_steps_behind_that_sub_plan(rig, ap
     assert choice_for(rig, plan, "--failed", "-p", "version=2") == 'run: it guards "ship", which has changed'
     refused = rig.try_ctl("plan", "rerun", plan, "--failed", "-p", "version=2", "--keep-approvals")
     assert "only release may answer" in refused.stderr
-    assert "asks again" in rig.try_ctl("plan", "rerun", plan, "--all", "--keep-approvals", "--dry-run").stderr
+    assert "only release may answer" in rig.try_ctl("plan", "rerun", plan, "--all", "--keep-approvals").stderr
+
+
+ASKING_ITEMS = """
+  - {name: ask, foreach: "${{ params.sites }}", name_by: id, wait: {approval: {prompt: "Ship to ${{ item.id }}"}}}
+  - {name: ship, items_of: ask, run: "echo ${{ item.id }}${{ params.version }} >> $RUNS"}
+"""
+ASKING_SUB_PLANS = """
+  - name: ship
+    foreach: ${{ params.sites }}
+    name_by: id
+    params: {site: "${{ item.id }}", version: "${{ params.version }}"}
+    plan:
+      params: {site: none, version: 0}
+      steps:
+        - {name: ask, wait: {approval: {prompt: "Ship to ${{ params.site }}"}}}
+        - {name: ship, needs: ask, run: "echo ${{ params.site }}${{ params.version }} >> $RUNS"}
+"""
+
+
+@pytest.mark.parametrize("steps", [ASKING_ITEMS, ASKING_SUB_PLANS], ids=["items", "sub_plans"])
+def test_a_repeated_array_or_sub_plan_keeps_only_the_approvals_that_were_given(rig, steps):
+    def give(site, *options):
+        def is_accepted():
+            waiting = rig.nodes[0].client.list_tasks(status="blocked", title_contains=f"Ship to {site}")
+            commands = (["plan", "approve", one.plan_id, one.id, *options] for one in waiting)
+            return any(rig.try_ctl(*command).returncode == 0 for command in commands)
+
+        eventually(is_accepted, f"{site} asks")
+
+    def answer(*sites):
+        for site in sites:
+            give(site)
+        rig.wait(plan)
+        return rig.runs()
+
+    def rerun(*arguments):
+        return rig.json("plan", "rerun", plan, *arguments)["plan_id"]
+
+    plan = rig.submit("failure_policy: continue\nparams: {version: 1, sites: [{id: b}, {id: c}]}\nsteps:" + steps)
+    give("c", "--reject")
+    answer("b")
+    plan = rerun("--failed", "--keep-approvals", "-p", "version=2", "-p", 'sites=[{"id":"a"},{"id":"b"},{"id":"c"}]')
+    assert answer("a", "c") == ["a2", "b2", "c2"]
+    plan = rerun("--failed")
+    assert answer() == []
+    for choice in (["--all"], ["--from", "ship"]):
+        plan = rerun(*choice, "--keep-approvals", "-p", "version=3")
+        assert answer() == ["a3", "b3", "c3"]
+    plan = rerun("--failed", "-p", "version=4")
+    assert answer("a", "b", "c") == ["a4", "b4", "c4"]
