@@ -17,6 +17,7 @@ namespace hive::core {
 namespace {
 
 constexpr std::uint64_t work_a_need = 20;
+constexpr int searched_needs_max = 100;
 
 /// The step whose whole output, results or files are an array's items, and which of these it is. A part of an output,
 /// as in `steps.scan.json.names`, does not count, because the items may read the rest.
@@ -36,19 +37,26 @@ std::optional<item_lister> find_item_lister(const v1::FanOut& fan_out) {
   return item_lister{path[1], path[2]};
 }
 
-/// Whether the payload shows that each item reads the whole result of this need.
-bool reads_whole_need(const v1::TaskSpec& spec, const v1::PlanStep& step, const std::string& need) {
+/// Whether the payload shows that each item reads the whole result of this need. A payload that reads its inputs
+/// without naming any need, as `grep -r x $HIVE_INPUTS_DIR` does, reads them all.
+bool reads_whole_need(const table_reader& tables, const v1::TaskSpec& spec, const v1::PlanStep& step,
+                      const std::string& need) {
   if (has_marker_of(spec, need)) return true;
   const std::string& payload = spec.payload();
   if (payload.find("HIVE_INPUTS_") == std::string::npos) return false;
-  return step.needs_size() == 1 || mentions_name(payload, need) || payload.find("/*") != std::string::npos;
+  if (mentions_name(payload, need) || payload.find("/*") != std::string::npos) return true;
+  const auto last = step.needs().begin() + std::min(step.needs_size(), searched_needs_max);
+  return std::none_of(step.needs().begin(), last, [&](std::uint32_t index) {
+    const auto other = views::read_step(tables, spec.plan_id(), index);
+    return other && mentions_name(payload, other->name());
+  });
 }
 
 /// The needs that the keys of an array's items leave out. Otherwise one changed item would make all of them run.
-std::set<std::string> needs_left_out(const v1::TaskSpec& array, const v1::PlanStep& step) {
+std::set<std::string> needs_left_out(const table_reader& tables, const v1::TaskSpec& array, const v1::PlanStep& step) {
   std::set<std::string> names{array.fan_out().items_of().begin(), array.fan_out().items_of().end()};
   const auto lister = find_item_lister(array.fan_out());
-  if (lister && !reads_whole_need(array, step, lister->step)) names.insert(lister->step);
+  if (lister && !reads_whole_need(tables, array, step, lister->step)) names.insert(lister->step);
   return names;
 }
 
@@ -94,7 +102,7 @@ v1::Lineage lineage_of_needs(const table_reader& tables, const v1::PlanSpec& pla
   v1::Lineage made;
   std::set<std::string> left_out;
   if (const auto spec = status.is_array() ? views::read_spec(tables, first_step + status.step_index()) : std::nullopt) {
-    left_out = needs_left_out(*spec, step);
+    left_out = needs_left_out(tables, *spec, step);
     note_item_shape(tables, plan_id{status.plan_id()}, first_step, spec->fan_out(), made);
   }
   lineage_digest needs;

@@ -99,6 +99,21 @@ def test_a_new_first_item_runs_alone_unless_a_stage_reads_positions_or_all_items
     )
 
 
+def test_items_that_read_all_their_inputs_cover_the_step_that_lists_them(rig: Rig) -> None:
+    def run(items: str) -> list[str]:
+        listed = {"needs": ["numbers", "settings"], "foreach": "${{ steps.numbers.json }}"}
+        return run_steps(
+            rig,
+            {"name": "numbers", "argv": ["echo", items]},
+            {"name": "settings", "run": "echo 1"},
+            step("all", "grep -r . $HIVE_INPUTS_DIR", **listed),
+            step("one", "cat $HIVE_INPUTS_DIR/settings", **listed),
+        )
+
+    run("[2]")
+    assert run("[1,2]") == ["all", "all", "one"]
+
+
 def test_an_item_covers_the_key_of_its_own_earlier_item(rig: Rig) -> None:
     def run(changed: str) -> list[str]:
         load = {"name": "load", "foreach": ["a", "b"], "run": "true ${{ item == '" + changed + "' }}"}
@@ -129,3 +144,11 @@ def test_of_many_equal_items_one_runs_and_the_status_counts_the_rest(rig: Rig) -
     assert steps["each"]["items"]["cached"] == 1499
     assert "1499 items" in rig.ctl("plan", "status", plan)
     assert "1500 of 1500 done, 1499 cached" in rig.ctl("plan", "status", "--steps", plan)
+
+
+def test_a_rerun_warns_that_the_cache_cannot_see_the_new_work_of_a_step_without_outputs(rig: Rig) -> None:
+    steps = [step("fetch"), step("use", "touch o", needs="fetch", outputs={"o": "o"}), step("last", needs="use")]
+    plan, _ = rig.run("steps: " + json.dumps(steps))
+    command = ["plan", "rerun", plan, "--dry-run", "--from", "fetch"]
+    assert 'step "use" can still hit the cache' in rig.try_ctl(*command).stderr
+    assert rig.try_ctl(*command, "--from", "use").stderr == ""
