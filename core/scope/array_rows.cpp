@@ -1,13 +1,36 @@
 #include "core/scope/array_rows.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <string>
+#include <utility>
 
 #include "base/edition.hpp"
 #include "core/expr/json.hpp"
 #include "core/plan_validation/item_lists.hpp"
 
 namespace hive::core {
+namespace {
+
+/// Remembers the last few rows by their text, because each item of a row reads it again for its key and its outcome.
+result<expr::value> parse_value_row(std::string json) {
+  constexpr std::size_t remembered_rows_max = 8;
+  constexpr std::size_t remembered_row_bytes_max = 16UL << 10U;
+  thread_local std::deque<std::pair<std::string, expr::value>> remembered;
+  for (const auto& [text, values] : remembered) {
+    if (text == json) return values;
+  }
+  expr::budget unbounded;  // it was bounded when it was written
+  unbounded.work_left = ~std::uint64_t{0};
+  const edition_scope unspelled{edition::first};  // a row marks each spelling itself
+  auto values = expr::read_stored_json(json, unbounded);
+  if (!values || json.size() > remembered_row_bytes_max) return values;
+  if (remembered.size() == remembered_rows_max) remembered.pop_back();
+  remembered.emplace_front(std::move(json), *values);
+  return values;
+}
+
+}  // namespace
 
 std::uint32_t waiting_items(const v1::Array& row) {
   return row.count() - row.next() + row.again_left() + row.set_aside();
@@ -91,10 +114,7 @@ expr::value item_reader::at(std::uint32_t index) {
                         json = value;
                         return false;
                       });
-    expr::budget unbounded;  // it was bounded when it was written
-    unbounded.work_left = ~std::uint64_t{0};
-    const edition_scope unspelled{edition::first};  // a row marks each spelling itself
-    const auto values = expr::read_stored_json(json, unbounded);
+    const auto values = parse_value_row(std::move(json));
     if (!values || !values->is_list() || index < first_ || index - first_ >= values->as_list().size()) {
       throw broken_invariant{"array " + std::to_string(array_) + " has no value for item " + std::to_string(index)};
     }
