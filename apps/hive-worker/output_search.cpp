@@ -19,19 +19,19 @@ namespace fs = std::filesystem;
 /// Reads each folder once, with all parts of the pattern that its entries may match.
 class glob_search {
  public:
-  glob_search(fs::path folder, const v1::TaskSpec& task, const std::string& pattern, std::stop_token stop)
-      : folder_(std::move(folder)), pattern_(pattern), parts_(split(pattern, '/')), stop_(std::move(stop)) {
-    for (const v1::FileInput& input : task.input_files()) {
-      if (input.has_file()) inputs_.insert(input.path());
-    }
-  }
+  glob_search(fs::path folder, const std::set<std::string>& inputs, const std::string& pattern, std::stop_token stop)
+      : folder_(std::move(folder)),
+        pattern_(pattern),
+        parts_(split(pattern, '/')),
+        stop_(std::move(stop)),
+        inputs_(inputs) {}
 
   result<found_output> run() {
     std::size_t first = 0;
     for (; !is_last(first); ++first) {
       const auto name = literal_of_glob(parts_[first]);
       if (!name) break;
-      if (inputs_.contains(base_ + *name)) return found_output{};
+      if (inputs_.contains(base_ + *name) && !is_real_folder(base_ + *name)) return found_output{};
       base_ += *name + "/";
     }
     std::set<std::size_t> parts;
@@ -42,6 +42,12 @@ class glob_search {
 
  private:
   [[nodiscard]] bool is_last(std::size_t part) const { return part + 1 == parts_.size(); }
+
+  /// A link among the inputs is not followed, because it leads to inputs under other names.
+  [[nodiscard]] bool is_real_folder(const std::string& path) const {
+    std::error_code ignored;
+    return fs::is_directory(fs::symlink_status(folder_ / path, ignored));
+  }
 
   /// `**` may stand for no folder, so the part after it applies too.
   void add_part(std::set<std::size_t>& parts, std::size_t part) const {
@@ -63,11 +69,14 @@ class glob_search {
   result<void> visit(const fs::directory_entry& entry, const std::string& prefix, const std::set<std::size_t>& parts) {
     const std::string name = entry.path().filename().string();
     const std::string path = prefix + name;
-    if (inputs_.contains(path) || path.starts_with(".hive-")) return {};
+    const bool is_input = inputs_.contains(path);
+    if ((is_input && !is_real_folder(path)) || path.starts_with(".hive-")) return {};
     std::set<std::size_t> inner_parts;
     for (const std::size_t part : parts) {
-      if (!matches_glob(parts_[part], name)) continue;
-      if (is_last(part)) return add_match(path);
+      // Within an input folder that matches, everything new does.
+      const bool is_in_match = part == parts_.size();
+      if (!is_in_match && !matches_glob(parts_[part], name)) continue;
+      if (is_in_match || is_last(part)) return is_input ? search(path + "/", {parts_.size()}) : add_match(path);
       std::error_code ignored;
       if (parts_[part] != "**") {
         add_part(inner_parts, part + 1);
@@ -92,16 +101,16 @@ class glob_search {
   const std::string& pattern_;
   std::vector<std::string_view> parts_;
   std::stop_token stop_;
-  std::set<std::string> inputs_;
+  const std::set<std::string>& inputs_;
   std::string base_;  // the leading folders without wildcards, each with its slash
   std::vector<std::string> matches_;
 };
 
 }  // namespace
 
-result<found_output> find_output(const fs::path& folder, const v1::TaskSpec& task, const v1::OutputSpec& output,
-                                 const std::stop_token& stop) {
-  if (output.is_glob()) return glob_search{folder, task, output.path(), stop}.run();
+result<found_output> find_output(const fs::path& folder, const std::set<std::string>& inputs,
+                                 const v1::OutputSpec& output, const std::stop_token& stop) {
+  if (output.is_glob()) return glob_search{folder, inputs, output.path(), stop}.run();
   std::error_code ignored;
   return fs::exists(folder / output.path(), ignored) ? found_output{folder, {output.path()}} : found_output{};
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <filesystem>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -16,9 +17,9 @@ struct found_output {
   std::vector<std::string> paths;  // from `base`; none is inside another; empty if the output is missing
 };
 
-/// Looks for an output of `task` in its folder. A glob never matches the task's inputs. Fails if a folder that may hold
+/// Looks for an output in a task's folder. A glob never matches the paths in `inputs`. Fails if a folder that may hold
 /// matches cannot be read, if there are more matches than a tree has paths, or once `stop` is requested.
-result<found_output> find_output(const std::filesystem::path& folder, const v1::TaskSpec& task,
+result<found_output> find_output(const std::filesystem::path& folder, const std::set<std::string>& inputs,
                                  const v1::OutputSpec& output, const std::stop_token& stop);
 
 }  // namespace hive::apps

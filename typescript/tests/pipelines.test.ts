@@ -1,5 +1,5 @@
 // Cached functions, named items, globs and large folders.
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type FileRef, PlanBuilder, type StepOptions, type TaskRef, task, workflow } from "hive-orchestration";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -103,6 +103,23 @@ test("a rerun takes other parameters, and can keep its approvals", async () => {
   expect(await (await first.rerun({ params: { v: 4 }, keepApprovals: true })).result({ step: "ship" })).toBe(8);
 });
 
+test("all input files have the same time", async () => {
+  const make = task("pair", { outputs: { o: "o" } }, (text: string, { folder }) => {
+    mkdirSync(join(folder, "o"));
+    writeFileSync(join(folder, "o/x.bai"), text);
+    writeFileSync(join(folder, "o/x.bam"), text.repeat(1_000_000));
+  });
+  const times = task("times", (paths: string[], { folder }) => {
+    return new Set(paths.map((path) => statSync(join(folder, path)).mtimeMs)).size;
+  });
+  await work([make, times]);
+  const plan = new PlanBuilder("times");
+  const both = template("steps.pair.files.o");
+  const options = { needs: [plan.call(make, "x")], files: { a: both, b: both } };
+  const step = plan.call(times, ["a/x.bai", "a/x.bam", "b/x.bam"], options);
+  expect(await (await client.submitPlan(plan)).result({ step })).toBe(1);
+});
+
 test("a folder that has parts can be listed, read and staged", async () => {
   const make = task("make", { outputs: { o: "o" } }, (text: string, { folder }) => {
     mkdirSync(join(folder, "o"));
@@ -133,6 +150,8 @@ test.each([
   ["[[]x]/*", "d"],
   ["?*[]-]/d*", "[x]/d"],
   ["in/*", ""],
+  ["in/*/*", ""],
+  ["in/link/*", ""],
   ["a.txt/*", ""],
 ])("the glob %s lists its matches", async (pattern, expected) => {
   const folder = temporaryFolder();
@@ -142,8 +161,9 @@ test.each([
   }
   mkdirSync(join(folder, "out/empty"));
   symlinkSync("a.txt", join(folder, "link.txt"));
+  symlinkSync(".", join(folder, "in/link"));
   symlinkSync("out", join(folder, "linked"));
-  const { base, paths } = findMatches(folder, pattern, ["in"]);
+  const { base, paths } = findMatches(folder, pattern, ["in", "in/b.txt", "in/link"]);
   const found = (await listChosen(base, paths)).flatMap(({ kind, path }) => (kind === "link" ? [] : [path]));
   expect(found.sort().join(" ")).toBe(expected);
 });

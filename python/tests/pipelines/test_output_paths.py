@@ -106,3 +106,14 @@ def test_random_patterns_match_as_in_python(rig):
     stored = {one["name"]: one["$file"] for one in rig.json("file", "list", plan)}
     for name, pattern in patterns.items():
         assert (paths_of(rig, stored[name]) if name in stored else []) == fnmatch.filter(names, pattern), pattern
+
+
+def test_a_glob_does_not_reach_inputs_through_their_links(rig):
+    rig.write("ref/v1/old", "").parents[1].joinpath("latest").symlink_to("v1")
+    plan, _ = rig.run("""
+        steps:
+          - name: a
+            files: {ref: {local: ref}}
+            run: touch ref/v1/new
+            outputs: {out: {glob: "ref/*/*"}}""")
+    assert paths_of(rig, f"{plan}/a/out") == ["v1/new"]

@@ -142,6 +142,8 @@ def test_a_function_gets_a_folder_that_has_parts(rig):
         ("*/b.txt", "linked/b.txt out/b.txt"),
         ("[[]x]/*", "d"),
         ("in/*", ""),
+        ("in/*/*", ""),
+        ("in/link/*", ""),
         ("a.txt/*", ""),
     ],
 )
@@ -152,7 +154,9 @@ def test_a_glob_lists_its_matches(tmp_path, pattern, expected):
     (tmp_path / "out/empty").mkdir()
     (tmp_path / "link.txt").symlink_to("a.txt")
     (tmp_path / "linked").symlink_to("out")
-    entries = list_chosen(*find_matches(tmp_path, pattern, {tmp_path / "in"}))
+    (tmp_path / "in/link").symlink_to(".")
+    inputs = {tmp_path / path for path in ("in", "in/b.txt", "in/link")}
+    entries = list_chosen(*find_matches(tmp_path, pattern, inputs))
     assert sorted(entry["path"] for entry in entries if entry["kind"] != "link") == expected.split()
 
 

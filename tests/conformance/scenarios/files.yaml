@@ -86,6 +86,28 @@ scenarios:
             deep: {a.txt: a, é.txt: e, out/c.txt: c, out/deep/d.txt: d}
             escaped: {"*.log": star}
 
+  - name: a glob matches new files in an input folder, but not the input's own
+    needs: [output_globs]
+    steps:
+      - submit:
+          inputs: {ref: {folder: {old.fai: "${id}", sub/old.fai: "${id}"}}}
+          actions:
+            - write: {path: a.fai, text: a}
+            - write: {path: ref/b.fai, text: b}
+            - write: {path: ref/sub/c.fai, text: c}
+          spec:
+            outputs:
+              - {name: deep, path: "**/*.fai", is_glob: true}
+              - {name: base, path: "ref/*.fai", is_glob: true}
+              - {name: folder, path: "r*", is_glob: true}
+              - {name: none, path: "ref/sub/old*", is_glob: true, is_optional: true}
+      - expect:
+          state: completed
+          outputs:
+            deep: {a.fai: a, ref/b.fai: b, ref/sub/c.fai: c}
+            base: {b.fai: b}
+            folder: {ref/b.fai: b, ref/sub/c.fai: c}
+
   - name: a glob without a match fails the task for good, which keeps a glob that is marked always
     needs: [output_globs]
     steps:

@@ -1,6 +1,6 @@
 // Finds the files of an output that is a glob. Python's files/globs.py and hive-worker follow the same rules.
-import { readdir, stat } from "node:fs/promises";
-import { join, sep } from "node:path";
+import { lstat, readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
 
 const ESCAPED = /\[([*?[])\]/g;
 const LITERAL = /^(?:[^*?[]|\[[*?[]\])*$/;
@@ -34,9 +34,9 @@ function matches(part: string, name: string): boolean {
   return tokens.slice(next).every((token) => token === "*");
 }
 
-async function isFolder(path: string): Promise<boolean> {
+async function isFolder(path: string, inspect = stat): Promise<boolean> {
   try {
-    return (await stat(path)).isDirectory();
+    return (await inspect(path)).isDirectory();
   } catch (error) {
     if (["ENOENT", "ENOTDIR", "ELOOP"].includes((error as NodeJS.ErrnoException).code ?? "")) return false;
     throw error;
@@ -45,13 +45,23 @@ async function isFolder(path: string): Promise<boolean> {
 
 /**
  * `base` is the pattern's leading folders without wildcards, and `paths` are the matches relative to it. No match is
- * inside another one, or inside one of `inputs`.
+ * inside another one, or among `inputs`, which has every path within the input folders too. A link among the inputs is
+ * not followed, because it leads to inputs under other names.
  */
 export function findMatches(folder: string, pattern: string, inputs: readonly string[]) {
   const all = pattern.replace(/(^|\/)\*\*$/, "$1*").split("/");
   const parts = all.splice(all.findIndex((part, index) => index === all.length - 1 || !LITERAL.test(part)));
-  const base = join(folder, ...all.map((part) => part.replace(ESCAPED, "$1")));
+  const leading = all.map((part) => part.replace(ESCAPED, "$1"));
+  const base = join(folder, ...leading);
   const excluded = new Set(inputs.map((path) => join(folder, path)));
+
+  /** The match itself, or the new paths in it if it is an input. */
+  async function* withoutInputs(path: string): AsyncGenerator<string> {
+    if (!excluded.has(join(base, path))) yield path;
+    else if (await isFolder(join(base, path), lstat)) {
+      for (const name of await readdir(join(base, path))) yield* withoutInputs(`${path}/${name}`);
+    }
+  }
 
   /** `places` are the indices of the parts that a name in this folder may match. Each folder is read only once. */
   async function* search(prefix: string, places: Set<number>): AsyncGenerator<string> {
@@ -59,15 +69,23 @@ export function findMatches(folder: string, pattern: string, inputs: readonly st
     for (const place of places) if (parts[place] === "**") places.add(place + 1);
     for (const entry of await readdir(join(base, prefix), { withFileTypes: true })) {
       const path = prefix + entry.name;
-      if (excluded.has(join(base, path))) continue;
+      if (excluded.has(join(base, path)) && !entry.isDirectory()) continue;
       const following = [...places]
         .filter((place) => matches(parts[place] as string, entry.name) && (parts[place] !== "**" || entry.isDirectory()))
         .map((place) => (parts[place] === "**" ? place : place + 1));
-      if (following.includes(parts.length)) yield path;
+      if (following.includes(parts.length)) yield* withoutInputs(path);
       else yield* search(`${path}/`, new Set(following));
     }
   }
 
-  const isInInput = [...excluded].some((input) => (base + sep).startsWith(input + sep));
-  return { base, paths: search("", new Set(isInInput ? [] : [0])) };
+  async function* searchBase(): AsyncGenerator<string> {
+    let above = folder;
+    for (const name of leading) {
+      above = join(above, name);
+      if (excluded.has(above) && !(await isFolder(above, lstat))) return;
+    }
+    yield* search("", new Set([0]));
+  }
+
+  return { base, paths: searchBase() };
 }

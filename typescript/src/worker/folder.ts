@@ -1,5 +1,5 @@
 import { existsSync, mkdtempSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { lutimes, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { hasCode } from "../base/errors.js";
@@ -35,6 +35,7 @@ export async function withoutData(files: Files, named: Api.NamedFile[]): Promise
 /** The folder of one attempt, with its declared inputs and outputs. */
 export class Folder {
   readonly path = mkdtempSync(join(tmpdir(), "hive-task-"));
+  readonly #inputPaths: string[] = [];
 
   constructor(
     readonly spec: Api.TaskSpec,
@@ -42,11 +43,24 @@ export class Folder {
   ) {}
 
   async stageInputs(): Promise<void> {
+    const stagedAt = Math.floor((await stat(this.path)).mtimeMs / 1000);
     for (const { path = "", file } of this.spec.input_files ?? []) {
       if (!file) continue;
       await this.files.get({ $file: file.tree ?? "", bytes: file.bytes ?? 0 }, join(this.path, path)).catch((error) => {
         throw fileError(`input '${path}'`, error);
       });
+      await this.#noteInput(path, (await stat(join(this.path, path))).isDirectory(), stagedAt);
+    }
+  }
+
+  /** Hides its paths from globs, and gives them one time: tools distrust an index that is older than its data. */
+  async #noteInput(path: string, isFolder: boolean, seconds: number): Promise<void> {
+    if (this.spec.outputs?.some((output) => output.is_glob)) this.#inputPaths.push(path);
+    const place = join(this.path, path);
+    await lutimes(place, seconds, seconds).catch(() => undefined); // not every file system allows it
+    if (!isFolder) return;
+    for (const entry of await readdir(place, { withFileTypes: true })) {
+      await this.#noteInput(`${path}/${entry.name}`, entry.isDirectory(), seconds);
     }
   }
 
@@ -72,8 +86,7 @@ export class Folder {
   }
 
   async #putMatches(pattern: string): Promise<FileRef | undefined> {
-    const inputs = (this.spec.input_files ?? []).flatMap(({ path = "", file }) => (file ? [path] : []));
-    const { base, paths } = findMatches(this.path, pattern, inputs);
+    const { base, paths } = findMatches(this.path, pattern, this.#inputPaths);
     const entries = await listChosen(base, paths);
     return entries.length > 0 ? Files.putListed(this.files, base, entries) : undefined;
   }

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import json
+import os
 import shutil
 import tempfile
 from collections.abc import Mapping
@@ -34,6 +36,7 @@ class AttemptFiles:
         self._spec = spec
         self._settings = settings
         self._uploads: list[Upload] = []
+        self._input_paths: set[Path] = set()
         self.scratch = Path(tempfile.mkdtemp(prefix="hive-task-"))
         self.folder = self.scratch / "work"
         self.folder.mkdir()
@@ -44,6 +47,7 @@ class AttemptFiles:
 
     def stage_inputs(self) -> None:
         """Puts the declared inputs into the folder. Raises TaskError."""
+        staged_at_ns = self.folder.stat().st_mtime_ns
         with self.transfer() as transfer:
             for one in self._spec.get("input_files", ()):
                 if "file" not in one:
@@ -52,6 +56,22 @@ class AttemptFiles:
                     transfer.get(one["file"]["tree"], self.folder / one["path"])
                 except HiveError as failure:
                     raise TaskError(f"input '{one['path']}': {failure}", is_retryable=False) from None
+                self._note_input(self.folder / one["path"], staged_at_ns)
+
+    def _note_input(self, top: Path, time_ns: int) -> None:
+        """Hides its paths from globs, and gives them one time: tools distrust an index that is older than its data."""
+        has_glob = any(output.get("is_glob") for output in self._spec.get("outputs", ()))
+        pending = [top]
+        while pending:
+            path = pending.pop()
+            if has_glob:
+                self._input_paths.add(path)
+            if path.is_symlink():
+                continue
+            if path.is_dir():
+                pending.extend(path.iterdir())
+            with contextlib.suppress(OSError):  # not every file system allows it
+                os.utime(path, ns=(time_ns, time_ns))
 
     def add_to(self, report: Report) -> None:
         """Stores the outputs, and lists them in the attempt's last report, with the files that its result names.
@@ -110,8 +130,7 @@ class AttemptFiles:
         """The FileRef, or None if an optional output is missing. Raises HiveError or OSError."""
         path = output["path"]
         if output.get("is_glob"):
-            inputs = {self.folder / one["path"] for one in self._spec.get("input_files", ()) if "file" in one}
-            root, matches = find_matches(self.folder, path, inputs)
+            root, matches = find_matches(self.folder, path, self._input_paths)
             entries = list_chosen(root, matches)
             missing = "" if entries else f"no file matches {path}"
         else:
