@@ -104,6 +104,7 @@ result<int> start_definition(session& context, client& connection, const definit
   const auto call =
       read_definition_call(connection, options.name, options.parameters, files, /*warns_of_links=*/options.is_dry_run);
   if (!call) return call.failure();
+  if (const auto checked = files.check_output_dir(options.output_dir); !checked) return fail(checked.failure(), {});
   if (!options.is_dry_run) {
     if (const auto sent = files.upload(connection); !sent) return sent.failure();
   }

@@ -139,3 +139,57 @@ def test_definitions_and_reruns_write_outputs_but_another_plan_does_not_remove_t
     other = rig.write("other.yaml", plan_of("touch out", "different"))
     assert "of another plan, 'test'" in rig.try_ctl("plan", "submit", other, "--output-dir", "results").stderr
     assert content_of(rig.folder / "results") == {"out": rig.steps(second)["a"]["task_id"]}
+
+
+CHAIN = """
+strict: true
+params: {v: 1, data: {type: object}}
+steps:
+  - {name: a, run: "echo ${{ params.v }} > o", outputs: {o: o}}
+  - {name: b, needs: a, files: {i: "${{ steps.a.files.o }}"}, run: cp i o, outputs: {o: o}}
+outputs: {a: steps.a.files.o, b: steps.b.files.o}
+"""
+
+
+def test_a_partial_plan_neither_removes_other_results_nor_passes_them_off_as_current(rig):
+    file = rig.write_plan(CHAIN)
+    rig.ctl("plan", "define", file)
+    rig.ctl("plan", "submit", file, "--output-dir", "results")
+    target = ("--target", "a", "-p", "v=2")
+    partial = rig.json("plan", "submit", file, *target, "--output-dir", "part")["id"]
+    for command in (
+        ("outputs", partial),
+        ("submit", file, *target),
+        ("run", "test", *target),
+        ("rerun", partial, "--from", "a"),
+    ):
+        ended = rig.try_ctl("plan", *command, "--output-dir", "results")
+        assert ended.returncode != 0
+        assert "did not produce results/b" in ended.stderr
+        content = content_of(rig.folder / "results")
+        assert bool(content.pop(NOTICE, None)) == (command[0] != "outputs")
+        assert content == {"a": "1", "b": "1"}
+        rig.ctl("plan", *command, "--output-dir", "part")
+        assert content_of(rig.folder / "part") == {"a": "2"}
+
+
+def test_a_rerun_of_only_one_step_says_how_to_get_outputs(rig):
+    only = rig.json("plan", "rerun", rig.run(CHAIN)[0], "--only", "a", "-p", "v=2", "--wait")["id"]
+    for options in ((), ("--output-dir", "results")):
+        assert f"plan rerun {only} --failed" in rig.try_ctl("plan", "outputs", only, *options).stderr
+    rig.ctl("plan", "rerun", only, "--failed", "--output-dir", "results")
+    assert content_of(rig.folder / "results") == {"a": "2", "b": "2"}
+
+
+def test_a_folder_within_an_upload_is_refused_before_anything_is_created(rig):
+    texts = rig.write("texts/a", "1").parent
+    rig.write("linking/a", "1").with_name("link").symlink_to(texts)
+    file = rig.write_plan(CHAIN)
+    rig.ctl("plan", "define", file)
+    first = rig.json("plan", "submit", file, "-p", "data=@texts", "--output-dir", "texts-out")["id"]
+    for command in (("submit", file), ("rerun", first, "--all"), ("run", "test")):
+        for data, out in (("texts/", "texts/x/y"), ("texts", "linking/link"), ("linking", "texts/x")):
+            ended = rig.try_ctl("plan", *command, "-p", f"data=@{data}", "--follow-links", "--output-dir", out)
+            assert f"{out} is in the uploaded folder {data}" in ended.stderr
+    assert [path.name for path in texts.iterdir()] == ["a"]
+    assert len(rig.json("plan", "list")["plans"]) == 1
