@@ -7,13 +7,6 @@
 #include "core/files/trees.hpp"
 
 namespace hive::core {
-namespace {
-
-constexpr std::int64_t stalled_runner_ms = 5'000;
-
-bool is_at_work(const v1::TaskStatus& runner) { return is_held(runner.state()) || is_suspended(runner); }
-
-}  // namespace
 
 void add_candidate(context& on, task_id id, const v1::TaskStatus& status) {
   if (accepts_twin(status)) on.tables.put(table::cache, candidate_row(status.cache().key(), id), {});
@@ -31,22 +24,14 @@ void claim_cache_key(context& on, task_id id, v1::TaskStatus& status) {
 
 void note_twin_transition(context& on, task_id id, const v1::TaskStatus& status) {
   const std::string& cache_key = status.cache().key();
-  if (is_at_work(status) || read_cache_runner(on.tables, cache_key) != id.value) return;
-  if (!status.journal().is_active() || status.state() != v1::TASK_STATE_QUEUED) {
+  if (is_held(status.state()) || read_cache_runner(on.tables, cache_key) != id.value) return;
+  const bool is_waking = status.journal().is_active() && status.state() == v1::TASK_STATE_QUEUED;
+  if (!is_waking && !is_suspended(status)) {
     leave_key(on, id, cache_key);
     add_candidate(on, id, status);
   } else if (has_key_with(on.tables, table::cache, cache_row_key(cache_row::waiter, cache_key))) {
     arm_file_timer(on, on.now + stalled_runner_ms, file_timer::cache_waiters, cache_key);
   }
-}
-
-void release_stalled_runner(context& on, std::string_view cache_key) {
-  const task_id id{read_cache_runner(on.tables, cache_key)};
-  const auto runner = id.is_set() ? load_status(on, id) : std::nullopt;
-  if (!runner || !claims_key_at_lease(*runner) || is_at_work(*runner)) return;
-  const std::int64_t due = runner->queued_unix_ms() + stalled_runner_ms;
-  if (due > on.now) return arm_file_timer(on, due, file_timer::cache_waiters, cache_key);
-  leave_key(on, id, runner->cache().key());
 }
 
 void note_reported_source(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {

@@ -1,12 +1,15 @@
 #pragma once
 
-#include <string_view>
+#include <cstdint>
 
 #include "core/state/machine_state.hpp"
 
 /// Twins are steps or items with the same cache key. In plans with a lineage, each is queued as a candidate, and the
 /// first that is leased becomes the key's runner. None of these functions stores the status that it is given.
 namespace hive::core {
+
+/// The longest time for which twins wait for a durable function that cannot go on (core/steps/stalled_runner.hpp).
+inline constexpr std::int64_t stalled_runner_ms = 5'000;
 
 /// Whether the rules of this file apply to the task. In a plan of level 20, the first twin that is ready is the runner.
 inline bool claims_key_at_lease(const v1::TaskStatus& status) { return status.has_cache() && status.has_lineage(); }
@@ -25,10 +28,6 @@ void claim_cache_key(context& on, task_id id, v1::TaskStatus& status);
 
 /// Call after a change to a state that is not final. A runner whose attempt has ended gives up its key.
 void note_twin_transition(context& on, task_id id, const v1::TaskStatus& status);
-
-/// A durable function keeps its key while it is suspended, and for a few seconds while it waits for a worker. This
-/// takes the key away after that time, or arms the key's timer for it.
-void release_stalled_runner(context& on, std::string_view cache_key);
 
 /// Call with each report that adds to the result of a task with a cache.
 void note_reported_source(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report);

@@ -11,6 +11,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/state/task_at_work.hpp"
+#include "core/steps/stalled_runner.hpp"
 #include "core/steps/step_cache.hpp"
 
 namespace hive::core {

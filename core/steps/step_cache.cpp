@@ -12,6 +12,7 @@
 #include "core/files/lineage.hpp"
 #include "core/files/trees.hpp"
 #include "core/state/plan_record.hpp"
+#include "core/steps/stalled_runner.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/tasks/task_transitions.hpp"
 

@@ -29,6 +29,18 @@ struct cache_fixture : current_plan_fixture {
     complete("each[0]");
     fail("each[1]");
   }
+  void suspend_for_a_minute(const std::string& name) {
+    v1::JournalKey sleep;
+    sleep.set_kind(v1::JournalKey::KIND_SLEEP);
+    sleep.set_name("nap");
+    sleep.set_count(1);
+    v1::TaskReport said = report(name);
+    *said.mutable_record()->mutable_key() = sleep;
+    said.mutable_record()->mutable_wait()->set_duration_ms(60'000);
+    say(said);
+    *said.mutable_suspended()->add_awaited() = sleep;
+    say(said);
+  }
   void retry_item() {
     now += 10;
     REQUIRE(is_ok(retry_step("each[1]").status()));
@@ -112,16 +124,7 @@ TEST_CASE_METHOD(cache_fixture, "a cached step gives up its place in max_paralle
 TEST_CASE_METHOD(cache_fixture, "a cached step waits for a suspended twin, but only briefly once that needs a worker") {
   create(twins({{"a"}, {"b"}}));
   REQUIRE(lease() == step_names{"a"});
-  v1::JournalKey sleep;
-  sleep.set_kind(v1::JournalKey::KIND_SLEEP);
-  sleep.set_name("nap");
-  sleep.set_count(1);
-  v1::TaskReport said = report("a");
-  *said.mutable_record()->mutable_key() = sleep;
-  said.mutable_record()->mutable_wait()->set_duration_ms(60'000);
-  say(said);
-  *said.mutable_suspended()->add_awaited() = sleep;
-  say(said);
+  suspend_for_a_minute("a");
   now += 59'000;
   tick_all();
   CHECK(lease().empty());
@@ -134,6 +137,22 @@ TEST_CASE_METHOD(cache_fixture, "a cached step waits for a suspended twin, but o
   CHECK(state("b") == v1::TASK_STATE_QUEUED);
   CHECK(run_all() == step_names{"a"});
   CHECK(status("b").reason() == v1::REASON_CACHED);
+}
+
+TEST_CASE_METHOD(cache_fixture, "a cached step stops waiting for a suspended twin whose plan is paused") {
+  const std::uint64_t first = create(twins({{"a"}}));
+  REQUIRE(lease() == step_names{"a"});
+  suspend_for_a_minute("a");
+  const std::uint64_t second = create(twins({{"b"}}));
+  now += 12'000;
+  tick_all();
+  REQUIRE(status("b").reason() == v1::REASON_SAME_KEY_RUNNING);
+  plan = first;
+  pause();
+  plan = second;
+  now += 5'000;
+  tick_all();
+  CHECK(run_all() == step_names{"b"});
 }
 
 TEST_CASE_METHOD(cache_fixture, "the cache stores a result only if the worker reports the step's source hash") {
