@@ -3617,7 +3617,7 @@ export interface components {
         /** @description A field of the records in a list parameter, and a column of its sample sheet. */
         ParameterColumn: {
             /** @description A name that is unique in the parameter, at most 128 bytes. */
-            name?: string;
+            name: string;
             /** @description The type of its values. Default: `string`. */
             type?: components["schemas"]["ParameterColumnType"];
             /** @description True if a record may leave the field out. Its value is then null. */
@@ -4933,7 +4933,7 @@ export interface components {
          */
         SubmitPlanFileRequest: {
             /** @description The plan. */
-            file: components["schemas"]["PlanFile"];
+            file?: components["schemas"]["PlanFile"];
             /** @description A JSON object with the values of parameters. */
             arguments?: string;
             /** @description Run only these steps and the steps that they need. */
