@@ -15,12 +15,12 @@
 #include "core/records/step_end.hpp"
 #include "core/rerun/guarded_steps.hpp"
 #include "core/rerun/kept_approvals.hpp"
-#include "core/rerun/nested_approvals.hpp"
 #include "core/rerun/nested_work.hpp"
 #include "core/rerun/stale_inputs.hpp"
 #include "core/rerun/step_changes.hpp"
 #include "core/rerun/unseen_work.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/nested_approvals.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {

@@ -9,7 +9,7 @@
 #include "core/expr/json.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/plan_validation/cron_waits.hpp"
-#include "core/rerun/nested_approvals.hpp"
+#include "core/scope/nested_approvals.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/signal_waits.hpp"
 #include "core/steps/step_values.hpp"

@@ -21,6 +21,9 @@ inline bool keeps_nested_approvals(const v1::PlanStep& step) {
   return step.has_early_answer() && step.early_answer().result().empty();
 }
 
+/// The answer to the completed approval `earlier`, for a step that is decided again. Nothing if it had timed out.
+std::optional<v1::StepAnswer> kept_answer(const table_reader& tables, task_id earlier, std::string_view caller);
+
 /// The answer for an approval below a marked step. Nothing unless the earlier plan has an approval at the same place,
 /// and it was given. Steps are matched by name, and items as `items_of` matches them.
 std::optional<v1::StepAnswer> find_nested_answer(const table_reader& tables, task_id id, const v1::TaskStatus& status);

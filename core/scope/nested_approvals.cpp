@@ -1,10 +1,9 @@
-#include "core/rerun/nested_approvals.hpp"
+#include "core/scope/nested_approvals.hpp"
 
 #include <string>
 #include <utility>
 
 #include "core/records/record_reader.hpp"
-#include "core/rerun/kept_approvals.hpp"
 #include "core/scope/earlier_items.hpp"
 
 namespace hive::core {
@@ -65,6 +64,17 @@ std::optional<repeated_task> find_repeated_task(const table_reader& tables, task
 }
 
 }  // namespace
+
+std::optional<v1::StepAnswer> kept_answer(const table_reader& tables, task_id earlier, std::string_view caller) {
+  const auto given = views::read_record<v1::TaskResult>(tables, table::task_result, key{}.u64(earlier.value));
+  if (!given) return std::nullopt;
+  v1::StepAnswer answer;
+  answer.set_is_approved(true);
+  answer.set_result(given->payload());
+  answer.set_text("approval of " + hive::to_string(earlier) + " kept" +
+                  (caller.empty() ? "" : " by " + std::string{caller}));
+  return answer;
+}
 
 std::optional<v1::StepAnswer> find_nested_answer(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
   const auto earlier = find_repeated_task(tables, id, status);
