@@ -36,8 +36,11 @@ void note_twin_transition(context& on, task_id id, const v1::TaskStatus& status)
 
 void note_reported_source(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
   if (!claims_key_at_lease(status) || status.cache().has_other_source()) return;
-  const std::string expected = require_spec_without_payload(on, id).cache().source_hash();
+  const v1::CachePolicy policy = require_spec_without_payload(on, id).cache();
+  // The part from a '+' on describes the functions of earlier steps, which this worker need not have.
+  const std::string expected = policy.source_hash().substr(0, policy.source_hash().find('+'));
   if (expected.empty() || expected == report.source_hash()) return;
+  if (!policy.version().empty() && report.source_hash().empty()) return;  // the worker's function declares no version
   status.mutable_cache()->set_has_other_source(true);
   leave_key(on, id, status.cache().key());  // its twins have nothing to wait for
 }

@@ -3,10 +3,12 @@
 import functools
 import hashlib
 import runpy
+from dataclasses import dataclass
 
 import pytest
 
-from hive_orchestration import PlanBuilder, Worker, get_client, task
+from hive_orchestration import InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, get_client, task
+from hive_orchestration.durable.children import child_of
 from hive_orchestration.messages.exchange import get
 
 SCALE = "def scale(x: int = 10):\n    return x * 2"
@@ -99,3 +101,93 @@ def test_definitions_and_sub_plans_have_the_hash(hive_server, load):
     outer.sub_plan("inner", plan_of(function))
     client.define_plan(outer)
     assert hash_of(function) in str(client.ask(get("/definitions/outer"), dict))
+
+
+@pytest.mark.parametrize(
+    "wrapper",
+    [
+        "def timed(f):\n    return lambda: f()\n@timed\n",
+        "class timed:\n    def __init__(self, f): self.f = f\n    def __call__(self): return self.f()\n",
+    ],
+)
+def test_a_function_under_a_decorator_without_wraps_counts(load, wrapper):
+    old, same, new = (hash_of(task("scale")(load(text, wrapper + "@timed\n"))) for text in (SCALE, SCALE, SCALE + "0"))
+    assert old == same != new
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_only_a_worker_that_declares_another_version_stores_nothing(load):
+    old, new, stub = (load(SCALE + "0" * n, f"@task(cache={{'version': 'v{n}'}})\n") for n in range(3))
+
+    def hits(function):
+        plan = plan_of(function, cache=function.options["cache"])
+        return plan.submit().result(20), get_client().forecast_plan(plan).cached_count
+
+    with Worker(tasks=[old]):
+        assert [hits(new), hits(old.with_options(cache={"version": "call"}))] == [(20, 0), (20, 1)]
+    with Worker(tasks=[new]):
+        assert hits(new) == (200, 1)
+    with Worker(tasks=[load(SCALE)]):  # reports no hash, like a worker of release 1.1.0
+        assert hits(stub) == (20, 1)
+
+
+@pytest.mark.usefixtures("hive_server")
+@pytest.mark.parametrize("shape", ["flat", "versioned", "reader inside", "writer inside"])
+def test_an_edit_of_an_uncached_function_runs_the_cached_step_after_it(load, tmp_path, shape):
+    shared, seen = tmp_path / "shared", []
+    read = task("read", cache=True)(lambda: seen.append(shared.read_text()))
+    between = task("between")(lambda: None)
+    for value in ("old", "newer", "newer"):
+        write = load(f"def scale(path):\n    with open(path, 'w') as file: file.write({value!r})")
+        plan, inner = PlanBuilder("outer"), PlanBuilder("inner")
+        if shape == "reader inside":
+            inner.call(read)
+            plan.sub_plan("read", inner, needs="between")
+        else:
+            plan.call(read.with_options(cache={"version": "1"}) if shape == "versioned" else read, needs="between")
+        plan.call(between, needs="scale")
+        (inner if shape == "writer inside" else plan).call(write, str(shared))
+        if shape == "writer inside":
+            plan.sub_plan("scale", inner)
+        with Worker(tasks=[write, between, read]):
+            plan.submit().result(20)
+    assert seen == ["old", "newer"]
+
+
+def test_functions_that_declare_outputs_or_list_the_items_stay_out_of_later_keys(load):
+    function, plan = load(SCALE), PlanBuilder("apart")
+    made = plan.call(function.with_options(outputs={"out": "out"}))
+    plan.call(function.with_options(items=plan.call(function), cache=True), 1, needs=made)
+    assert plan.document()["steps"][2]["task"]["cache"]["source_hash"] == hash_of(function)
+
+
+@dataclass
+class Tagged:
+    tags: dict[str, frozenset[str]]
+    order: list[int]
+
+
+def test_sets_are_sorted_in_a_step_but_not_in_a_journals_digest():
+    @task
+    def count(names: set[str], tagged: Tagged): ...
+
+    letters, plan = list("abcdefghijkl"), PlanBuilder("sets")
+    names, tagged = set(letters), Tagged({"a": frozenset(letters)}, [2, 1])
+    plan.call(count, names, tagged)
+    plan.call(count.with_options(items=[names]), tagged=tagged)
+    single, array = (step["task"] for step in plan.document()["steps"])
+    assert single["payload"] == {"names": letters, "tagged": {"tags": {"a": letters}, "order": [2, 1]}}
+    assert array["fan_out"]["items"] == [letters]
+    assert child_of(plan, (), {}).arguments[0][0]["names"] == list(names)
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_a_cached_function_outside_a_plan_names_the_remedy(load):
+    function, remedy = load(SCALE, "@task(cache=True)\n"), r"with_options\(cache=False\)"
+    caller = task("caller", max_attempts=1)(lambda ctx: ctx.call(function))
+    with pytest.raises(InvalidArgumentError, match=remedy):
+        function.submit()
+    with Worker(tasks=[function, caller]):
+        assert function.with_options(cache=False).submit().result(20) == 20
+        with pytest.raises(TaskFailedError, match=remedy):
+            caller.submit().result(20)

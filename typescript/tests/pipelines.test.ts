@@ -56,6 +56,50 @@ test("what the key does not cover gives one warning", () => {
   expect(warn.mock.calls.flat()).toEqual(texts.map((text) => expect.stringContaining(text)));
 });
 
+test("an edit of an uncached handler runs the cached step after it again", async () => {
+  const shared = [""];
+  const read = task("read", () => shared[0]);
+  const old = task("write", () => shared.fill("v1").length);
+  const edited = task("write", () => shared.fill("v2").length);
+  const seen = [];
+  for (const write of [old, edited, edited]) {
+    const plan = new PlanBuilder("shared");
+    plan.call(read, undefined, { needs: ["plain"], cache: true });
+    plan.call(double, plan.call(write, undefined));
+    const worker = await work([write, double, read]);
+    const step = await (await client.submitPlan(plan)).step("read");
+    seen.push(`${await step.result()} ${(await step.get()).status.reason === "cached"}`);
+    await worker.stop();
+  }
+  expect(seen).toEqual(["v1 false", "v2 false", "v2 true"]);
+});
+
+test("handlers that declare outputs or list the items stay out of later keys", () => {
+  const plan = new PlanBuilder("apart");
+  const list = task("list", () => [1]);
+  const needs = [plan.call(double, 1, { outputs: { out: "out" } })];
+  plan.map(double, plan.call(list, undefined), { needs, cache: true });
+  expect(plan.document().steps?.[2]?.task?.cache).toEqual(planOf(double).document().steps?.[0]?.task?.cache);
+});
+
+test("a version that a Python stub declares is cached", async () => {
+  await work([task("stubbed", () => 1)]);
+  const plan = { steps: [{ name: "a", task: { type: "stubbed", cache: { version: "1", source_hash: "declared" } } }] };
+  await (await client.submitPlan(plan)).result();
+  expect((await client.forecastPlan(plan)).steps[0]?.outcome).toBe("cached");
+});
+
+test("a wrapper gives a warning, and a cache outside a plan names the remedy", async () => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const inner = (x: number, _?: unknown) => x;
+  planOf(task("both", async (x: number, ctx) => inner(x, ctx)));
+  planOf(task("rest", (...args: [number]) => inner(...args)));
+  planOf(task("own", (x: number, ctx) => x + ctx.attempt));
+  expect(warn.mock.calls.flat()).toEqual(["both passes", "rest passes"].map((text) => expect.stringContaining(text)));
+  await expect(async () => double.submit(1, { cache: true } as object)).rejects.toThrow("plan.call(");
+});
+
 test("editing a step's handler does not change the workflow that calls its plan", () => {
   const [old, edited] = [double, triple].map((target) => fingerprintOf(childOf(planOf(target).document()).args));
   expect(edited).toBe(old);

@@ -168,6 +168,13 @@ def is_newer_field(failure: HiveError) -> bool:
     return "unknown field" in failure.message and _NEWER_FIELD.search(failure.field) is not None
 
 
+def cache_remedy(message: str) -> str:
+    """What to do if the node's message refuses a cache outside a plan; otherwise empty."""
+    if not message.endswith("only the steps of a plan can have a cache"):
+        return ""
+    return "add the function to a PlanBuilder with plan.call, or run it uncached with .with_options(cache=False)"
+
+
 def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: float = 0.0) -> HiveError:
     """The error that a problem body (``detail``) or a status within an answer (``message``) tells of."""
     code = problem.get("code") or _CODE_BY_STATUS.get(http_status, "internal")
@@ -179,7 +186,7 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
         field=field[len("spec.") :]
         if field.startswith("spec.")
         else field,  # what it stands in is the call's own business
-        next_step=problem.get("next") or "",
+        next_step=cache_remedy(str(message)) or problem.get("next") or "",
         retry_after=retry_after,
     )
     if is_newer_field(failure):

@@ -101,6 +101,8 @@ const OTHER_NAMES = new Map([
 /** Throws for leftover options, because a misspelled one would otherwise be ignored. */
 export function refuseUnknown(rest: object): void {
   for (const name in rest) {
+    if (name === "cache")
+      throw invalid(name, "is not an option here", "pass it to a plan's step: plan.call(task, input, { cache: true })");
     const ours = OTHER_NAMES.get(name);
     throw invalid(name, "is not an option here", ours && `hive calls it ${ours}`);
   }

@@ -44,6 +44,14 @@ export function sourceHashOf(task: TaskRef): string | undefined {
   return source ? createHash("sha256").update(source).digest("hex") : undefined;
 }
 
+/** Whether a handler passes both its input and its context, or its rest parameter, to another function. */
+function looksLikeWrapper(source: string): boolean {
+  const text = source.replace(/\s+/g, "");
+  const [head, list, rest] = /^[\w$]*\(([\w$]+,[\w$]+|\.\.\.([\w$]+))\)/.exec(text) ?? [];
+  const calls = head ? [`(${list})`, `(this,${list})`, `.apply(this,${rest})`] : [];
+  return [...calls, ".apply(this,arguments)"].some((call) => text.includes(call, head?.length));
+}
+
 /** Warns of what the key does not cover. */
 export function cachePolicy(target: Target<never, unknown>, cache: true | CacheOptions): Api.CachePolicy {
   const { ttl, version, vary = [] } = cache === true ? {} : cache;
@@ -58,6 +66,9 @@ export function cachePolicy(target: Target<never, unknown>, cache: true | CacheO
   if (version) return policy;
   if (!source) {
     const problem = `the source of ${target.type} cannot be read, so its cached results will be reused after it changes`;
+    warnOnce(target, `${problem}; ${VERSION_ADVICE}`);
+  } else if (looksLikeWrapper(source)) {
+    const problem = `${target.type} passes its arguments to another function, whose source is not in its cache key`;
     warnOnce(target, `${problem}; ${VERSION_ADVICE}`);
   }
   return { ...policy, source_hash: sourceHashOf(target) };

@@ -5,7 +5,8 @@ import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../base/markers.js";
 import { type ArrayOptions, arraySpec, type Items, type TaskOptions, taskSpec } from "../base/options.js";
 import { refOf, type Target } from "../base/target.js";
 import { roundTrip, type Schema } from "../base/values.js";
-import { type CacheOptions, cachePolicy } from "./cache.js";
+import { type CacheOptions, cachePolicy, sourceHashOf } from "./cache.js";
+import { type StepSource, withNeedSources } from "./need_sources.js";
 
 declare const resultType: unique symbol;
 
@@ -29,6 +30,11 @@ export class StepRef<Result = unknown> {
   static earlierItemOf(array: unknown): StepRef {
     if (array instanceof StepRef && array.#isArray && array.#path.length === 0) return new StepRef(array.name);
     throw invalid("arrays", "must be a whole array step, or an object of such steps");
+  }
+
+  /** The name of the step whose whole result `value` stands for. */
+  static wholeStepOf(value: unknown): string | undefined {
+    return value instanceof StepRef && value.#path.length === 0 ? value.name : undefined;
   }
 
   /** A part of the result. */
@@ -98,6 +104,7 @@ export class PlanBuilder {
   readonly #head: Omit<Api.PlanDocument, "steps">;
   readonly #steps = new Map<string, Api.PlanStepSpec>();
   readonly #counts = new Map<string, number>();
+  readonly #sources = new Map<string, StepSource>();
 
   /** `fields` are those of the API's plan document, such as `parameters`, `result` and `failure_policy`. */
   constructor(name: string, fields: PlanFields = {}) {
@@ -133,6 +140,7 @@ export class PlanBuilder {
     const name = this.#addTask(target, needs, options, (rest) =>
       arraySpec(type, ITEM_MARKER, list, { ...defaults, ...rest }),
     );
+    this.#sources.set(name, { ...this.#sources.get(name), lister: StepRef.wholeStepOf(items) });
     return new StepRef(name, config.output, true);
   }
 
@@ -168,7 +176,7 @@ export class PlanBuilder {
 
   /** The plan as the API takes it. */
   document(): Api.PlanDocument {
-    return { ...this.#head, steps: [...this.#steps.values()] };
+    return { ...this.#head, steps: withNeedSources(this.#steps, this.#sources) };
   }
 
   #addTask(
@@ -185,7 +193,7 @@ export class PlanBuilder {
     if (cache) task.cache = cachePolicy(target, cache);
     const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
     for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });
-    return this.add({
+    const step = this.add({
       name: name ?? this.#nextName(refOf(target).type),
       needs: [...new Set([...used, ...needs.map(nameOf)])],
       task,
@@ -195,7 +203,9 @@ export class PlanBuilder {
       allow_failure: allowFailure,
       is_finally: isFinally,
       has_templates: hasTemplates ?? (templated.length > 0 || task.input_files?.some((file) => file.source)),
-    }).name;
+    });
+    if (!cache) this.#sources.set(step.name, { hash: sourceHashOf(refOf(target)) });
+    return step.name;
   }
 
   #nextName(type: string): string {

@@ -50,9 +50,9 @@ export async function readInputs(connection: Connection, taskId: string, attempt
   return inputs;
 }
 
-/** The hash of the worker's own handler, if the node compares it with the step's. */
+/** The hash of the worker's own handler, if the node compares it with the step's. A handler declares no version. */
 export function sourceHashFor(spec: Api.TaskSpec, task: TaskRef): string | undefined {
-  return spec.cache?.source_hash && sourceHashOf(task);
+  return spec.cache?.source_hash && !spec.cache.version ? sourceHashOf(task) : undefined;
 }
 
 /** The payload, with values in place of its markers. */

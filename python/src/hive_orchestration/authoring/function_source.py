@@ -10,7 +10,7 @@ import linecache
 import logging
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from types import CodeType
+from types import CodeType, FunctionType
 from typing import Any, Callable
 
 from ..base.forks import lock_of_module
@@ -25,39 +25,46 @@ _VARIABLES = {"item_index": "HIVE_ITEM_INDEX", "item_count": "HIVE_ITEM_COUNT", 
 class FunctionSource:
     """Reads the function's file at once, because it may be edited while the program runs. Parses it on first use."""
 
-    def __init__(self, function: Callable[..., Any]) -> None:
-        self._code: CodeType | None = None
-        self._lines: list[str] = []
-        self._hash: str | None = None
+    def __init__(self, function: Callable[..., Any], declared_cache: Any) -> None:
+        self._parts: list[tuple[CodeType, list[str]]] = []
+        self._version = declared_cache.get("version") if isinstance(declared_cache, Mapping) else None
         self._warned: set[str] = set()
         with suppress(Exception):  # a callable and its module's loader can be any objects
-            written = _written_function(function)
-            code = self._code = written.__code__
-            linecache.checkcache(code.co_filename)
-            self._lines = linecache.getlines(code.co_filename, written.__globals__)
+            for written in _functions_in(function, set()):
+                code = written.__code__
+                linecache.checkcache(code.co_filename)
+                self._parts.append((code, linecache.getlines(code.co_filename, written.__globals__)))
+        self._hashes: list[str] = []
 
     def hash(self) -> str:
         """Equal for equal source text, also across versions of Python. Empty if the source cannot be read."""
-        if self._hash is None:
-            self._hash = _hash_of(self._code, self._lines) if self._code else ""
-        return self._hash
+        self._hashes = self._hashes or [_hash_of(*part) for part in self._parts]
+        text = "".join(self._hashes)
+        return hashlib.sha256(text.encode()).hexdigest() if text and len(self._hashes) > 1 else text
+
+    def hash_for(self, policy: Mapping[str, Any]) -> str:
+        """What the node compares for a step with this policy: the source, or the version that the function declares."""
+        if not policy.get("version"):
+            return self.hash()
+        return hashlib.sha256(ascii(self._version).encode()).hexdigest() if self._version else ""
 
     def cache_option(self, cache: Any, task_type: str) -> dict[str, Any]:
-        """A step's ``cache`` option with the hash, unless it has a version. Warns of what the key does not cover."""
+        """A step's ``cache`` option with the hash. Warns of what the key does not cover."""
         policy = {} if cache is True else dict(cache)
         self._check_variables(policy, task_type)
-        if policy.get("version"):
-            return policy
-        if self.hash():
-            return {**policy, "source_hash": self.hash()}
-        self._warn_once(
-            f"the source of {task_type} cannot be read, so its cached results will be reused after it changes; pass"
-            ' cache={"version": ...}, and change the version with the function'
-        )
-        return policy
+        version = policy.get("version")
+        if version and version != self._version:
+            return policy  # only the call has this version, so no worker can confirm it
+        expected = self.hash_for(policy)
+        if not version and not (expected and all(self._hashes)):
+            self._warn_once(
+                f"the source of {task_type} cannot be read, so its cached results will be reused after it changes; pass"
+                ' cache={"version": ...}, and change the version with the function'
+            )
+        return {**policy, "source_hash": expected} if expected else policy
 
     def _check_variables(self, policy: Mapping[str, Any], task_type: str) -> None:
-        names = {name for code in _codes_in(self._code) for name in code.co_names} if self._code else set()
+        names = {name for outer, _ in self._parts for code in _codes_in(outer) for name in code.co_names}
         for name, variable in _VARIABLES.items():
             if name in names and variable not in (policy.get("vary") or ()):
                 self._warn_once(
@@ -69,6 +76,26 @@ class FunctionSource:
         if message not in self._warned:
             self._warned.add(message)
             _log.warning("%s", message)
+
+
+def _functions_in(function: Any, seen: set[int]) -> Iterator[Any]:
+    """The written function, and those that it holds as a decorator without ``functools.wraps`` does."""
+    if id(function) in seen:
+        return
+    seen.add(id(function))
+    written = _written_function(function)
+    if not hasattr(written, "__code__"):
+        return
+    yield written
+    wrapper = inspect.unwrap(function)
+    held = [] if wrapper is written else list(getattr(wrapper, "__dict__", {}).values())
+    for cell in written.__closure__ or ():
+        with suppress(ValueError):  # the variable has no value yet
+            held.append(cell.cell_contents)
+    for one in filter(callable, held):
+        is_wrapper = inspect.getattr_static(one, "__wrapped__", None).__class__ is FunctionType
+        if is_wrapper or type(one) in (FunctionType, functools.partial):
+            yield from _functions_in(one, seen)
 
 
 def _written_function(function: Any) -> Any:

@@ -24,6 +24,7 @@ from ..values.step_refs import (
     with_markers,
     without_templates,
 )
+from .need_sources import digest_of, with_need_sources
 from .tasks import TaskFunction
 
 __all__ = ["PlanBuilder", "StepRef"]
@@ -65,10 +66,12 @@ class PlanBuilder:
         self._names: Dict[str, int] = {}
         self._codecs: Dict[str, Codec] = {}
         self._modules: Dict[str, Union[str, StepModules]] = {}
+        self._sources: Dict[str, str] = {}
+        self._sorted_payloads: Dict[str, Any] = {}  # kept apart, because journals have digests of those in _steps
 
     def __setstate__(self, state: Dict[str, Any]) -> None:
-        """A pickle of release 1.1.0 has no modules."""
-        vars(self).update({"_modules": {}, **state})
+        """A pickle of release 1.1.0 lacks the newer attributes."""
+        vars(self).update({"_modules": {}, "_sources": {}, "_sorted_payloads": {}, **state})
 
     def step(
         self,
@@ -116,6 +119,9 @@ class PlanBuilder:
         name = first_name if count == 1 else f"{first_name}-{count}"
         step = self.step(name, function.task_type, payload, needs=dict.fromkeys(needs), **options)
         self._names[first_name] = count
+        self._sorted_payloads[name] = function.signature.sorted_payload(payload, args, kwargs)
+        if not options.get("cache"):
+            self._sources[name] = function._source.hash()
         if function.type_module:
             self._modules[name] = function.type_module
         if function.signature.result_codec is not None:
@@ -146,6 +152,8 @@ class PlanBuilder:
         needed = _names_of(needs)
         payload = _with_templates(dict(params or {}), needed, source_names(options.get("items_of")))
         step = self.step(name, "", payload, needs=needed, **{"has_templates": True, **options, "sub_plan": sub_plan})
+        if isinstance(plan, PlanBuilder):
+            self._sources[name] = digest_of(plan._sources.values())
         if isinstance(plan, PlanBuilder) and plan._modules:
             self._modules[name] = dict(plan._modules)
         return step
@@ -180,7 +188,8 @@ class PlanBuilder:
 
     def document(self) -> Document:
         """The plan as the node takes it."""
-        return plan_document({**self._head, "steps": self._steps})
+        steps = [{**step, "payload": self._sorted_payloads.get(step["name"], step["payload"])} for step in self._steps]
+        return with_need_sources(plan_document({**self._head, "steps": steps}), self._sources)
 
     def _document_with_modules(self) -> Document:
         """:meth:`document` has no modules, because older nodes refuse them and a program may send it by itself."""

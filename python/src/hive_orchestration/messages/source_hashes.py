@@ -20,7 +20,7 @@ def without_source_hashes(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
     copy = {name: without_source_hashes(one) if name in _HOLDERS else one for name, one in value.items()}
-    if copy.pop("source_hash", None):
+    if copy.pop("source_hash", None) and not copy.get("version"):
         _warn_once()
     return copy
 

@@ -177,8 +177,8 @@ class Run(Context):
         return report
 
     def _source_hash(self) -> str:
-        spec = self._assignment["spec"]
-        return self.function._source.hash() if "cache" in spec and spec["cache"].get("source_hash") else ""
+        cache = self._assignment["spec"].get("cache")
+        return self.function._source.hash_for(cache) if cache and cache.get("source_hash") else ""
 
     def _warn_of_swallowed(self, failure: BaseException) -> None:
         """The exceptions that stop or suspend a function do not count: its report does not depend on them."""
