@@ -21,6 +21,7 @@
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/records/argument_rows.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/requests/plan_head_check.hpp"
 #include "core/requests/plan_part.hpp"
 #include "core/requests/replaced_plans.hpp"
@@ -28,6 +29,7 @@
 #include "core/state/plan_record.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/idempotency.hpp"
+#include "core/tasks/inherited_time.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tasks/task_hooks.hpp"
 #include "core/tasks/task_rows.hpp"
@@ -119,6 +121,10 @@ result<v1::TaskSpec> parent_spec(const context& on, const v1::BeginPlan& command
   if (auto wrong = check_asks(on, spec, "document.")) return *wrong;
   if (auto full = check_signature(on, spec)) return *full;
   spec.MergeFrom(later);
+  if (command.rerun_of_plan_id() != 0 && on.has(feature::lineage_keys)) {
+    const auto earlier = views::read_spec_without_payload(on.tables, command.rerun_of_plan_id());
+    if (earlier && earlier->has_made_for()) *spec.mutable_made_for() = inherited_time(earlier->made_for());
+  }
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
   return spec;
 }
@@ -198,7 +204,9 @@ void write_begin(context& on, plan_record& plan, const v1::PlanDocuments& docume
   put_message(on, table::plan, plan_key(plan.id), plan.spec);
   if (plan.spec.has_documents()) {
     put_documents(on.tables, plan.id.value, documents);
-    plan.status.set_tracks_lineage(on.has(feature::lineage_keys) && needs_lineage(documents));
+    // Only a plan that tracks its lineage passes its scheduled time down, so that older plans finish without it.
+    const bool passes_time_down = plan.spec.staged_parent().has_made_for() && !documents.plans().empty();
+    plan.status.set_tracks_lineage(on.has(feature::lineage_keys) && (passes_time_down || needs_lineage(documents)));
     hold_document_files(on, task_owner(plan.id), documents);
   }
   arm_timer(on, due_after(on.now, on.state.limits.plan_upload_ms), timer_kind::plan_upload, plan.id.value);
@@ -211,6 +219,8 @@ void write_step(context& on, const plan_record& plan, std::uint32_t index, const
   v1::TaskSpec spec = planned.task();
   spec.set_plan_id(plan.id.value);
   spec.set_step_index(index);
+  if (on.has(feature::lineage_keys) && plan.spec.staged_parent().has_made_for())
+    *spec.mutable_made_for() = plan.spec.staged_parent().made_for();
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
   leave_out_held(on, plan.spec.staged_parent().limits(), *spec.mutable_limits());
   insert_spec(on, id, spec);

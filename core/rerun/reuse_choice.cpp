@@ -16,6 +16,7 @@
 #include "core/rerun/guarded_steps.hpp"
 #include "core/rerun/kept_approvals.hpp"
 #include "core/rerun/nested_work.hpp"
+#include "core/rerun/other_sources.hpp"
 #include "core/rerun/stale_inputs.hpp"
 #include "core/rerun/step_changes.hpp"
 #include "core/rerun/unseen_work.hpp"
@@ -431,6 +432,10 @@ result<v1::RerunPlanResponse> choose_reuse(const table_reader& tables, const sto
     add_to_response(*std::move(step), response);
   }
   if (std::string line = warn_of_unseen_work(next, *is_chosen); !line.empty()) response.add_warnings(std::move(line));
+  const char* option = request.only_steps().empty() ? "--from" : "--only";
+  if (earlier.status.tracks_lineage()) {
+    if (auto line = warn_of_other_sources(tables, next, option); !line.empty()) response.add_warnings(std::move(line));
+  }
   if (request.from_steps().empty() && has_run_finally(tables, earlier)) {
     if (const std::string reused = chooser.first_reused_input(); !reused.empty())
       response.add_warnings(set_up_warning(earlier.id, reused));

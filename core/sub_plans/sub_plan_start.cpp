@@ -17,6 +17,7 @@
 #include "core/runs/seeds.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
 #include "core/tasks/inheritance.hpp"
+#include "core/tasks/inherited_time.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/sub_plan_task.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -112,6 +113,8 @@ result<plan_id> begin_sub_plan(context& on, const plan_record& outer, task_id id
   if (!is_ok(begun.status())) return to_error(begun.status());
   plan_record plan = load_plan(on, plan_id{begun.id()}).value();
   plan.spec.MergeFrom(link);
+  if (outer.status.tracks_lineage() && outer_parent.has_made_for())
+    *plan.spec.mutable_staged_parent()->mutable_made_for() = inherited_time(outer_parent.made_for());
   put_message(on, table::plan, plan_key(plan.id), plan.spec);
   if (outer.status.tracks_lineage()) {
     plan.status.set_tracks_lineage(true);

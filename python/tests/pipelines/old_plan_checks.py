@@ -7,6 +7,7 @@ from file_rig import Rig
 from pipeline_generator import MACHINES, Pipeline
 from test_edited_pipelines import History, write_inputs
 from test_rerun_inputs import EACH, JOIN, rerun, retry
+from test_scheduled_time import DAYS, backfill
 
 from hive_orchestration.testing import Server
 
@@ -89,4 +90,23 @@ def test_a_rerun_after_the_upgrade_repeats_only_the_step_with_stale_inputs(tmp_p
             write_inputs(rig, pipeline)
             rerun(rig, history.plan)
             assert history.run(pipeline) == (expected, [])
+        rig.check_tables()
+
+
+def test_a_running_scheduled_plan_passes_its_time_to_sub_plans_only_in_a_rerun(tmp_path, monkeypatch):
+    text = """
+    steps:
+      - {name: first, requires: [late], run: "true"}
+      - {name: outer, needs: first, plan: {steps: [{name: a, run: echo at $HIVE_FIRE_TIME >> $RUNS}]}}
+    """
+    with monkeypatch.context() as patch:
+        patch.setenv("HIVED", os.environ["HIVE_RELEASE_HIVED"])
+        with started(tmp_path / "data") as rig:
+            plans = backfill(rig, "--plan", rig.write_plan(text))
+    with started(tmp_path / "data") as rig:
+        rig.start_worker("--capability", "late")
+        rig.ctl("task", "wait", *plans)
+        assert rig.runs() == ["at", "at"]
+        rig.ctl("plan", "rerun", plans[0], "--from", "outer", "--wait")
+        assert rig.runs() == [f"at {DAYS[0]}"]
         rig.check_tables()
