@@ -13,6 +13,7 @@
 #include "core/records/file_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/step_end.hpp"
+#include "core/rerun/edited_needs.hpp"
 #include "core/rerun/guarded_steps.hpp"
 #include "core/rerun/kept_approvals.hpp"
 #include "core/rerun/nested_work.hpp"
@@ -434,6 +435,7 @@ result<v1::RerunPlanResponse> choose_reuse(const table_reader& tables, const sto
   if (std::string line = warn_of_unseen_work(next, *is_chosen); !line.empty()) response.add_warnings(std::move(line));
   const char* option = request.only_steps().empty() ? "--from" : "--only";
   if (earlier.status.tracks_lineage()) {
+    if (auto line = separate_keys_after_edits(earlier, next); !line.empty()) response.add_warnings(std::move(line));
     if (auto line = warn_of_other_sources(tables, next, option); !line.empty()) response.add_warnings(std::move(line));
   }
   if (request.from_steps().empty() && has_run_finally(tables, earlier)) {

@@ -40,3 +40,24 @@ def test_the_warning_names_the_steps_until_they_have_run_with_the_right_source(h
         for options in (advice.split(), ["--failed"]):
             plan_id, warnings = rerun(plan_id, *options)
             assert "source hash" not in warnings
+
+
+def test_a_rerun_that_reuses_an_edited_uncached_function_leaves_no_stale_entry(hive_server, caplog):
+    shared = []
+    first = task("write")(lambda: shared.append("old"))
+    edited = task("write")(lambda: shared.append("new"))
+    read = task("read", cache=True)(lambda: shared[-1])
+
+    def plan_of(write):
+        plan = PlanBuilder("shared")
+        plan.call(read, needs=plan.call(write))
+        return plan
+
+    with Worker(tasks=[first, read]):
+        created = plan_of(first).submit()
+        assert created.result(SECONDS) == "old"
+    with Worker(tasks=[edited, read]):
+        again = hive_server.client.rerun_plan(created.plan_id, failed=True, plan=plan_of(edited).document())
+        assert hive_server.client.get_task(again.plan_id, wait=SECONDS).state == "completed"
+        assert 'the uncached functions before step "read" have changed' in caplog.text
+        assert plan_of(edited).submit().result(SECONDS) == "new"

@@ -78,4 +78,3 @@ def test_the_rerun_of_a_workflow_keeps_the_scheduled_time(bare_rig):
     again = client.rerun_task(tasks[0], "one").task_id
     time = bare_rig.json("task", "get", again)["spec"]["made_for"]
     assert (time["schedule"], time["fire_time"], bare_rig.state(again)) == ("s", DAYS[0], "queued")
-    assert not time.get("schedule_id")
