@@ -113,3 +113,27 @@ def test_follow_links_uploads_targets_and_refuses_loops_and_broken_links(rig):
         (rig.folder / "far/bad").symlink_to(target)
         assert message in rig.try_ctl("file", "put", "in", "--follow-links").stderr
         (rig.folder / "far/bad").unlink()
+
+
+def test_every_command_takes_a_parameter_file_and_follows_links(rig):
+    (rig.folder / "in").mkdir()
+    (rig.folder / "in/link").symlink_to(rig.write("target", "first\n"))
+    rig.write("each.yaml", "strict: true" + EACH)
+    rig.write("local.yaml", "steps: [{name: a, files: {in: {local: in}}, run: cat in/link >> $RUNS}]")
+    rig.write("v.yaml", "folder: '@in'")
+    rig.ctl("plan", "define", "each.yaml")
+    first = rig.json("plan", "submit", "each.yaml", "--params-file", "v.yaml", "--follow-links", "--wait")["id"]
+    assert rig.runs() == ["first"]
+    cases = [
+        ("", "plan run each --params-file v.yaml --follow-links"),
+        ("", f"plan rerun {first} --failed --params-file v.yaml --follow-links"),
+        ("plan define local.yaml --follow-links", "plan run local"),
+        ("apply -f local.yaml --follow-links", "plan run local"),
+        ("schedule create s --every 300d --plan each.yaml --params-file v.yaml --follow-links", "schedule trigger s"),
+        ("schedule update s --plan each.yaml --params-file v.yaml --follow-links", "schedule trigger s"),
+    ]
+    for number, (store, start) in enumerate(cases):
+        rig.write("target", f"{number}\n")
+        if store:
+            rig.ctl(*store.split())
+        assert runs_of(rig, *start.split()) == [str(number)], (store, start)

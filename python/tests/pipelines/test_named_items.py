@@ -170,3 +170,15 @@ def test_an_array_outside_a_plan_names_its_items(rig: Rig) -> None:
     rig.ctl("task", "wait", array)
     assert [item["item_name"] for item in items(rig, array)] == ["x y", "3.10"]
     assert "[x y] hi" in rig.ctl("task", "logs", array)
+
+
+def test_a_scheduled_array_names_its_items(rig: Rig) -> None:
+    rig.write("items.json", '[{"id": "a", "lane": "b"}]')
+    for command, name in (
+        (["schedule", "create", "s", "--every", "300d", "--name-by", "id"], "a"),
+        (["schedule", "update", "s", "--name-by", "lane"], "b"),
+    ):
+        rig.ctl(*command, "--from-json", "items.json", "--", "true")
+        array = rig.ctl("schedule", "trigger", "s").split()[0]
+        rig.ctl("task", "wait", array)
+        assert [item["item_name"] for item in items(rig, array)] == [name]

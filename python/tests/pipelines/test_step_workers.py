@@ -3,9 +3,11 @@
 import json
 import re
 import stat
+import subprocess
 import urllib.request
 from pathlib import Path
 
+from file_rig import program
 from waiting_for import eventually
 
 FAILING = "steps: [{name: a, run: 'echo half > part; exit 1', outputs: {out: out}, retry: {max_attempts: 1}}]"
@@ -128,3 +130,10 @@ def test_the_oldest_kept_folders_make_room(bare_rig):
     bare_rig.run("failure_policy: continue\n" + FAILING.replace("name: a", f"name: a, foreach: {list(range(100))}"))
     eventually(lambda: not oldest.exists(), "the oldest folder is gone")
     assert 0 < len(list(oldest.parent.glob("hive-failed-*"))) <= 100
+
+
+def test_a_worker_refuses_a_keep_time_that_is_no_duration(bare_rig):
+    command = [program("hive-worker"), "--keep-failed", "long"]
+    ended = subprocess.run(command, env=bare_rig.environment, capture_output=True, text=True, timeout=30, check=False)
+    assert ended.returncode != 0
+    assert "--keep-failed" in ended.stderr
