@@ -25,9 +25,7 @@ inline bool has_only_utf8(const v1::FanOut::Axis& one) {
 
 inline bool has_only_utf8(const v1::FanOut& one) {
   return has_only_utf8(one.axes()) &&
-         has_only_utf8(one.number_spellings()) &&
-         has_only_utf8(one.name_by()) &&
-         has_only_utf8(one.items_of());
+         has_only_utf8(one.number_spellings());
 }
 
 inline bool has_only_utf8(const v1::LimitUse& one) {
@@ -60,14 +58,11 @@ inline bool has_only_utf8(const v1::FileInput& one) {
 
 inline bool has_only_utf8(const v1::OutputSpec& one) {
   return has_only_utf8(one.name()) &&
-         has_only_utf8(one.path()) &&
-         has_only_utf8(one.path_template());
+         has_only_utf8(one.path());
 }
 
 inline bool has_only_utf8(const v1::CachePolicy& one) {
-  return has_only_utf8(one.version()) &&
-         has_only_utf8(one.vary()) &&
-         has_only_utf8(one.source_hash());
+  return has_only_utf8(one.version());
 }
 
 inline bool has_only_utf8(const v1::ResourceVariant& one) {
@@ -100,8 +95,7 @@ inline bool has_only_utf8(const v1::TaskSpec& one) {
          has_only_utf8(one.resources()) &&
          has_only_utf8(one.resource_variants()) &&
          has_only_utf8(one.prefer()) &&
-         has_only_utf8(one.type_module()) &&
-         has_only_utf8(one.worker_features());
+         has_only_utf8(one.type_module());
 }
 
 template <class Item>

@@ -38,7 +38,6 @@ result<std::string> read_value(const v1::PlanParameter& parameter, const std::st
   // JSON that the rules do not take, such as an object with a repeated key, is refused by its name.
   expr::budget cost;
   cost.work_left = text.size();
-  cost.widen();
   if (const auto value = expr::read_json(text, cost); !value) {
     return error{errc::invalid_argument, "'" + parameter.name() + "': " + value.failure().message, "--param"};
   }
@@ -53,8 +52,7 @@ void drop_spellings(const std::string& name, v1::PlanDocument& head) {
 
 }  // namespace
 
-result<void> set_parameters(const std::vector<std::string>& given, v1::PlanDocument& head,
-                            const std::vector<typed_argument>& typed) {
+result<void> set_parameters(const std::vector<std::string>& given, v1::PlanDocument& head) {
   std::map<std::string, std::string> values;
   std::vector<std::string> names;
   for (const auto& parameter : head.parameters()) names.push_back(parameter.name());
@@ -75,15 +73,6 @@ result<void> set_parameters(const std::vector<std::string>& given, v1::PlanDocum
         read_value(head.parameters(static_cast<int>(found - names.begin())), text.substr(equals + 1), head);
     if (!value) return value.failure();
     values[name] = *value;
-  }
-  for (const typed_argument& one : typed) {
-    drop_spellings(one.name, head);
-    values[one.name] = one.json;
-    for (const std::string& text : one.number_spellings) {
-      v1::Label& spelling = *head.add_number_spellings();
-      spelling.set_key(one.name);
-      spelling.set_value(text);
-    }
   }
   std::string arguments;
   for (const auto& [name, value] : values)

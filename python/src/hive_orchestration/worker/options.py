@@ -90,7 +90,6 @@ class WorkerOptions:
             "slots": self.slot_count,
             "queues": self.queues,
             "supports_files": True,
-            "features": ["folder_parts", "output_globs"],
             "resources": {**detect_resources(), **self.resources},
         }
         if self.version:
