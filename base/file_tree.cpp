@@ -6,9 +6,9 @@
 #include <set>
 #include <unordered_map>
 
-#include <openssl/evp.h>
-
+#include "base/folder_parts.hpp"
 #include "base/hex_text.hpp"
+#include "base/sha256.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
 
@@ -91,14 +91,7 @@ result<void> resolve_folders(v1::TreeListing& listing) {
 
 }  // namespace
 
-std::string sha256_hex(std::string_view bytes) {
-  // Looked up once: OpenSSL 3 otherwise searches its providers at each call.
-  static EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
-  std::array<char, sha256_digits / 2> digest{};
-  auto* const into = reinterpret_cast<unsigned char*>(digest.data());
-  if (EVP_Digest(bytes.data(), bytes.size(), into, nullptr, algorithm, nullptr) != 1) throw std::bad_alloc{};
-  return to_hex({digest.data(), digest.size()});
-}
+std::string sha256_hex(std::string_view bytes) { return to_hex(sha256_bytes(bytes)); }
 
 bool is_sha256_hex(std::string_view text) { return text.size() == sha256_digits && is_lower_hex(text); }
 
@@ -116,6 +109,7 @@ result<void> normalize_listing(v1::TreeListing& listing, std::size_t bytes_max) 
   if (listing.entries_size() > tree_paths_max)
     return bad_listing("a tree can have at most 10000 paths, got " + std::to_string(listing.entries_size()));
   listing.DiscardUnknownFields();
+  listing.clear_parts();  // only a gather makes them
   std::uint64_t bytes = 0;
   for (v1::TreeEntry& entry : *listing.mutable_entries()) {
     if (entry.kind() == v1::TreeEntry::KIND_UNSPECIFIED) entry.set_kind(v1::TreeEntry::FILE);
@@ -134,6 +128,7 @@ result<void> normalize_listing(v1::TreeListing& listing, std::size_t bytes_max) 
 }
 
 v1::FileRef reference_to(const v1::TreeListing& listing) {
+  if (!listing.parts().empty()) return reference_to_parts(listing.parts());
   // References are stored, so this form never changes. No path or target contains a NUL.
   std::string text = "hive tree 1\n";
   v1::FileRef file;

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,6 +21,10 @@ class packed_plan {
   /// Everything but the steps.
   [[nodiscard]] const v1::PlanDocument& head() const { return head_; }
   v1::PlanDocument& head() { return head_; }
+
+  /// Likely mistakes in the plan's file that its document does not show. They are not sent to a node.
+  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
+  std::vector<std::string>& warnings() { return warnings_; }
 
   void add(const v1::PlanStepSpec& step);
   [[nodiscard]] std::size_t size() const { return steps_.size(); }
@@ -39,6 +44,7 @@ class packed_plan {
   char* room_for(std::size_t bytes);
 
   v1::PlanDocument head_;
+  std::vector<std::string> warnings_;
   std::deque<std::string_view> steps_;  // in the blocks
   std::vector<std::unique_ptr<char[]>> blocks_;
   std::size_t left_ = 0;  // in the last block

@@ -5,6 +5,7 @@
 #include <bit>
 #include <utility>
 
+#include "base/syntax_scope.hpp"
 #include "base/text.hpp"
 
 namespace hive {
@@ -40,6 +41,24 @@ error bad_resource(std::string message, std::string field = {}) {
 
 std::string_view without_blanks(std::string_view text) { return trim(text, " "); }
 
+/// Gi and G are short for GiB. Nothing if `name` is no unit.
+std::optional<std::uint64_t> factor_of_unit(std::string_view name) {
+  for (const amount_unit& unit : amount_units) {
+    const bool is_short = !name.empty() && unit.name.ends_with("iB") && unit.name.starts_with(name);
+    if (unit.name == name || (is_short && has_newer_syntax())) return unit.factor;
+  }
+  return std::nullopt;
+}
+
+/// Reads an amount of the resource `name`.
+result<std::uint64_t> parse_amount_of(std::string_view name, std::string_view text) {
+  auto amount = parse_amount(text);
+  text = without_blanks(text);
+  if (!amount || name != "memory" || !text.ends_with('m')) return amount;
+  const std::string number{without_blanks(text.substr(0, text.size() - 1))};
+  return bad_resource("the unit m means thousandths of a byte; for megabytes, write " + number + "Mi");
+}
+
 bool is_resource_word(std::string_view text, std::string_view signs) {
   return !text.empty() && text.size() <= resource_name_bytes_max && std::ranges::all_of(text, [signs](char one) {
     return (one >= 'a' && one <= 'z') || (one >= 'A' && one <= 'Z') || (one >= '0' && one <= '9') ||
@@ -73,7 +92,7 @@ std::string_view take_part(std::optional<std::string_view>& rest, char separator
 }
 
 /// Reads a product of one amount, "attempt" and powers such as "2 ^ attempt".
-result<std::uint64_t> parse_product(std::string_view text, std::uint32_t attempt) {
+result<std::uint64_t> parse_product(std::string_view name, std::string_view text, std::uint32_t attempt) {
   constexpr std::uint32_t exponent_max = 64;
   std::optional<std::uint64_t> amount;
   std::uint64_t factor = 1;
@@ -89,7 +108,7 @@ result<std::uint64_t> parse_product(std::string_view text, std::uint32_t attempt
       factor = capped_product(factor, attempt);
     } else if (amount) {
       return bad_resource("an amount can be multiplied only by attempt or by a power such as 2 ^ attempt");
-    } else if (const auto parsed = parse_amount(base)) {
+    } else if (const auto parsed = parse_amount_of(name, base)) {
       amount = *parsed;
     } else {
       return parsed.failure();
@@ -98,16 +117,37 @@ result<std::uint64_t> parse_product(std::string_view text, std::uint32_t attempt
   return capped_product(amount.value_or(whole_resource), factor);
 }
 
-/// Reads "all", or a sum of products. No such sum shrinks from one attempt to the next.
-result<resource_need> parse_need(const v1::Label& asked, std::uint32_t failures) {
-  if (asked.value() == "all") return resource_need{asked.key(), 0, true};
+result<std::uint64_t> parse_sum(std::string_view name, std::string_view text, std::uint32_t attempt) {
   std::uint64_t sum = 0;
-  for (std::optional<std::string_view> rest = asked.value(); rest;) {
-    const auto product = parse_product(take_part(rest, '+'), failures + 1);
+  for (std::optional rest{text}; rest;) {
+    const auto product = parse_product(name, take_part(rest, '+'), attempt);
     if (!product) return product.failure();
     sum = std::min(sum + *product, resource_amount_max);
   }
-  return resource_need{asked.key(), sum, false};
+  return sum;
+}
+
+/// Reads "min(SUM, SUM)".
+result<std::uint64_t> parse_capped_sum(std::string_view name, std::string_view text, std::uint32_t attempt) {
+  constexpr std::string_view opening = "min(";
+  if (!text.starts_with(opening) || !text.ends_with(')') || std::ranges::count(text, ',') != 1)
+    return bad_resource("a request with a maximum must look like \"min(2GiB * attempt, 16GiB)\", in quotes");
+  const auto sums = split(text.substr(opening.size(), text.size() - opening.size() - 1), ',');
+  auto first = parse_sum(name, sums.front(), attempt);
+  if (!first) return first;
+  auto second = parse_sum(name, sums.back(), attempt);
+  if (!second) return second;
+  return std::min(*first, *second);
+}
+
+/// Reads "all", a sum of products, or the smaller of two sums. None of these shrinks from one attempt to the next.
+result<resource_need> parse_need(const v1::Label& asked, std::uint32_t failures) {
+  if (asked.value() == "all") return resource_need{asked.key(), 0, true};
+  const bool is_capped = asked.value().find('(') != std::string::npos && has_newer_syntax();
+  const auto amount = is_capped ? parse_capped_sum(asked.key(), without_blanks(asked.value()), failures + 1)
+                                : parse_sum(asked.key(), asked.value(), failures + 1);
+  if (!amount) return amount.failure();
+  return resource_need{asked.key(), *amount, false};
 }
 
 /// Calls `visit` with each amount of a variant and those of `resources` that it does not replace, sorted by name.
@@ -179,11 +219,11 @@ result<void> add_pool_items(std::string_view part, std::vector<std::string>& ite
   return {};
 }
 
-result<resource_pool> parse_pool(std::string_view text) {
+result<resource_pool> parse_pool(std::string_view name, std::string_view text) {
   if (text.size() > pool_text_bytes_max) return bad_resource("is longer than 16 KiB");
   resource_pool pool;
   if (!text.starts_with('[') || !text.ends_with(']')) {
-    const auto amount = parse_amount(text);
+    const auto amount = parse_amount_of(name, text);
     if (!amount) return bad_resource(amount.failure().message + "; or a list such as [0-3]");
     pool.size = *amount;
     return pool;
@@ -205,20 +245,35 @@ result<resource_pool> parse_pool(std::string_view text) {
 result<std::uint64_t> parse_amount(std::string_view text) {
   text = without_blanks(text);
   const std::string_view number = text.substr(0, text.find_first_not_of("0123456789."));
-  const auto* const unit =
-      std::ranges::find(amount_units, without_blanks(text.substr(number.size())), &amount_unit::name);
+  const std::string_view unit = without_blanks(text.substr(number.size()));
+  const bool is_thousandths = unit == "m" && has_newer_syntax();
+  const auto factor = factor_of_unit(is_thousandths ? "" : unit);
   const std::size_t point = std::min(number.find('.'), number.size());
   std::string decimals{number.substr(std::min(point + 1, number.size()))};
   if (decimals.size() > amount_decimals) return bad_resource("has more than 4 decimals");
   decimals.resize(amount_decimals, '0');
   const auto whole = parse_number<std::uint64_t>(number.substr(0, point));
   const auto fraction = parse_number<std::uint64_t>(decimals);
-  if (!whole || !fraction || unit == amount_units.end())
-    return bad_resource("must be an amount such as 2, 0.5, 512MiB or 4GB");
+  if (!whole || !fraction || !factor) return bad_resource("must be an amount such as 2, 0.5, 512MiB or 4GB");
   if (*whole > resource_amount_max / whole_resource ||
-      (*whole * whole_resource) + *fraction > resource_amount_max / unit->factor)
+      (*whole * whole_resource) + *fraction > resource_amount_max / *factor)
     return bad_resource("is more than 100TB");
-  return ((*whole * whole_resource) + *fraction) * unit->factor;
+  const std::uint64_t amount = ((*whole * whole_resource) + *fraction) * *factor;
+  if (!is_thousandths) return amount;
+  constexpr std::uint64_t thousand = 1'000;
+  if (amount % thousand != 0) return bad_resource("must be a multiple of 0.1m");
+  return amount / thousand;
+}
+
+std::optional<std::uint64_t> smallest_term_without_unit(std::string_view request) {
+  std::optional<std::uint64_t> smallest;
+  if (request.find("${{") != std::string_view::npos) return smallest;
+  for (const std::string_view term : split_words(request, "+*(),")) {
+    if (term.find_first_not_of(" .0123456789") != std::string_view::npos) continue;
+    const auto amount = parse_amount(term);
+    if (amount && *amount != 0) smallest = std::min(*amount, smallest.value_or(*amount));
+  }
+  return smallest;
 }
 
 std::string amount_text(std::uint64_t amount) {
@@ -340,7 +395,7 @@ result<resource_pools> parse_pools(const label_pairs& offered) {
   if (const auto names = check_resource_names(offered); !names) return names.failure();
   resource_pools pools;
   for (const v1::Label& one : offered) {
-    auto pool = parse_pool(one.value());
+    auto pool = parse_pool(one.key(), one.value());
     if (!pool) return bad_resource(pool.failure().message, one.key());
     if (pool->size != 0) pools.emplace(one.key(), *std::move(pool));
   }

@@ -20,8 +20,10 @@ using label_pairs = google::protobuf::RepeatedPtrField<v1::Label>;
 
 constexpr std::uint64_t whole_resource = 10'000;
 
-/// Reads "2", "0.25" or "4GiB": at most four decimals, and at most 10^14.
+/// Reads "2", "0.25", "250m", "4GiB", "4Gi" or "4G": at most four decimals, and at most 10^14.
 result<std::uint64_t> parse_amount(std::string_view text);
+/// The smallest amount above 0 that a request such as "1GiB + 500 * attempt" writes without a unit, if there is one.
+std::optional<std::uint64_t> smallest_term_without_unit(std::string_view request);
 /// The exact decimal, which parse_amount() reads.
 std::string amount_text(std::uint64_t amount);
 /// For people: memory gets a unit.

@@ -21,7 +21,8 @@ std::vector<const google::protobuf::FieldDescriptor*> message_fields_of(const go
 
 // NOLINTBEGIN(misc-no-recursion): the parsers bound the depth of a message
 bool has_type_modules(const google::protobuf::Message& message) {
-  if (const auto* const spec = dynamic_cast<const v1::TaskSpec*>(&message)) return !spec->type_module().empty();
+  if (const auto* const spec = dynamic_cast<const v1::TaskSpec*>(&message))
+    return !spec->type_module().empty() || !spec->cache().source_hash().empty();
   const auto& reflection = *message.GetReflection();
   for (const auto* const field : message_fields_of(message)) {
     if (!field->is_repeated() && has_type_modules(reflection.GetMessage(message, field))) return true;
@@ -33,7 +34,10 @@ bool has_type_modules(const google::protobuf::Message& message) {
 }
 
 void clear_type_modules(google::protobuf::Message& message) {
-  if (auto* const spec = dynamic_cast<v1::TaskSpec*>(&message)) return spec->clear_type_module();
+  if (auto* const spec = dynamic_cast<v1::TaskSpec*>(&message)) {
+    if (spec->has_cache()) spec->mutable_cache()->clear_source_hash();
+    return spec->clear_type_module();
+  }
   const auto& reflection = *message.GetReflection();
   for (const auto* const field : message_fields_of(message)) {
     if (!field->is_repeated()) clear_type_modules(*reflection.MutableMessage(&message, field));

@@ -4,6 +4,7 @@
 
 /// TaskSpec.type_module only lets a worker check that it has the function that the caller meant. So it is left out of
 /// hashes and comparisons, and is dropped wherever a node of release 1.1.0 could get it.
+/// SDKs also send CachePolicy.source_hash unasked, so these functions treat it the same way.
 namespace hive {
 
 /// Whether any TaskSpec in the message, at any depth, has a type_module.

@@ -7,6 +7,7 @@
 
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/step_rules.hpp"
+#include "core/plan_validation/strict_refusal.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/text_rules.hpp"
@@ -30,9 +31,9 @@ v1::FailurePolicy read_failure_policy(const field& where) {
 }
 
 /// The keys of a parameter whose fields have other names.
-const key_names parameter_field_names = {{".default_value", {"default"}}, {".allowed_values", {"enum"}},
-                                         {".minimum", {"min"}},           {".maximum", {"max"}},
-                                         {".pattern", {"pattern"}},       {".is_secret", {"secret"}}};
+const key_names parameter_field_names = {
+    {".default_value", {"default"}}, {".allowed_values", {"enum"}}, {".minimum", {"min"}},    {".maximum", {"max"}},
+    {".pattern", {"pattern"}},       {".is_secret", {"secret"}},    {".columns", {"columns"}}};
 
 /// Reads a file from its beginning to its end, step by step, so that the tree of all of it is never there.
 // NOLINTBEGIN(misc-no-recursion): sub-plans have a bounded depth
@@ -61,6 +62,7 @@ class plan_reader {
     graph_fault fault;
     if (!check_graph(plan_, fault)) refuse_graph(fault);
     check_rules();
+    check_default_interpreter();
     for (const std::size_t index : calls_) check_call(index);
     return std::move(plan_);
   }
@@ -69,8 +71,8 @@ class plan_reader {
   static constexpr std::string_view extension = "x-";
 
   static std::vector<std::string> keys() {
-    return {"name",  "failure_policy", "deadline", "max_parallel",    "limits",      "params", "defaults",
-            "steps", "finally",        "result",   "finally_timeout", "description", "labels", "outputs"};
+    return {"name",    "failure_policy", "deadline",        "max_parallel", "limits", "params",  "defaults", "steps",
+            "finally", "result",         "finally_timeout", "description",  "labels", "outputs", "strict"};
   }
 
   [[nodiscard]] std::string prefix() const { return in_place_ ? in_place_->path + "." : std::string{}; }
@@ -109,6 +111,7 @@ class plan_reader {
     const map_reader map{root, keys(), extension};
     v1::PlanDocument& head = plan_.head();
     if (const auto name = map.find("name")) head.set_name(read_name(*name, limits.name_bytes_max));
+    if (const auto strict = map.find("strict")) head.set_is_strict(read_boolean(*strict));
     if (const auto policy = map.find("failure_policy")) head.set_failure_policy(read_failure_policy(*policy));
     if (const auto deadline = map.find("deadline")) head.set_deadline_ms(read_duration_ms(*deadline));
     if (const auto most = map.find("max_parallel")) {
@@ -160,7 +163,7 @@ class plan_reader {
     if (depth_ == core::sub_plan_depth_max) refuse(where, core::sub_plans_too_deep({}).message);
     if (!sub_plan.name().empty()) sub_plan.set_name(files_.path_of(sub_plan.name()));
     if (sub_plan.has_document()) {
-      *sub_plan.mutable_document() = plan_reader{where, files_, depth_ + 1}.read().document();
+      *sub_plan.mutable_document() = adopt(plan_reader{where, files_, depth_ + 1}.read());
       // Aliases can repeat a document many times over.
       in_place_bytes_ += sub_plan.document().ByteSizeLong();
       if (auto wrong = core::check_document_bounds(0, in_place_bytes_)) refuse(where, wrong->message);
@@ -175,7 +178,7 @@ class plan_reader {
     const auto parse = [this](std::string_view text, const std::string& file_name) {
       const auto converted = json_as_yaml(text);
       plan_reader reader{converted ? std::string_view{*converted} : text, file_name, files_, depth_ + 1};
-      return reader.read().document();
+      return adopt(reader.read());
     };
     const v1::SubPlan& sub_plan = step.sub_plan();
     const auto document = sub_plan.has_document() ? result<const v1::PlanDocument*>{&sub_plan.document()}
@@ -186,17 +189,41 @@ class plan_reader {
   }
 
   void add(const field& where, bool is_finally) {
-    v1::PlanStepSpec step = read_step(where, defaults_);
-    step.set_is_finally(is_finally);
+    const local_file_finder find = [this](const std::string& path) { return files_.find_local(path); };
+    v1::PlanStepSpec step = read_step(where, defaults_, find, is_finally);
+    if (!ignores_interpreter_ && defaults_.process.contains("interpreter") &&
+        map_reader{where, step_keys()}.find("run"))
+      ignores_interpreter_ = plan_.size();
     if (step.has_sub_plan()) read_sub_plan(map_reader{where, step_keys()}.require("plan"), *step.mutable_sub_plan());
     has_rules_ = has_rules_ || core::has_rules(step) || step.task().type().empty() || step.task().has_fan_out();
     plan_.add(step);
   }
 
+  void check_default_interpreter() {
+    if (!ignores_interpreter_) return;
+    const std::size_t index = *ignores_interpreter_;
+    const std::string problem =
+        "'run' ignores the 'interpreter' in 'defaults'; use 'script', or set 'interpreter' only on the steps that need "
+        "it";
+    if (plan_.head().is_strict())
+      refuse_field(core::strict_refusal(problem, "steps[" + std::to_string(index) + "].task.payload"));
+    const std::string place =
+        depth_ == 0 ? "" : "sub-plan " + (in_place_ ? in_place_->path : std::string{file_name_}) + ": ";
+    plan_.warnings().push_back(place + "step " + std::string{plan_.name(index)} + ": " + problem);
+  }
+
+  /// The document of a sub-plan, whose warnings become this plan's.
+  v1::PlanDocument adopt(const packed_plan& inner) {
+    plan_.warnings().insert(plan_.warnings().end(), inner.warnings().begin(), inner.warnings().end());
+    return inner.document();
+  }
+
   /// What steps and parameters say beyond names and needs.
   void check_rules() {
     const v1::PlanDocument& head = plan_.head();
-    if (!has_rules_ && head.result().empty() && head.outputs().empty() && head.parameters().empty()) return;
+    if (!has_rules_ && !head.is_strict() && head.result().empty() && head.outputs().empty() &&
+        head.parameters().empty())
+      return;
     if (const auto checked = core::check_plan(plan_, limits); !checked) refuse_field(checked.failure());
   }
 
@@ -256,6 +283,10 @@ class plan_reader {
       name.path = path_at(faulty);
       refuse(name, fault.message);
     }
+    // The steps in items_of follow the written needs.
+    const auto written = map.find("needs");
+    const std::size_t count = !written ? 0 : written->node.is_list() ? read_items(*written).size() : 1;
+    if (static_cast<std::size_t>(fault.need) >= count) refuse(map.require("items_of"), fault.message);
     const field needs = map.require("needs");
     if (!needs.node.is_list()) refuse(needs, fault.message);
     refuse(read_items(needs)[static_cast<std::size_t>(fault.need)], fault.message);
@@ -273,8 +304,9 @@ class plan_reader {
   bool has_defaults_ = false;
   bool has_seen_steps_ = false;
   bool late_defaults_ = false;
-  bool has_rules_ = false;        // a step says more than its task and its needs
-  std::optional<error> refused_;  // the first step that is
+  bool has_rules_ = false;                          // a step says more than its task and its needs
+  std::optional<error> refused_;                    // the first step that is
+  std::optional<std::size_t> ignores_interpreter_;  // the first step with `run`, if the defaults have an interpreter
   std::size_t first_finally_ = SIZE_MAX;
 };
 // NOLINTEND(misc-no-recursion)
@@ -282,10 +314,10 @@ class plan_reader {
 }  // namespace
 
 result<packed_plan> read_plan_with_includes(std::string_view text, const std::string& file_name,
-                                            const include_reader& read) {
+                                            const include_reader& read, const local_file_finder& find) {
   try {
     const auto converted = json_as_yaml(text);
-    included_files files{file_name, read};
+    included_files files{file_name, read, find};
     packed_plan plan = plan_reader{converted ? std::string_view{*converted} : text, file_name, files, 0}.read();
     files.move_into(plan.head());
     return plan;
@@ -298,12 +330,14 @@ result<packed_plan> read_plan(std::string_view text, const std::string& file_nam
   return read_plan_with_includes(text, file_name, {});
 }
 
-result<packed_plan> read_plan_file(const std::string& path) {
+result<packed_plan> read_plan_file(const std::string& path) { return read_plan_file(path, {}); }
+
+result<packed_plan> read_plan_file(const std::string& path, const local_file_finder& find) {
   const include_reader beside = [folder = std::filesystem::path{path}.parent_path()](const std::string& included) {
     return read_file_text((folder / (included == "-" ? "./-" : included)).string());
   };
   return read_named_file(path, [&](std::string_view text, const std::string& file_name) {
-    return read_plan_with_includes(text, file_name, beside);
+    return read_plan_with_includes(text, file_name, beside, find);
   });
 }
 

@@ -8,13 +8,24 @@
 
 namespace hive::plan_files {
 
-included_files::included_files(const std::string& root_name, const include_reader& read)
+included_files::included_files(const std::string& root_name, const include_reader& read, const local_file_finder& find)
     : folder_(std::filesystem::path{root_name}.parent_path().string()),
       read_(read),
+      find_(find),
       open_{std::filesystem::path{root_name}.filename().string()} {}
 
 std::string included_files::path_of(const std::string& written) const {
   return (std::filesystem::path{open_.back()}.parent_path() / written).lexically_normal().string();
+}
+
+result<v1::FileRef> included_files::find_local(const std::string& written) const {
+  if (!find_) {
+    return error{errc::invalid_argument,
+                 "a plan that is sent as text cannot name local files, because the node does not have them: use "
+                 "hivectl plan submit or hivectl plan define, or upload the file and pass it as a parameter",
+                 {}};
+  }
+  return find_((std::filesystem::path{folder_} / std::filesystem::path{open_.back()}.parent_path() / written).string());
 }
 
 result<const v1::PlanDocument*> included_files::load(const std::string& path, const parser& parse) {

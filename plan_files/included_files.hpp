@@ -8,6 +8,7 @@
 
 #include "base/packed_plan.hpp"
 #include "base/result.hpp"
+#include "plan_files/local_file_finder.hpp"
 
 namespace hive::plan_files {
 
@@ -17,13 +18,16 @@ using include_reader = std::function<result<std::string>(const std::string& path
 /// As read_plan(), and also reads the files that steps name in `plan`, at any depth. Each file is read once, and
 /// becomes an entry of the plan's sub_plans.
 result<packed_plan> read_plan_with_includes(std::string_view text, const std::string& file_name,
-                                            const include_reader& read);
+                                            const include_reader& read, const local_file_finder& find = {});
 
 /// The files that one outermost plan includes. Private to plan_files.
 class included_files {
  public:
-  /// `read` may be empty, and then no file can be included.
-  included_files(const std::string& root_name, const include_reader& read);
+  /// `read` may be empty, and then no file can be included. If `find` is empty, no local file can be named.
+  included_files(const std::string& root_name, const include_reader& read, const local_file_finder& find);
+
+  /// The reference to an input that the file being read names as `{local: PATH}`.
+  [[nodiscard]] result<v1::FileRef> find_local(const std::string& written) const;
 
   /// The path from the outermost file's folder to a file that the file being read names.
   [[nodiscard]] std::string path_of(const std::string& written) const;
@@ -37,6 +41,7 @@ class included_files {
  private:
   std::string folder_;  // of the outermost file, for messages
   const include_reader& read_;
+  const local_file_finder& find_;
   std::vector<std::string> open_;  // the files being read, outermost first
   std::map<std::string, v1::PlanDocument> documents_;
   std::uint64_t bytes_ = 0;

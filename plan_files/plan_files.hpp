@@ -8,6 +8,7 @@
 #include "base/packed_plan.hpp"
 #include "base/result.hpp"
 #include "hive/v1/api.pb.h"
+#include "plan_files/local_file_finder.hpp"
 
 namespace hive::plan_files {
 
@@ -22,6 +23,8 @@ result<packed_plan> read_plan(std::string_view text, const std::string& file_nam
 /// The same from a file; "-" is the standard input. not_found if it cannot be opened. A plan without a name takes the
 /// file's, without extension.
 result<packed_plan> read_plan_file(const std::string& path);
+/// Also accepts inputs that are written as `{local: PATH}`, and asks `find` for their references.
+result<packed_plan> read_plan_file(const std::string& path, const local_file_finder& find);
 
 /// How a recorded workflow becomes a plan.
 struct wfformat_options {

@@ -4,8 +4,8 @@
 #include <unordered_set>
 #include <utility>
 
-#include "core/plan_validation/code_warnings.hpp"
-#include "core/steps/gate_warnings.hpp"
+#include "core/plan_validation/gate_warnings.hpp"
+#include "core/plan_validation/result_warnings.hpp"
 
 namespace hive::plan_files {
 namespace {
@@ -15,7 +15,8 @@ constexpr std::size_t warnings_max = 10;
 }  // namespace
 
 std::vector<std::string> find_warnings(const packed_plan& plan) {
-  std::vector<std::string> warnings = find_code_warnings(plan);
+  std::vector<std::string> warnings = plan.warnings();
+  for (std::string& line : find_result_warnings(plan)) warnings.push_back(std::move(line));
   std::unordered_set<std::string_view> conditional;
   std::vector<std::size_t> plain;  // steps that do not say when they run
   v1::PlanStepSpec step;
@@ -26,10 +27,6 @@ std::vector<std::string> find_warnings(const packed_plan& plan) {
     } else if (step.trigger() == v1::STEP_TRIGGER_UNSPECIFIED && !step.needs().empty()) {
       plain.push_back(i);
     }
-    if (step.trigger() == v1::STEP_TRIGGER_FAILED && step.needs().empty())
-      warnings.push_back("step " + step.name() +
-                         ": 'when: failed' checks the step's needs, but it has none, so it never runs; " +
-                         (step.is_finally() ? "use \"if: plan.state == 'failed'\"" : "list steps in 'needs'"));
   }
   for (std::size_t i = 0; !conditional.empty() && i < plain.size() && warnings.size() <= warnings_max; ++i) {
     plan.read_step(plain[i], step);
@@ -49,9 +46,9 @@ std::vector<std::string> find_warnings(const packed_plan& plan) {
   return warnings;
 }
 
-std::vector<std::string> find_code_warnings(const packed_plan& plan) {
+std::vector<std::string> find_result_warnings(const packed_plan& plan) {
   v1::PlanStepSpec step;
-  return core::find_code_warnings(plan.head(), plan.size(), [&](std::size_t i) -> const v1::PlanStepSpec& {
+  return core::find_result_warnings(plan.head(), plan.size(), [&](std::size_t i) -> const v1::PlanStepSpec& {
     plan.read_step(i, step);
     return step;
   });

@@ -4,6 +4,7 @@
 
 #include "base/journal_fields.hpp"
 #include "base/level_20_fields.hpp"
+#include "base/level_21_fields.hpp"
 #include "base/type_module.hpp"
 #include "core/machine/commands.hpp"
 #include "core/state/rules_level.hpp"
@@ -54,7 +55,7 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
   // A publisher can do without its metadata, and send the event again.
   const v1::PublishEvent& event = command.publish_event();
   const bool has_metadata = !event.task().metadata().empty() || !event.workflow().metadata().empty();
-  return error{errc::failed_precondition, too_old, has_metadata ? "metadata" : ""};
+  return error{errc::failed_precondition, too_old, has_metadata ? "metadata" : find_level_21_field(command)};
 }
 
 }  // namespace hive

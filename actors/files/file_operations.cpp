@@ -195,14 +195,14 @@ result<v1::AddTreeResponse> file_operations::serve(v1::AddTreeRequest& request) 
 }
 
 result<v1::GetTreeResponse> file_operations::serve(v1::GetTreeRequest& request) {
-  return core::get_tree(*context_->store->read(), request.tree());
+  return core::get_tree(*context_->store->read(), request.tree(), request.accepts_parts());
 }
 
 result<v1::GetTreeResponse> file_operations::serve(v1::GetTaskTreeRequest& request) {
   const auto tables = context_->store->read();
   if (auto allowed = core::check_task_may_read(*tables, request.task_id(), request.attempt(), request.tree()); !allowed)
     return allowed.failure();
-  return core::get_tree(*tables, request.tree());
+  return core::get_tree(*tables, request.tree(), request.accepts_parts());
 }
 
 result<v1::GetPieceResponse> file_operations::read_piece(const std::string& tree, const std::string& hash) {

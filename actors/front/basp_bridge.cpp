@@ -14,6 +14,7 @@
 
 #include "actors/front/gate_scribe.hpp"
 #include "base/adaptive_poll.hpp"
+#include "base/argument_limits.hpp"
 #include "base/file_tree.hpp"
 #include "hive/v1/replication.pb.h"
 #include "wire/schema/access.hpp"
@@ -79,10 +80,12 @@ gate::basp::node_key wire_id_of(caf::actor_system& system, const caf::node_id& p
 std::shared_ptr<const access_rules> make_access_rules(const node_actor& node, const node_directory& directory,
                                                       const caf::strong_actor_ptr& peer_receiver) {
   const auto published = caf::actor_cast<caf::strong_actor_ptr>(node);
+  constexpr std::uint32_t plan_request_bytes_max = plan_arguments_bytes_max + (4U << 20U);
   auto rules = std::make_shared<access_rules>();
   for (const auto& one : schema::operations()) {
     rules->allow(receiver_of(*one.request, published, directory)->id(), one.request->full_name(),
                  schema::allowed_roles(one.rules));
+    if (takes_arguments(one.request)) rules->allow_large(one.request->full_name(), plan_request_bytes_max);
   }
   if (peer_receiver) rules->allow(peer_receiver->id(), v1::PeerMessage::descriptor()->full_name(), gate::role::node);
   // An entry of the log travels in one message, and may have a request's 64 MiB of commands besides smaller ones.

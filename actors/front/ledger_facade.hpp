@@ -38,9 +38,10 @@ error node_is_stopping();
 result<void> check_batch_size(int items, const std::string& field);
 
 /// Takes the share of a request at the ledger; `bytes` its size. unavailable while the node stops,
-/// resource_exhausted beyond the limits or for a message that is too large.
+/// resource_exhausted beyond the limits or for a message that is too large. The `argument_bytes` of a plan do not count
+/// toward the size of its message.
 result<void> admit(const service_context& context, ledger_request& request, std::uint64_t bytes,
-                   bool is_ending_work = false);
+                   bool is_ending_work = false, std::uint64_t argument_bytes = 0);
 
 /// Hands the caller of the message in hand over to the ledger, which answers it through request->respond.
 template <class Response, class Self>

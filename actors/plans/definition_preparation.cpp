@@ -2,10 +2,13 @@
 
 #include <utility>
 
+#include "actors/plans/cache_forecast.hpp"
+#include "actors/plans/link_warnings.hpp"
 #include "actors/plans/warning_codes.hpp"
+#include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/released_words.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
+#include "base/syntax_scope.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "core/plan_validation/no_cache_check.hpp"
@@ -15,6 +18,7 @@
 #include "core/schedules/scheduled_call.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/content_hash.hpp"
+#include "core/validation/apply_set_name.hpp"
 #include "core/validation/text_rules.hpp"
 #include "plan_files/plan_warnings.hpp"
 #include "plan_files/submitted_file.hpp"
@@ -27,7 +31,8 @@ constexpr std::size_t returned_document_bytes_max = 2 << 20;
 
 /// Validates a plan as the intake will.
 result<plan_commands> validate_request(const service_context& context, v1::CreatePlanRequest request) {
-  const expr::strict_quote_scope quotes{!has_feature(context.rules_level, core::feature::quote_by_value)};
+  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
+  const large_arguments_scope sizes{has_feature(context.rules_level, core::feature::large_arguments)};
   const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   return prepare_plan(std::move(request), context.limits, nullptr);
 }
@@ -49,6 +54,30 @@ result<void> check_not_own_sub_plan(const v1::DefinePlan& command) {
       return core::invalid_field("sub_plans", "definition " + core::in_quotes(command.name()) + " includes itself");
   }
   return {};
+}
+
+result<void> add_forecast(const service_context& context, v1::CreatePlanRequest plan,
+                          const v1::SubmitPlanFileRequest& request, v1::SubmitPlanFileResponse& response) {
+  auto valid = validate_and_link(context, std::move(plan));
+  if (!valid) return valid.failure();
+  response.set_step_count(valid->begin.step_count());
+  auto forecast = forecast_cache(context, {std::move(valid->begin), std::move(valid->steps)}, request.local_trees());
+  if (!forecast) return forecast.failure();
+  *response.mutable_forecast() = *std::move(forecast);
+  return {};
+}
+
+result<prepared_submission<v1::SubmitPlanFileResponse>> forecast_document(const service_context& context,
+                                                                          const v1::SubmitPlanFileRequest& request) {
+  if (!request.with_forecast()) return core::invalid("document", "applies only with with_forecast");
+  if (request.has_file() || !request.arguments().empty() || !request.targets().empty() || !request.no_cache().empty())
+    return core::invalid("document", "cannot be combined with file, arguments, targets or no_cache");
+  v1::CreatePlanRequest plan;
+  *plan.mutable_document() = request.document();
+  *plan.mutable_parent_spec() = request.parent_spec();
+  prepared_submission<v1::SubmitPlanFileResponse> prepared;
+  if (auto added = add_forecast(context, std::move(plan), request, prepared.response); !added) return added.failure();
+  return prepared;
 }
 
 void make_parameters_optional(v1::PlanDocument& document) {
@@ -114,6 +143,9 @@ result<prepared_submission<v1::SubmitPlanFileResponse>> prepare_plan_file(const 
                                                                           const v1::SubmitPlanFileRequest& request) {
   if (request.skip_arguments() && !request.is_dry_run())
     return core::invalid("skip_arguments", "applies only to a dry run");
+  if (request.with_forecast() && (!request.is_dry_run() || request.skip_arguments()))
+    return core::invalid("with_forecast", "applies only to a dry run without skip_arguments");
+  if (request.has_document()) return forecast_document(context, request);
   const auto read = plan_files::read_submitted_file(request.file());
   if (!read) return read.failure();
   prepared_submission<v1::SubmitPlanFileResponse> prepared;
@@ -130,9 +162,16 @@ result<prepared_submission<v1::SubmitPlanFileResponse>> prepare_plan_file(const 
   const bool fits = plan.document().ByteSizeLong() <= returned_document_bytes_max;
   *prepared.response.mutable_document() = fits ? plan.document() : read->head();
   if (!fits) prepared.response.add_warnings("the plan is larger than 2 MiB, so this response leaves out its steps");
+  if (request.with_forecast()) {
+    if (auto added = add_forecast(context, plan, request, prepared.response); !added) return added.failure();
+  }
   if (request.skip_arguments()) make_parameters_optional(*plan.mutable_document());
   const auto valid = (request.skip_arguments() ? validate_request : validate_and_link)(context, std::move(plan));
   if (!valid) return valid.failure();
+  if (auto checked =
+          add_link_warnings(*context.store->read(), valid->begin, valid->steps, *prepared.response.mutable_warnings());
+      !checked)
+    return checked.failure();
   core::add_request_warnings(*context.store->read(), valid->begin, valid->steps, context.limits,
                              *prepared.response.mutable_warnings());
   return prepared;
@@ -162,6 +201,10 @@ result<prepared_submission<v1::RunDefinitionResponse>> prepare_run(const service
   const auto valid = validate_and_link(context, std::move(plan));
   if (!valid) return valid.failure();
   *prepared.response.mutable_warnings() = valid->warnings;
+  if (auto checked =
+          add_link_warnings(*context.store->read(), valid->begin, valid->steps, *prepared.response.mutable_warnings());
+      !checked)
+    return checked.failure();
   core::add_request_warnings(*context.store->read(), valid->begin, valid->steps, context.limits,
                              *prepared.response.mutable_warnings());
   return prepared;
@@ -175,6 +218,8 @@ result<prepared_definition> prepare_definition(const service_context& context, c
   v1::DefinePlan& command = prepared.command;
   command.set_name(read->head().name());
   if (auto named = core::check_definition_name(command.name(), context.limits); !named) return named.failure();
+  if (auto named = core::check_apply_set(request.apply_set(), "apply_set"); !named) return named.failure();
+  command.set_apply_set(request.apply_set());
   *command.mutable_document() = read->document();
   command.set_source(request.has_file() ? request.file().text() : request.source());
   if (auto fits = core::check_definition_document(command.document(), command.source()); !fits) return fits.failure();
@@ -198,14 +243,18 @@ result<prepared_definition> prepare_definition(const service_context& context, c
   const auto tables = context.store->read();
   warn_of_schedules(context, *tables, command, response);
   const auto newest = core::read_definition(*tables, command.name(), 0);
-  response.set_is_unchanged(newest && core::is_same_document(newest->document(), command.document()));
-  if (response.is_unchanged()) {
+  const std::string set =
+      newest && request.apply_set().empty() ? newest->definition().apply_set() : request.apply_set();
+  if (newest && core::is_same_document(newest->document(), command.document())) {
+    response.set_is_unchanged(set == newest->definition().apply_set());
     *response.mutable_definition() = newest->definition();
+    response.mutable_definition()->set_apply_set(set);
     return prepared;
   }
   const auto head = core::read_definition_head(*tables, command.name());
   v1::Definition& next = *response.mutable_definition();
   next.set_name(command.name());
+  next.set_apply_set(set);
   next.set_version(head ? head->newest().version() + 1 : 1);
   next.set_description(command.document().description());
   next.set_step_count(static_cast<std::uint32_t>(read->size()));

@@ -7,16 +7,18 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "actors/plans/link_warnings.hpp"
 #include "actors/plans/warning_codes.hpp"
+#include "base/argument_limits.hpp"
 #include "base/edition.hpp"
+#include "base/syntax_scope.hpp"
 #include "core/definitions/step_defaults.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
-#include "core/plan_validation/code_warnings.hpp"
+#include "core/plan_validation/gate_warnings.hpp"
 #include "core/plan_validation/plan_validator.hpp"
+#include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/state/rules_level.hpp"
-#include "core/steps/gate_warnings.hpp"
 #include "core/tables/content_hash.hpp"
 #include "core/validation/spec_rules.hpp"
 
@@ -51,9 +53,15 @@ void finish(intake_pointer self, bool is_replay) {
   response.set_is_replay(is_replay);
   *response.mutable_warnings() = self->state.commands.warnings;
   add_warning_codes(response, self->state.document_warnings, v1::WarningCode::KIND_DOCUMENT);
+  add_warning_codes(response, self->state.link_warnings_end, v1::WarningCode::KIND_SKIPPED_LINKS);
   add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_RESOURCES);
   self->state.promise.deliver(std::move(response));
   self->quit();
+}
+
+result<void> warn_of_links(const service_context& node, plan_commands& plan) {
+  if (plan.begin.document().arguments().find("$file") == std::string::npos) return {};
+  return add_link_warnings(*node.store->read(), plan.begin, plan.steps, plan.warnings);
 }
 
 void warn_of_requests(const service_context& node, plan_commands& plan) {
@@ -135,6 +143,7 @@ void append_next(intake_pointer self) {
   }
   if (state.next_step == state.commands.steps.size()) {
     command.mutable_commit_plan()->set_plan_id(state.plan);
+    command.mutable_commit_plan()->set_replaces_earlier_plan(state.origin.replaces_earlier_plan);
     submit_staged(self, std::move(command), [self](const v1::Outcome& outcome) {
       if (outcome.is_remembered()) drop_staged(self);
       self->state.plan = outcome.id();  // of the same plan, if it came twice at a time
@@ -230,9 +239,7 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
     if (core::takes_queue_defaults(step)) core::take_queue_defaults(*queue_defaults, retry, *step.mutable_task());
   }
   for (std::string& line : core::find_gate_warnings(asked)) prepared.warnings.Add(std::move(line));
-  const auto step_at = [&](std::size_t i) -> const v1::PlanStepSpec& { return asked.steps(static_cast<int>(i)); };
-  for (std::string& line : core::find_code_warnings(asked, static_cast<std::size_t>(asked.steps_size()), step_at))
-    prepared.warnings.Add(std::move(line));
+  for (std::string& line : core::find_result_warnings(asked)) prepared.warnings.Add(std::move(line));
   const google::protobuf::RepeatedPtrField<v1::LimitUse> held = asked.limits();
   auto validated = core::validate_plan(std::move(*request.mutable_document()), limits);
   if (!validated) return validated.failure();
@@ -246,6 +253,7 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   document.set_max_parallel(request.document().max_parallel());
   document.set_finally_timeout_ms(request.document().finally_timeout_ms());
   document.set_description(request.document().description());
+  document.set_is_strict(request.document().is_strict());
   *document.mutable_no_cache() = request.document().no_cache();
   *document.mutable_labels() = request.document().labels();
   *document.mutable_limits() = held;
@@ -278,7 +286,8 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 const service_context& node = *self->state.context;
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
                 if (request->parent_task_id() == 0) begin_trace(node, *request->mutable_parent_spec());
-                const expr::strict_quote_scope quotes{!has_feature(node.rules_level, core::feature::quote_by_value)};
+                const level_20_syntax_scope syntax{!has_feature(node.rules_level, core::feature::newer_syntax)};
+                const large_arguments_scope sizes{has_feature(node.rules_level, core::feature::large_arguments)};
                 const edition_scope of_cluster{node.rules_level >= core::level_20 ? edition::second : edition::first};
                 const auto& rerun = self->state.origin.rerun;
                 auto prepared = rerun ? result<plan_commands>{std::move(*rerun)}
@@ -290,6 +299,11 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 self->state.commands = std::move(*prepared);
                 set_origin(self->state.origin, self->state.commands.begin);
                 self->state.document_warnings = self->state.commands.warnings.size();
+                if (const auto checked = rerun ? result<void>{} : warn_of_links(node, self->state.commands); !checked) {
+                  self->quit();
+                  return make_error(checked.failure());
+                }
+                self->state.link_warnings_end = self->state.commands.warnings.size();
                 if (!rerun) warn_of_requests(node, self->state.commands);
                 self->state.promise = self->make_response_promise<v1::CreatePlanResponse>();
                 if (self->state.context->is_stopping) {  // checking a large plan takes a while

@@ -46,6 +46,7 @@ struct plan_origin {
   std::uint64_t content_hash = 0;             // of the request to run it, which the idempotency key stands for
   std::shared_ptr<plan_commands> rerun = {};  // takes the place of the request
   std::string rerun_revision = {};            // of the plan that it runs again
+  bool replaces_earlier_plan = false;         // as in CommitPlan
 };
 
 struct plan_intake_state {
@@ -57,6 +58,7 @@ struct plan_intake_state {
   plan_origin origin;
   plan_commands commands;
   int document_warnings = 0;  // how many of commands.warnings precede those about resources
+  int link_warnings_end = 0;  // the warnings about links follow, up to this index
   std::uint64_t plan = 0;
   std::size_t next_step = 0;
   bool has_begun_again = false;

@@ -5,11 +5,15 @@
 #include <utility>
 
 #include "actors/context/new_trace.hpp"
+#include "actors/plans/cache_forecast.hpp"
+#include "actors/plans/link_warnings.hpp"
 #include "actors/plans/plan_intake.hpp"
 #include "actors/plans/prepare_then.hpp"
+#include "base/argument_limits.hpp"
+#include "base/syntax_scope.hpp"
 #include "base/type_module.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/queries/request_warnings.hpp"
+#include "core/rerun/repeated_workflows.hpp"
 #include "core/rerun/reuse_choice.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/content_hash.hpp"
@@ -26,7 +30,7 @@ result<plan_commands> prepare_new_version(const service_context& context, const 
     return carried.failure();
   *create.mutable_parent_spec() = earlier.draft.begin.parent_spec();
   create.mutable_parent_spec()->clear_labels();  // they would win over those of the document
-  const expr::strict_quote_scope quotes{!has_feature(context.rules_level, core::feature::quote_by_value)};
+  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
   return prepare_plan(std::move(create), context.limits, &tables);
 }
 
@@ -48,25 +52,36 @@ std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
 
 }  // namespace
 
-result<prepared_rerun> prepare_rerun(const service_context& context, const v1::RerunPlanRequest& request) {
+result<prepared_rerun> prepare_rerun(const service_context& context, const v1::RerunPlanRequest& request,
+                                     std::string_view caller) {
   if (auto checked = core::check_rerun_request(request); !checked) return checked.failure();
-  if (context.rules_level < core::level_20) {
+  if (context.rules_level < core::level_20 ||
+      (request.keep_approvals() && !has_feature(context.rules_level, core::feature::kept_approvals))) {
     return error{
         errc::failed_precondition, "a node in this cluster is too old for this feature: upgrade all nodes first", {}};
   }
   const auto tables = context.store->read();
+  const large_arguments_scope sizes{has_feature(context.rules_level, core::feature::large_arguments)};
   const auto earlier = core::read_stored_plan(*tables, plan_id{request.plan_id()});
   if (!earlier) return earlier.failure();
   auto commands = request.has_document() ? prepare_new_version(context, *tables, *earlier, request)
                                          : prepare_same_version(context, *earlier, request);
   if (!commands) return commands.failure();
   core::plan_draft draft{std::move(commands->begin), std::move(commands->steps)};
-  auto response = core::choose_reuse(*tables, *earlier, request, draft, context.limits);
+  auto response = core::choose_reuse(*tables, *earlier, request, draft, context.limits, caller);
   if (!response) return response.failure();
   prepared_rerun prepared{{}, *std::move(response)};
   prepared.response.mutable_warnings()->MergeFrom(commands->warnings);
+  if (auto checked = add_link_warnings(*tables, draft.begin, draft.steps, *prepared.response.mutable_warnings());
+      !checked)
+    return checked.failure();
   core::add_request_warnings(*tables, draft.begin, draft.steps, context.limits, *prepared.response.mutable_warnings());
-  if (request.dry_run()) return prepared;
+  if (request.dry_run()) {
+    add_rerun_forecast(context, draft, earlier->revision, request, prepared.response);
+    return prepared;
+  }
+  prepared.origin.replaces_earlier_plan = has_feature(context.rules_level, core::feature::replaced_plans) &&
+                                          core::repeats_workflow(*tables, *earlier, draft);
   draft.begin.set_idempotency_key(request.idempotency_key());
   if (!request.idempotency_key().empty()) draft.begin.set_content_hash(hash_of_rerun(request));
   begin_trace(context, *draft.begin.mutable_parent_spec());
@@ -96,7 +111,11 @@ caf::result<v1::RerunPlanResponse> plan_supervisor_state::serve(v1::RerunPlanReq
         },
         [promise](caf::error failure) mutable { promise.deliver(std::move(failure)); });
   };
-  return prepare_then<v1::RerunPlanResponse>(*this, request, prepare_rerun, proceed);
+  const std::string caller = askers{self, *context, request}.of();
+  const auto prepare = [caller](const service_context& node, const v1::RerunPlanRequest& asked) {
+    return prepare_rerun(node, asked, caller);
+  };
+  return prepare_then<v1::RerunPlanResponse>(*this, request, prepare, proceed);
 }
 
 }  // namespace hive

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string_view>
+
 #include "actors/plans/plan_intake.hpp"
 
 namespace hive {
@@ -10,6 +12,7 @@ struct prepared_rerun {
 };
 
 /// Decides which steps are reused, and makes the commands of the new plan. This is slow, and safe on any thread.
-result<prepared_rerun> prepare_rerun(const service_context& context, const v1::RerunPlanRequest& request);
+result<prepared_rerun> prepare_rerun(const service_context& context, const v1::RerunPlanRequest& request,
+                                     std::string_view caller = {});
 
 }  // namespace hive

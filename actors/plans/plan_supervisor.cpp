@@ -6,6 +6,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_intake.hpp"
+#include "base/argument_limits.hpp"
 #include "core/queries/queries.hpp"
 
 namespace hive {
@@ -58,7 +59,8 @@ void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const 
   request.clear_on_behalf_of();
   request.add_on_behalf_of(who.of());
   if (who.call()) *request.mutable_call_identity() = *who.call();
-  const bool is_large = request.document().steps_size() > inline_steps_max;
+  const bool is_large =
+      request.document().steps_size() > inline_steps_max || are_large_arguments(request.document().arguments().size());
   auto intake = is_large ? self->spawn<caf::detached>(plan_intake, context, writer, std::move(origin))
                          : self->spawn(plan_intake, context, writer, std::move(origin));
   const std::uint64_t number = next_intake++;

@@ -8,6 +8,8 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/plans/plan_supervisor.hpp"
+#include "base/argument_limits.hpp"
+#include "base/forecast_requests.hpp"
 
 namespace hive {
 
@@ -23,7 +25,8 @@ caf::result<Response> prepare_then(plan_supervisor_state& state, Request& reques
   // The ticket makes a stopping node wait for the job.
   const auto admitted = std::make_shared<ledger_request>();
   admitted->commands.emplace_back();
-  if (auto taken = admit(context, *admitted, request.ByteSizeLong()); !taken)
+  const std::size_t extra_bytes = asks_for_forecast(request) ? forecast_extra_bytes : argument_bytes_of(request);
+  if (auto taken = admit(context, *admitted, request.ByteSizeLong(), /*is_ending_work=*/false, extra_bytes); !taken)
     return refuse(context, state.name, taken.failure());
   askers who(state.self, context, request);
   auto promise = state.self->template make_response_promise<Response>();

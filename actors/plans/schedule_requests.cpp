@@ -14,9 +14,12 @@
 #include "actors/plans/plan_intake.hpp"
 #include "actors/plans/plan_supervisor.hpp"
 #include "actors/plans/warning_codes.hpp"
+#include "base/argument_limits.hpp"
 #include "base/edition.hpp"
+#include "base/syntax_scope.hpp"
 #include "core/cron/firings.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
+#include "core/plan_validation/gate_warnings.hpp"
+#include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/definition_queries.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/request_warnings.hpp"
@@ -25,7 +28,6 @@
 #include "core/records/schedule_runs.hpp"
 #include "core/schedules/scheduled_call.hpp"
 #include "core/state/rules_level.hpp"
-#include "core/steps/gate_warnings.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
@@ -98,7 +100,8 @@ std::vector<std::string> warn_of_work(const v1::ScheduleSpec& spec, const v1::Cr
 result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const service_context& context,
                                         const core::table_reader& tables, std::int64_t now_unix_ms,
                                         v1::SetSchedule& command) {
-  const expr::strict_quote_scope quotes{!has_feature(context.rules_level, core::feature::quote_by_value)};
+  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
+  const large_arguments_scope sizes{has_feature(context.rules_level, core::feature::large_arguments)};
   const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   v1::ScheduleSpec& spec = *request.mutable_spec();
   *command.mutable_asked()->mutable_retry() = spec.task().retry();
@@ -130,6 +133,7 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
   };
   add_notes(v1::WarningCode::KIND_SCHEDULE_TIMES, notes_of(spec, *times, now_unix_ms));
   add_notes(v1::WarningCode::KIND_DOCUMENT, core::find_gate_warnings(spec.plan()));
+  add_notes(v1::WarningCode::KIND_DOCUMENT, core::find_result_warnings(spec.plan()));
   add_notes(v1::WarningCode::KIND_RESOURCES, warn_of_work(spec, command.plan(), tables, context.limits));
   if (spec.has_task()) core::set_run_policies(spec.task(), *response.mutable_schedule());
   command.mutable_spec()->Swap(&spec);
@@ -152,8 +156,8 @@ auto answer_with_schedule(Response response = {}) {
 
 template <class Response>
 caf::result<Response> submit(plan_supervisor_state& state, ledger_request_ptr change, std::uint64_t bytes,
-                             bool is_ending_work) {
-  if (auto admitted = admit(*state.context, *change, bytes, is_ending_work); !admitted)
+                             bool is_ending_work, std::uint64_t argument_bytes = 0) {
+  if (auto admitted = admit(*state.context, *change, bytes, is_ending_work, argument_bytes); !admitted)
     return refuse(*state.context, state.name, admitted.failure());
   return delegate_to<Response>(state.self, state.writer, std::move(change));
 }
@@ -257,6 +261,7 @@ void send_next_part(plan_supervisor_state& state, const std::shared_ptr<trigger_
 }  // namespace
 
 caf::result<v1::SetScheduleResponse> plan_supervisor_state::serve(v1::SetScheduleRequest& request) {
+  const std::uint64_t argument_bytes = argument_bytes_of(request);
   const std::uint64_t bytes = request.ByteSizeLong();
   auto change = change_asked_by({self, *context, request});
   v1::SetSchedule& command = *change->commands.front().mutable_set_schedule();
@@ -271,7 +276,7 @@ caf::result<v1::SetScheduleResponse> plan_supervisor_state::serve(v1::SetSchedul
     return *std::move(response);
   }
   change->respond = answer_with_schedule(*std::move(response));
-  return submit<v1::SetScheduleResponse>(*this, std::move(change), bytes, false);
+  return submit<v1::SetScheduleResponse>(*this, std::move(change), bytes, false, argument_bytes);
 }
 
 caf::result<v1::GetScheduleResponse> plan_supervisor_state::serve(v1::GetScheduleRequest& request) {

@@ -4,8 +4,9 @@
 #include <utility>
 
 #include "actors/plans/plan_intake.hpp"
+#include "base/argument_limits.hpp"
 #include "base/edition.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
+#include "base/syntax_scope.hpp"
 #include "core/queries/queries.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/validation/spec_rules.hpp"
@@ -32,7 +33,8 @@ result<void> prepare_child_plan(const service_context& context, v1::JournalRecor
                  "a called plan has at most " + std::to_string(called_steps_max) + " steps; use an array or sub-plans",
                  "call.plan.steps"};
   }
-  const expr::strict_quote_scope quotes{!has_feature(context.rules_level, core::feature::quote_by_value)};
+  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
+  const large_arguments_scope sizes{has_feature(context.rules_level, core::feature::large_arguments)};
   const edition_scope of_journals{edition::second};
   auto prepared = prepare_plan(std::move(request), context.limits, context.store->read().get());
   if (!prepared) return prepared.failure();

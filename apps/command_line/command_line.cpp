@@ -9,6 +9,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "base/count_text.hpp"
 #include "base/nearest_name.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
@@ -121,6 +122,8 @@ void refuse_nonsense(CLI::App& command, const std::vector<std::string>& may_be_e
   for (CLI::Option* option : command.get_options()) {
     if (option->get_items_expected_max() == 0) continue;  // a flag
     const std::string type = option->get_type_name();
+    if (type.starts_with("UINT") || type.starts_with("INT"))
+      option->transform([](const std::string& text) { return std::string{without_zero_fraction(text)}; });
     // With a name of its own such a validator would stand in the help.
     if (type.starts_with("UINT"))
       option->check(CLI::Validator(explain_unsigned, ""));

@@ -2,9 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
-#include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 #include <thread>
 
@@ -20,12 +19,15 @@
 #include "apps/executor/resources/memory_groups.hpp"
 #include "apps/executor/secrets.hpp"
 #include "apps/executor/workplace.hpp"
+#include "apps/hive-worker/failed_folders.hpp"
+#include "apps/hive-worker/memory_limit.hpp"
 #include "apps/hive-worker/task_files.hpp"
 #include "apps/hive-worker/worker_name.hpp"
 #include "base/duration.hpp"
 #include "base/file_limit.hpp"
 #include "base/resources.hpp"
 #include "base/trace_context.hpp"
+#include "base/worker_features.hpp"
 #include "client/client.hpp"
 #include "client/markers/marker_values.hpp"
 #include "client/worker.hpp"
@@ -58,6 +60,7 @@ struct worker_arguments {
   std::vector<std::string> resources;
   std::string idle_exit = "0s";
   std::string lifetime = "0s";
+  std::string keep_failed = "0s";
   std::string detect_root = "/";
   std::string cgroup = "auto";
   std::uint32_t grants_max = hive::worker_options{}.grants_max;
@@ -72,6 +75,7 @@ struct run_settings {
   executor::memory_groups* memory_groups;  // null: memory requests are not enforced
   executor::lingering_processes* lingering;
   client* node;
+  apps::failed_folders* failed_folders;
 };
 
 /// The process may need only the order or the items' states, so a missing output does not fail it.
@@ -178,28 +182,6 @@ class output_log {
   std::array<redactor, 2> hidden_;
 };
 
-/// Null if the process gets no limit.
-std::unique_ptr<executor::memory_group> limit_memory(const run_settings& settings, std::uint64_t bytes) {
-  if (bytes == 0 || settings.memory_groups == nullptr) return nullptr;
-  auto group = settings.memory_groups->create(bytes);
-  if (group) return std::move(*group);
-  static std::atomic<bool> has_warned{false};
-  if (!has_warned.exchange(true))
-    config::logger("worker")->warn("memory requests are not enforced: {}", group.failure().message);
-  return nullptr;
-}
-
-/// Cgroup v2 kills all processes of a task, but v1 only the largest. The others then exit with a code that means
-/// nothing, and that an exit rule must not act on. Only a shell's code for a killed child is true.
-task_failure out_of_memory(executor::process_outcome outcome, std::string message) {
-  constexpr int child_was_killed = 128 + SIGKILL;
-  if (outcome.exit_code >= 0 && outcome.exit_code != child_was_killed) {
-    outcome.exit_code = -1;
-    outcome.signal = SIGKILL;
-  }
-  return {std::move(message), true, executor::to_json(outcome), executor::process_result_type};
-}
-
 task_outcome run_payload(task_context& task, executor::workplace& place, const run_settings& settings,
                          executor::process_payload* payload) {
   const executor::run_identity identity = identity_of(task);
@@ -215,9 +197,9 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   executor::run_options options;
   options.cancel = task.cancel_token();
   options.kill_grace = settings.kill_grace;
-  const executor::confinement share = executor::confinement_of(task.resources());
+  const executor::confinement share = executor::confinement_of(task.resources(), task.spec());
   payload->env.insert(payload->env.begin(), share.variables.begin(), share.variables.end());
-  const auto group = limit_memory(settings, share.memory_bytes);
+  const auto group = apps::limit_memory(task, settings.memory_groups, share.memory_bytes);
   options.share = {!task.resources().shares().empty(), share.cores, group ? group->join_file() : ""};
   output_log log{task, *secrets};
   options.on_output = [&log](executor::output_stream stream, std::string_view bytes) { log.write(stream, bytes); };
@@ -239,7 +221,7 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   }
   if (outcome->ending == executor::process_ending::canceled && !task.is_time_over()) return task_canceled{};
   if (std::string killed = group ? group->describe_kill() : ""; !killed.empty())
-    return out_of_memory(*std::move(outcome), std::move(killed));
+    return apps::out_of_memory(*std::move(outcome), std::move(killed));
   std::string report = executor::to_json(*outcome);
   if (executor::is_success(*outcome)) return task_output{std::move(report), executor::process_result_type};
   return task_failure{executor::describe_failure(*outcome, *payload), executor::is_retryable(*outcome, *payload),
@@ -256,7 +238,9 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
   apps::task_files files{task, settings.files, place.folder(), payload->cwd};
   if (auto failure = files.stage_inputs(*settings.node)) return *std::move(failure);
   payload->cwd = files.folder().string();
-  return files.store_outputs(run_payload(task, place, settings, &*payload));
+  task_outcome outcome = files.store_outputs(run_payload(task, place, settings, &*payload));
+  if (std::holds_alternative<task_failure>(outcome.value())) files.keep_folder(*settings.failed_folders);
+  return outcome;
 }
 
 /// A small disk must keep room for the tasks themselves.
@@ -372,9 +356,13 @@ int run(const worker_arguments& arguments) {
   const auto kill_grace_ms = parse_duration_ms(arguments.kill_grace);
   if (!kill_grace_ms)
     return fail({errc::invalid_argument, "--kill-grace " + kill_grace_ms.failure().message, "--kill-grace"});
+  const auto keep_failed_ms = parse_duration_ms(arguments.keep_failed);
+  if (!keep_failed_ms) return fail({errc::invalid_argument, keep_failed_ms.failure().message, "--keep-failed"});
   if (const auto enough = fit_file_limit(*options); !enough) return fail(enough.failure());
   const auto groups = executor::memory_groups::find(arguments.cgroup);
   if (!groups) return fail({groups.failure().code, groups.failure().message, "--cgroup"});
+  options->features = known_worker_features();
+  if (!*groups) std::erase(options->features, worker_feature::memory_limits);
   const auto remove_groups = [&groups] {
     if (*groups) (*groups)->remove_all();
   };
@@ -393,6 +381,7 @@ int run(const worker_arguments& arguments) {
   const std::string who =
       options->name + " with " + std::to_string(options->slots) + (options->slots == 1 ? " slot" : " slots");
   executor::lingering_processes lingering;
+  apps::failed_folders failed{std::filesystem::path{(*place)->folder()}.parent_path(), milliseconds{*keep_failed_ms}};
   worker process_worker{std::move(*options)};
   const std::string& folder = (*place)->folder();
   const run_settings how{milliseconds{*kill_grace_ms},
@@ -400,7 +389,8 @@ int run(const worker_arguments& arguments) {
                          file_client{**connection}.with_cache(folder + "/pieces", piece_cache_bytes(folder)),
                          groups->get(),
                          &lingering,
-                         &**connection};
+                         &**connection,
+                         &failed};
   process_worker.on("process", [&](task_context& task) { return execute(task, **place, how); });
   const std::jthread announcer{[&](const std::stop_token& stop) { announce_connection(**connection, who, stop); }};
   if (const auto ended = process_worker.run(); !ended) return fail(ended.failure());
@@ -449,6 +439,8 @@ int main(int argc, char** argv) {
   app.add_option("--idle-exit", arguments.idle_exit, "Exit after this long without a task (default: never)");
   app.add_option("--lifetime", arguments.lifetime,
                  "Drain after this long, and take no task whose run timeout ends later (default: no limit)");
+  app.add_option("--keep-failed", arguments.keep_failed,
+                 "Keep the folder of a failed attempt in TMPDIR for this long (default: remove it at once)");
   app.add_option("--role", arguments.role, "Free-form description of the worker's role");
   app.add_option("--endpoint", arguments.endpoint,
                  "HOST:PORT of a node, or a comma-separated list for a cluster (default: HIVE_ENDPOINT, hive.toml, "

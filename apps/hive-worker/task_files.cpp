@@ -33,6 +33,37 @@ std::uint64_t bytes_at(const std::filesystem::path& path) {
   return bytes;
 }
 
+/// Gives the files at or below `path` the modification time `time`, which the first of them sets if it is empty.
+/// Tools distrust an index that is older than its data. Not every file system allows this.
+void share_file_time(const std::filesystem::path& path, std::optional<std::filesystem::file_time_type>& time) {
+  const auto set_time = [&time](const std::filesystem::path& file) {
+    std::error_code failure;
+    if (!std::filesystem::is_regular_file(std::filesystem::symlink_status(file, failure))) return;
+    if (time) {
+      std::filesystem::last_write_time(file, *time, failure);
+    } else if (const auto own = std::filesystem::last_write_time(file, failure); !failure) {
+      time = own;
+    }
+  };
+  set_time(path);
+  std::error_code failure;
+  for (std::filesystem::recursive_directory_iterator at{path, failure}, end; !failure && at != end;
+       at.increment(failure))
+    set_time(at->path());
+}
+
+struct wanted_output {
+  const v1::OutputSpec* spec;
+  result<found_output> found;
+  std::uint64_t bytes = 0;  // measured only after a failure
+};
+
+std::string describe_missing(const v1::OutputSpec& output) {
+  if (output.is_glob()) return "no file matches " + output.path();
+  const bool has_star = output.path().find('*') != std::string::npos;
+  return "the step did not create " + output.path() + (has_star ? "; for a pattern, write {glob: PATTERN}" : "");
+}
+
 }  // namespace
 
 task_files::task_files(task_context& task, const file_client& files, const std::string& workplace,
@@ -70,6 +101,22 @@ transfer_options task_files::options_for(const std::string& activity) {
   return options;
 }
 
+result<void> task_files::note_input_paths(const v1::FileInput& input) {
+  if (std::ranges::none_of(task_.spec().outputs(), &v1::OutputSpec::is_glob)) return {};
+  input_paths_.insert(input.path());
+  std::error_code ignored;
+  if (!std::filesystem::is_directory(folder_ / input.path(), ignored)) return {};
+  // The stored listing counts, because another task may have added files to a shared folder.
+  const auto note_part = [&](const std::string&, const v1::TreeListing& listing) {
+    for (const v1::TreeEntry& entry : listing.entries()) {
+      std::string path = input.path() + "/" + entry.path();
+      while (input_paths_.insert(path).second) path.resize(path.rfind('/'));
+    }
+    return result<void>{};
+  };
+  return files_.for_each_part(input.file().tree(), note_part, options_for("fetching " + input.path()));
+}
+
 std::optional<task_outcome> task_files::stage_inputs(client& node) {
   std::error_code failure;
   if (is_own_folder_) std::filesystem::create_directory(folder_, failure);
@@ -82,12 +129,16 @@ std::optional<task_outcome> task_files::stage_inputs(client& node) {
     };
     if (auto outcome = in_cwd_.emplace(task_, node, folder_).claim_paths(on_wait)) return outcome;
   }
+  std::optional<std::filesystem::file_time_type> staged_at;
   for (const v1::FileInput& input : task_.spec().input_files()) {
     if (!input.has_file()) continue;
     const auto fetch = [&](const std::filesystem::path& to) {
-      return files_.get(input.file().tree(), to, options_for("fetching " + input.path()));
+      auto fetched = files_.get(input.file().tree(), to, options_for("fetching " + input.path()));
+      if (fetched) share_file_time(to, staged_at);
+      return fetched;
     };
-    const auto got = in_cwd_ ? in_cwd_->place(input, fetch) : fetch(folder_ / input.path());
+    auto got = in_cwd_ ? in_cwd_->place(input, fetch) : fetch(folder_ / input.path());
+    if (got) got = note_input_paths(input);
     if (got) continue;
     if (task_.is_canceled()) return task_canceled{};
     const std::string why =
@@ -100,22 +151,29 @@ std::optional<task_outcome> task_files::stage_inputs(client& node) {
   return std::nullopt;
 }
 
+result<v1::FileRef> task_files::upload_output(const v1::OutputSpec& output, const found_output& found) {
+  if (found.paths.empty()) return error{errc::not_found, describe_missing(output), {}};
+  const transfer_options options = options_for("storing " + output.name());
+  return output.is_glob() ? files_.put_paths(found.base, found.paths, options)
+                          : files_.put(folder_ / output.path(), options);
+}
+
 result<std::vector<v1::NamedFile>> task_files::upload_outputs(bool has_succeeded) {
-  std::vector<std::pair<std::uint64_t, const v1::OutputSpec*>> wanted;
+  std::vector<wanted_output> wanted;
   for (const v1::OutputSpec& output : task_.spec().outputs()) {
-    if (has_succeeded || output.is_always()) wanted.emplace_back(bytes_at(folder_ / output.path()), &output);
+    if (!has_succeeded && !output.is_always()) continue;
+    wanted.push_back({&output, find_output(folder_, input_paths_, output, stop_)});
+    wanted_output& one = wanted.back();
+    if (has_succeeded || !one.found) continue;
+    for (const std::string& path : one.found->paths) one.bytes += bytes_at(one.found->base / path);
   }
   // A timeout may cut the uploads short, and a large output must not cost the small ones.
-  if (!has_succeeded)
-    std::stable_sort(wanted.begin(), wanted.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+  std::stable_sort(wanted.begin(), wanted.end(), [](const auto& a, const auto& b) { return a.bytes < b.bytes; });
   std::vector<v1::NamedFile> files;
-  for (const auto& [bytes, spec] : wanted) {
+  for (const auto& [spec, found, bytes] : wanted) {
     const v1::OutputSpec& output = *spec;
-    std::error_code ignored;
-    const bool is_there = std::filesystem::exists(folder_ / output.path(), ignored);
-    if (!is_there && output.is_optional()) continue;
-    const auto file = is_there ? files_.put(folder_ / output.path(), options_for("storing " + output.name()))
-                               : error{errc::not_found, "the step did not create " + output.path(), {}};
+    if (found && found->paths.empty() && output.is_optional()) continue;
+    const auto file = found ? upload_output(output, *found) : found.failure();
     if (file) {
       v1::NamedFile& named = files.emplace_back();
       named.set_name(output.name());
@@ -155,9 +213,8 @@ result<std::vector<v1::NamedFile>> task_files::upload_outputs_after_timeout() {
 void task_files::log_dropped_outputs(const std::vector<v1::NamedFile>& stored) {
   for (const v1::OutputSpec& output : task_.spec().outputs()) {
     const auto is_it = [&output](const v1::NamedFile& file) { return file.name() == output.name(); };
-    std::error_code ignored;
-    if (output.is_always() && std::ranges::none_of(stored, is_it) &&
-        std::filesystem::exists(folder_ / output.path(), ignored))
+    if (!output.is_always() || std::ranges::any_of(stored, is_it)) continue;
+    if (const auto found = find_output(folder_, input_paths_, output, {}); !found || !found->paths.empty())
       task_.log(v1::TaskLogChunk::STREAM_STDERR, "\n[hive: output '" + output.name() + "' could not be stored]\n");
   }
 }
@@ -184,6 +241,13 @@ task_outcome task_files::store_outputs(task_outcome outcome) {
     if (task_.is_time_over() || !task_.is_canceled()) log_dropped_outputs(failure->files);
   }
   return outcome;
+}
+
+void task_files::keep_folder(failed_folders& keeper) {
+  if (!is_own_folder_ || !keeper.is_enabled()) return;
+  const auto kept = keeper.keep(folder_);
+  const std::string fate = kept ? "is kept on its worker at " + *kept : "could not be kept: " + kept.failure().message;
+  task_.log(v1::TaskLogChunk::STREAM_STDERR, "\n[hive: the folder of this attempt " + fate + "]\n");
 }
 
 }  // namespace hive::apps

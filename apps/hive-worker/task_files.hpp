@@ -2,10 +2,13 @@
 
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
 
+#include "apps/hive-worker/failed_folders.hpp"
+#include "apps/hive-worker/output_search.hpp"
 #include "apps/hive-worker/staged_inputs.hpp"
 #include "client/client.hpp"
 #include "client/files.hpp"
@@ -29,11 +32,16 @@ class task_files {
   /// Adds the stored outputs to what the process has left. A missing or unfit output turns a success into a failure.
   /// So does a change to a shared input.
   task_outcome store_outputs(task_outcome outcome);
+  /// Hands the attempt's own folder over, if the worker keeps such folders, and says in the task's log where it is.
+  void keep_folder(failed_folders& keeper);
 
  private:
   /// Sets the progress message, unless the last one is too recent. Returns whether it did.
   bool report(double fraction, const std::string& message);
   transfer_options options_for(const std::string& activity);
+  /// Adds an input and all paths in it to `input_paths_`, if the task has a glob.
+  result<void> note_input_paths(const v1::FileInput& input);
+  result<v1::FileRef> upload_output(const v1::OutputSpec& output, const found_output& found);
   result<std::vector<v1::NamedFile>> upload_outputs(bool has_succeeded);
   /// Uploads them again after a wait for the store, during which the earlier ones may have expired.
   result<std::vector<v1::NamedFile>> upload_outputs_together(bool has_succeeded);
@@ -46,6 +54,7 @@ class task_files {
   std::stop_token stop_ = task_.cancel_token();  // ends the transfers
   const file_client files_;
   const std::filesystem::path folder_;
+  std::set<std::string> input_paths_;
   const bool is_own_folder_;
   std::optional<staged_inputs> in_cwd_;  // set if inputs go into a folder of the user
   std::chrono::steady_clock::time_point reported_at_ = std::chrono::steady_clock::now();

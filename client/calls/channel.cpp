@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/call_id.hpp"
+#include "base/forecast_requests.hpp"
 #include "base/released_words.hpp"
 #include "client/calls/call_batchers.hpp"
 #include "client/calls/call_identity.hpp"
@@ -215,6 +216,9 @@ void channel::finish_refused(const call_ptr& one, const error& refusal) {
 }
 
 steady_time channel::try_deadline(const call& one) const {
+  // Another try would begin the whole simulation again, while the node still works on the first.
+  if (const auto* const request = view_message(one.content); request != nullptr && asks_for_forecast(*request))
+    return one.deadline;
   const auto timeout =
       one.request_timeout.count() > 0 ? one.request_timeout : milliseconds(settings_.request_timeout_ms);
   return std::min(one.deadline, steady_clock::now() + timeout);

@@ -8,6 +8,7 @@
 
 #include "base/label_search.hpp"
 #include "base/level_20_fields.hpp"
+#include "base/level_21_fields.hpp"
 #include "base/type_module.hpp"
 #include "hive/v1/bulk.pb.h"
 #include "hive/v1/journal.pb.h"
@@ -91,6 +92,8 @@ result<void> check_registration(const Message* message) {
 }  // namespace
 
 result<void> adapt_to_release_1_1(caf::message& request) {
+  if (dynamic_cast<const v1::RerunPlanRequest*>(view_message(request)) != nullptr)
+    static_cast<v1::RerunPlanRequest&>(edit_message(request)).clear_local_trees();
   const Message* const message = view_message(request);
   const auto* const bulk = dynamic_cast<const v1::StartBulkChangeRequest*>(message);
   if (bulk != nullptr && !bulk->change().filter().label_contains().empty()) return label_search_in_bulk_change();
@@ -102,6 +105,8 @@ result<void> adapt_to_release_1_1(caf::message& request) {
   const auto* const journal = dynamic_cast<const v1::GetJournalRequest*>(message);
   if (journal != nullptr && journal->only_asked()) return node_is_too_old();
   if (auto checked = check_registration(message); !checked) return checked;
+  if (const std::string field = message != nullptr ? find_level_21_field(*message) : ""; !field.empty())
+    return error{node_is_too_old().code, node_is_too_old().message, field};
   if (dynamic_cast<const v1::ListTasksRequest*>(message) != nullptr)
     move_label_search_to_labels(static_cast<v1::ListTasksRequest&>(edit_message(request)));
   else if (message != nullptr && has_type_modules(*message))

@@ -25,7 +25,9 @@ inline bool has_only_utf8(const v1::FanOut::Axis& one) {
 
 inline bool has_only_utf8(const v1::FanOut& one) {
   return has_only_utf8(one.axes()) &&
-         has_only_utf8(one.number_spellings());
+         has_only_utf8(one.number_spellings()) &&
+         has_only_utf8(one.name_by()) &&
+         has_only_utf8(one.items_of());
 }
 
 inline bool has_only_utf8(const v1::LimitUse& one) {
@@ -58,11 +60,14 @@ inline bool has_only_utf8(const v1::FileInput& one) {
 
 inline bool has_only_utf8(const v1::OutputSpec& one) {
   return has_only_utf8(one.name()) &&
-         has_only_utf8(one.path());
+         has_only_utf8(one.path()) &&
+         has_only_utf8(one.path_template());
 }
 
 inline bool has_only_utf8(const v1::CachePolicy& one) {
-  return has_only_utf8(one.version());
+  return has_only_utf8(one.version()) &&
+         has_only_utf8(one.vary()) &&
+         has_only_utf8(one.source_hash());
 }
 
 inline bool has_only_utf8(const v1::ResourceVariant& one) {
@@ -95,7 +100,8 @@ inline bool has_only_utf8(const v1::TaskSpec& one) {
          has_only_utf8(one.resources()) &&
          has_only_utf8(one.resource_variants()) &&
          has_only_utf8(one.prefer()) &&
-         has_only_utf8(one.type_module());
+         has_only_utf8(one.type_module()) &&
+         has_only_utf8(one.worker_features());
 }
 
 template <class Item>

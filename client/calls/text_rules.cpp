@@ -108,6 +108,7 @@ result<void> check_texts(const v1::WorkerSpec& spec) {
   if (auto checked = check_labels(spec.labels(), "labels"); !checked) return checked;
   if (auto checked = check_all(spec.queues(), "queues"); !checked) return checked;
   if (auto checked = check_labels(spec.type_modules(), "type_modules"); !checked) return checked;
+  if (auto checked = check_all(spec.features(), "features"); !checked) return checked;
   return check_all(spec.task_types(), "task_types");
 }
 

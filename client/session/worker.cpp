@@ -7,6 +7,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/worker_features.hpp"
 #include "client/calls/text_rules.hpp"
 #include "client/network/process_settings.hpp"
 #include "client/session/worker_session.hpp"
@@ -89,6 +90,8 @@ v1::WorkerSpec worker_session::make_spec() const {
   spec.set_grace_ms(options_.grace.count());
   spec.set_metadata(options_.metadata);
   spec.set_supports_files(options_.supports_files);
+  spec.mutable_features()->Assign(options_.features.begin(), options_.features.end());
+  if (options_.supports_files) spec.add_features(std::string{worker_feature::folder_parts});
   for (const auto& [name, pool] : options_.resources) *spec.add_resources() = make_label(name, pool);
   spec.set_grants_max(grants_max());
   spec.set_lifetime_ms(lifetime_left_ms());

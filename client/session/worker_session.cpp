@@ -142,6 +142,7 @@ void worker_session::register_now() {
   *request.mutable_spec() = make_spec();
   if (options_.has_durable_functions && !is_release_1_1_or_older(session->hello))
     request.mutable_spec()->set_journal_level(durable::declared_journal_level);
+  if (is_release_1_1_or_older(session->hello)) request.mutable_spec()->clear_features();
   request.set_is_executor(true);
   request.mutable_call_identity()->set_sent_unix_ms(link_->log_time().now_unix_ms());
   if (is_release_1_0(session->hello) && uses_level_20(request.spec())) {

@@ -8,6 +8,7 @@
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/queue_shares.hpp"
+#include "core/state/apply_sets.hpp"
 #include "core/tables/scans.hpp"
 #include "core/validation/limit_checks.hpp"
 #include "core/validation/text_rules.hpp"
@@ -112,6 +113,7 @@ v1::Outcome apply_set_limit(context& on, const v1::SetLimit& command) {
   v1::Outcome outcome;
   v1::Limit& limit = *outcome.mutable_limit();
   limit = command.limit();
+  limit.set_apply_set(next_apply_set(on, command.limit(), earlier));
   limit.set_changed_unix_ms(on.now);
   limit.set_changed_by(std::string{on.by});
   put_message(on, table::limit, limit_settings_row(name), limit);
@@ -160,6 +162,7 @@ v1::Outcome apply_set_queue(context& on, const v1::SetQueue& command) {
   v1::Queue& queue = *outcome.mutable_queue();
   if (before != nullptr) queue = *before;
   queue.set_name(name);
+  queue.set_apply_set(next_apply_set(on, command.queue(), queue));
   queue.set_max_running(command.queue().max_running());
   queue.set_max_queued(command.queue().max_queued());
   queue.set_weight(command.queue().weight());

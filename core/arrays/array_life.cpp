@@ -6,6 +6,7 @@
 #include "core/plans/item_places.hpp"
 #include "core/plans/places.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/scope/item_names.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/array_task.hpp"
 #include "core/tasks/task_transitions.hpp"
@@ -66,7 +67,7 @@ stored_text describe_end(const context& on, const v1::TaskStatus& status, const 
   const auto item = index ? load_status(on, task_id{status.array_id() + *index}) : std::nullopt;
   if (!item || (item->reason() != v1::REASON_SUB_PLAN_FAILED && item->reason() != v1::REASON_INTERNAL_ERROR))
     return counts;
-  return counts.followed_by("; item " + std::to_string(*index) + ": ", reason_text_of(*item));
+  return counts.followed_by("; item " + item_label(on.tables, status.array_id(), *index) + ": ", reason_text_of(*item));
 }
 
 void finish_array(context& on, const v1::Array& row, v1::TaskStatus& status) {
@@ -117,6 +118,8 @@ void on_item_ended(context& on, task_id id, const v1::TaskStatus& status) {
   if (was_aside) row.set_set_aside(row.set_aside() - 1);
   const bool had_place = !was_aside && leave_under_way(on, array, id);
   count_ended(row, status.state());
+  if (status.reason() == v1::REASON_CACHED && on.has(feature::cached_item_counts) && status.has_lineage())
+    row.set_cached(row.cached() + 1);
   if (status.state() == v1::TASK_STATE_FAILED && status.allows_failure())
     row.set_failures_allowed(row.failures_allowed() + 1);
   const bool is_bad = status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;

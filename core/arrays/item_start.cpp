@@ -9,6 +9,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/records/family_rows.hpp"
 #include "core/runs/seeds.hpp"
+#include "core/scope/earlier_items.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/step_cache.hpp"
 #include "core/steps/step_values.hpp"
@@ -34,6 +35,7 @@ v1::TaskStatus new_item(context& on, std::uint64_t array, const v1::TaskStatus& 
   status.set_has_timeouts(head.has_timeouts());
   status.set_has_rules(has_rules);
   status.set_has_limits(head.has_limits());
+  if (head.has_lineage()) status.mutable_lineage();
   status.set_created_unix_ms(on.now);
   status.set_queued_unix_ms(head.started_unix_ms());
   status.set_created_seq(on.state.meta.next_event);
@@ -51,7 +53,7 @@ result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::Ta
   auto plan = load_plan(on, plan_id{status.plan_id()});
   if (!plan) throw broken_invariant{"step " + to_string(id) + " has no plan"};
   step_values values{on, *plan, status, id};
-  values.name_item(item.value, item.index);
+  values.name_item(item.value, item.index, status.array_id());
   if (auto decided = values.decide_failure(step, status); !decided) return decided;
   if (auto filled = values.fill(step, spec); !filled) return filled;
   if (item.array.are_items_queued()) {
@@ -60,6 +62,32 @@ result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::Ta
   replace_spec(on, id, spec);
   values.log_escaped_values(id, status);
   return {};
+}
+
+ending bad_item(const context& on, const error& why) {
+  return {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on, why)};
+}
+
+/// How an item ends without running, if one of its earlier items is missing or has not completed.
+std::optional<ending> check_earlier_items(const context& on, const v1::TaskStatus& head, const v1::Array& row,
+                                          std::uint32_t index) {
+  if (row.items_of().empty()) return std::nullopt;
+  const auto unmet = find_unmet_item(on.tables, plan_id{head.plan_id()}, head.array_id(), row, index);
+  if (!unmet) return bad_item(on, unmet.failure());
+  const bool runs_anyway = head.trigger() == v1::STEP_TRIGGER_FAILED || head.trigger() == v1::STEP_TRIGGER_ENDED ||
+                           head.trigger() == v1::STEP_TRIGGER_ALWAYS;
+  if (!*unmet || runs_anyway) return std::nullopt;
+  return ending{v1::TASK_STATE_SKIPPED, (*unmet)->reason, hive_text(on, (*unmet)->name + " did not complete")};
+}
+
+void begin_item_wait(context& on, item_source& items, started_item& item) {
+  transition(on, item.id, item.status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
+  on.work_done += wait_work;
+  const auto kept = items.step().wait().is_approval() ? find_kept_answer(on, item.id, item.status) : std::nullopt;
+  if (!kept) return begin_wait(on, item.id, item.status, items.step());
+  items.store();
+  end_with_answer(on, item.id, item.status, *kept);
+  items.reload();
 }
 
 v1::TaskSpec require_shared_spec(const context& on, std::uint64_t array) {
@@ -157,14 +185,16 @@ std::optional<started_item> item_source::start_next() {
     const expr::value item = values_.at(index);
     name_item(array_.row, item, index, started.message);
     v1::TaskSpec& spec = *started.message.mutable_spec();
-    result<void> made;
+    std::optional<ending> undone;
     // An item that came back keeps its values for all attempts; one that a client retried gets them anew.
     if (was == item_kind::set_aside && started.status.reason() != v1::REASON_RETRIED_BY_CLIENT) {
       spec = require_spec(on_, id);
-    } else if (has_item_values(step_)) {
-      made = fill_item(on_, step_, id, started.status, {item, index, array_.row}, spec);
+    } else if (undone = check_earlier_items(on_, head_, array_.row, index); !undone && has_item_values(step_)) {
+      const auto made = fill_item(on_, step_, id, started.status, {item, index, array_.row}, spec);
+      if (!made) undone = bad_item(on_, made.failure());
     }
-    if (made) {
+    if (!undone) {
+      narrow_inputs(on_.tables, array_.id, array_.row, started.message);
       if (spec.payload() != common_.spec().payload()) list_markers(common_.spec().payload(), started.message);
       if (was) enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, nullptr);
       if (!started.status.journal().is_reopening() || array_.row.are_items_queued()) return started;
@@ -172,15 +202,14 @@ std::optional<started_item> item_source::start_next() {
       store_status(on_, id, started.status);
       continue;
     }
-    // It fails without an attempt, and the next one has its turn.
+    // It ends without an attempt, and the next one has its turn.
     if (step_.sub_plan() == 0) {
       enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, was ? nullptr : &spec);
     } else if (started.status.state() != v1::TASK_STATE_BLOCKED) {
       transition(on_, id, started.status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
     }
     store();
-    finish_task(on_, id, started.status,
-                {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on_, made.failure())});
+    finish_task(on_, id, started.status, *undone);
     array_ = require_array(on_, array_.id);
   }
   return std::nullopt;  // of the others another offer takes care
@@ -202,9 +231,7 @@ void queue_items(context& on, const array_record& array) {
     auto item = items.start_next();
     if (!item) break;
     if (items.step().has_wait()) {
-      transition(on, item->id, item->status, v1::TASK_STATE_BLOCKED, v1::REASON_DEPENDENCIES);
-      on.work_done += wait_work;
-      begin_wait(on, item->id, item->status, items.step());
+      begin_item_wait(on, items, *item);
       continue;
     }
     if (items.step().is_cached() && !is_active_function(item->status)) {

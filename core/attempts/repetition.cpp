@@ -29,7 +29,7 @@ result<bool> ask(context& on, task_id id, const v1::TaskStatus& status, const st
   step_values values{on, plan, status, id};
   if (is_item(status)) {
     item_of_array item = read_item(on, id, status);
-    values.name_item(std::move(item.value), item.index);
+    values.name_item(std::move(item.value), item.index, status.array_id());
   }
   return values.holds(condition, field);
 }

@@ -1,7 +1,9 @@
 #include <string>
 
 #include "core/checker/check_run.hpp"
+#include "core/records/array_value_rows.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/item_names.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -16,6 +18,7 @@ struct array_walk {
   std::uint32_t set_aside = 0;
   std::uint32_t without_place = 0;
   std::uint32_t bad = 0;
+  std::uint32_t cached = 0;
   std::uint32_t failures_allowed = 0;
 
   void expect(bool holds, const char* what) const { run.expect(holds, name, what); }
@@ -43,6 +46,7 @@ void check_item(array_walk& on, std::uint32_t index) {
   const bool is_retried = status->state() == v1::TASK_STATE_BLOCKED && status->reason() == v1::REASON_RETRIED_BY_CLIENT;
   on.run.expect(!is_retried || is_aside, subject, "was retried, but its array will not start it");
   if (is_bad) ++on.bad;
+  if (status->reason() == v1::REASON_CACHED && status->has_lineage()) ++on.cached;
   const bool lacks_place = has_row(on, item_kind::without_place, index);
   if (lacks_place) ++on.without_place;
   const bool has_places = on.row.max_parallel() != 0 || on.row.takes_places();
@@ -55,6 +59,17 @@ void check_item(array_walk& on, std::uint32_t index) {
                 "its state contradicts the index of items in progress");
   on.run.expect(is_bad == has_row(on, item_kind::bad, index), subject,
                 "its state contradicts the index of failed and canceled items");
+}
+
+void check_names(const array_walk& on) {
+  name_reader names{on.run.tables, on.id};
+  on.expect(on.row.has_names() != names.at(0).empty(), "its record and its rows disagree about names");
+  std::string last;
+  for (std::uint32_t position = 0; on.row.has_names() && position < on.row.count(); ++position) {
+    const std::string folder = names.at(names.index_at(position)) + '/';
+    if (folder == "/" || folder <= last) return on.expect(false, "its names are not complete, unique and sorted");
+    last = folder;
+  }
 }
 
 void check_task(const array_walk& on) {
@@ -89,6 +104,7 @@ void check_array(check_run& run, std::uint64_t id, const v1::Array& row) {
   run.counted[std::string{key{}.bytes("r").u32(row.signature_id()).view()}] += offered;
   for (std::uint32_t index = 0; index < row.next() && !run.is_full(); ++index) check_item(on, index);
   on.compare(row.completed(), on.by_state[v1::TASK_STATE_COMPLETED], "completed");
+  on.compare(row.cached(), on.cached, "from the cache");
   on.compare(row.skipped(), on.by_state[v1::TASK_STATE_SKIPPED], "skipped");
   on.compare(row.failed() + row.canceled() + row.again_left(), on.bad, "failed or canceled");
   on.compare(row.failures_allowed(), on.failures_allowed, "with an allowed failure");
@@ -97,6 +113,7 @@ void check_array(check_run& run, std::uint64_t id, const v1::Array& row) {
   const std::uint32_t over = row.completed() + row.skipped() + on.bad;
   on.compare(row.under_way(), row.next() - over - on.set_aside, "in progress");
   on.expect(row.next() <= row.count(), "has started more items than it has");
+  check_names(on);
   check_task(on);
 }
 
@@ -108,6 +125,9 @@ void check_arrays(check_run& run) {
   for (const auto where : {table::array_item, table::array_value}) {
     run.for_each_row(where, [&](std::string_view at, std::string_view) {
       run.expect(run.has(table::array, at.substr(0, 8)), check_run::row_name(where, at), "its array does not exist");
+      if (where != table::array_value || read_u32(at, 8) < gathered_parts_index) return;
+      run.expect(read_u32(at, 8) == shared_spec_index || run.has(table::array_item, gather_key(read_u64(at, 0))),
+                 check_run::row_name(where, at), "holds a part, but its array is not gathering");
     });
   }
 }

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/file_tree.hpp"
+#include "core/checker/check_lineage.hpp"
 #include "core/checker/check_run.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
@@ -59,6 +60,13 @@ void check_trees(file_walk& on) {
         has_key_with(run.tables, table::file_tree_use, hash) || on.has_timer(file_timer::tree, hash) || on.is_sweeping,
         subject, "has neither a use nor a timer");
     std::uint32_t missing = 0;
+    run.expect(tree.has_parts() == file.has_parts(), subject, "its record and its listing disagree about parts");
+    for (const v1::TreePart& part : listing.parts()) {
+      const auto stored = read_tree(run.tables, part.file().tree());
+      run.expect(stored && !stored->has_parts() && stored->bytes() == part.file().bytes(), subject,
+                 "a part is not an ordinary tree of its size");
+      if (stored && stored->pieces_missing() != 0) ++missing;
+    }
     for (const auto& [name, bytes] : pieces_of(listing)) {
       const auto piece = read_piece(run.tables, name);
       run.expect(piece && piece->bytes() == bytes, subject, "a piece has no record, or another size");
@@ -164,6 +172,8 @@ void check_cache_row(file_walk& on, std::string_view at, std::string_view value)
       return run.expect(read_cache_entry(run.tables, value).has_value(), subject, "points to no entry");
     case cache_row::runner: {
       const auto status = read_status(run.tables, read_u64(value, 0));
+      run.expect(!status || !status->has_lineage() || status->worker_id() != 0 || status->journal().is_active(),
+                 subject, "its task keeps the key without running");
       return run.expect(status && !is_final_state(status->state()) && status->cache().key() == cache_key, subject,
                         "its task is not under way with this key");
     }
@@ -174,6 +184,14 @@ void check_cache_row(file_walk& on, std::string_view at, std::string_view value)
           read_cache_runner(run.tables, cache_key) != 0 || on.has_timer(file_timer::cache_waiters, cache_key), subject,
           "nothing will wake its task");
     }
+    case cache_row::candidate: {
+      const auto status = read_status(run.tables, read_u64(rest, hash_digits));
+      return run.expect(
+          status && !is_final_state(status->state()) && status->worker_id() == 0 && status->cache().key() == cache_key,
+          subject, "its task is not waiting to run with this key");
+    }
+    case cache_row::share_sum:
+      return;  // see check_lineage()
     case cache_row::inputs:
       return run.expect(run.has(table::array, rest), subject, "its array does not exist");
   }
@@ -188,6 +206,7 @@ void check_files(check_run& run) {
   check_pieces(on);
   check_trees(on);
   check_uses(on);
+  check_lineage(run);
   on.run.for_each_row(table::cache,
                       [&](std::string_view at, std::string_view value) { check_cache_row(on, at, value); });
   if (run.is_full()) return;

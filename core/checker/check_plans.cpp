@@ -30,6 +30,8 @@ struct plan_walk {
   std::uint64_t edges = 0;
   std::uint32_t parked = 0;
   std::uint32_t under_way = 0;
+  std::uint32_t steps_cached = 0;
+  std::uint64_t items_cached = 0;
   std::uint32_t undoing = 0;  // durable functions that wait while they undo their work
 
   void expect(bool holds, const char* what) const { run.expect(holds, name, what); }
@@ -139,6 +141,11 @@ void check_step(plan_walk& on, std::uint32_t index) {
   const bool is_running = status->state() == v1::TASK_STATE_LEASED || status->state() == v1::TASK_STATE_RUNNING;
   if (status->journal().has_stop() && !is_running) ++on.undoing;
   if (status->has_place() && !is_final_state(status->state())) ++on.under_way;
+  if (status->has_lineage() && is_final_state(status->state())) {
+    if (status->reason() == v1::REASON_CACHED) ++on.steps_cached;
+    if (const auto array = read_record<v1::Array>(on.run.tables, table::array, key{}.u64(status->array_id())))
+      on.items_cached += array->cached();
+  }
   const key parked_row = key{}.u64(on.id).u32(index);
   // An array that runs has such rows, too, while it may not start more; its items have places of the plan.
   if (status->is_array() && status->state() == v1::TASK_STATE_RUNNING) {
@@ -174,6 +181,9 @@ void check_counts(const plan_walk& on) {
   const auto releasing = std::count_if(on.steps.begin(), on.steps.end(), [](const step_facts& step) {
     return step.release_from != std::numeric_limits<std::uint32_t>::max();
   });
+  compare(on.status.steps_cached(), on.steps_cached, "from the cache");
+  on.run.expect(on.status.items_cached() == on.items_cached, on.name,
+                "its count of cached items contradicts its arrays");
   compare(on.status.steps_under_way(), on.under_way, "in progress");
   compare(on.status.releases_open(), static_cast<std::uint32_t>(releasing), "with a release in progress");
   // One that waits to run again begins with what has ended.

@@ -4,8 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "base/file_tree.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
+#include "core/records/argument_rows.hpp"
 #include "core/scope/signal_wait_rows.hpp"
 
 namespace hive::core::views {
@@ -30,6 +32,17 @@ void check_sub_plan_link(check_run& run, std::uint64_t id, const v1::PlanSpec& s
   const auto outer = read_plan(run.tables, spec.parent_plan_id());
   run.expect(spec.depth() <= sub_plan_depth_max && (!outer || outer->depth() + 1 == spec.depth()), name,
              "its depth is wrong");
+}
+
+void check_large_arguments(check_run& run, std::uint64_t id, const v1::PlanSpec& spec) {
+  const std::string name = "plan of " + to_string(plan_id{id});
+  for (int i = 0; const v1::LargeArgument& listed : spec.large_arguments()) {
+    const auto json = read_large_argument(run.tables, id, i++);
+    run.expect(json && json->size() == listed.bytes() && sha256_hex(*json) == listed.digest(), name,
+               "a large argument is missing, or does not match its digest");
+  }
+  run.expect(!run.has(table::plan_document, argument_key(id, spec.large_arguments_size())), name,
+             "has a large argument that it does not list");
 }
 
 void check_plan_links(check_run& run, std::uint64_t id, const v1::PlanSpec& spec) {
@@ -100,6 +113,7 @@ void check_sub_plan_task(check_run& run, std::uint64_t id, const v1::TaskStatus&
 void check_sub_plans(check_run& run) {
   run.for_each<v1::PlanSpec>(table::plan, [&](std::string_view at, const v1::PlanSpec& spec) {
     check_plan_links(run, read_u64(at, 0), spec);
+    check_large_arguments(run, read_u64(at, 0), spec);
   });
   run.for_each<v1::PreparedPlan>(table::plan_document, [&](std::string_view at, const v1::PreparedPlan& row) {
     const std::string name = check_run::row_name(table::plan_document, at);

@@ -9,6 +9,8 @@
 #include "core/plan_validation/definition_check.hpp"
 #include "core/queries/run_defaults.hpp"
 #include "core/records/definition_rows.hpp"
+#include "core/state/apply_sets.hpp"
+#include "core/validation/apply_set_name.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -72,7 +74,18 @@ result<void> check_define(const context& on, const v1::DefinePlan& command) {
   if (auto named = check_definition_name(command.name(), on.state.limits); !named) return named;
   if (auto checked = check_definition_document(command.document(), command.source()); !checked) return checked;
   if (command.create_plan().steps().empty()) return invalid("create_plan", "must have steps");
-  return {};
+  return check_apply_set(command.apply_set(), "apply_set");
+}
+
+/// Another set alone makes no new version.
+v1::Outcome keep_newest_version(context& on, const v1::DefinePlan& command, v1::DefinitionHead head,
+                                const v1::Definition& newest) {
+  const std::string set = next_apply_set(on, command, newest);
+  if (set == newest.apply_set()) return accept_definition(newest, true);
+  head.mutable_newest()->set_apply_set(set);
+  put_message(on, table::definition, command.name(), head);
+  emit_definition(on, "definition.set", head.newest());
+  return accept_definition(head.newest(), false);
 }
 
 }  // namespace
@@ -81,13 +94,14 @@ v1::Outcome apply_define_plan(context& on, const v1::DefinePlan& command) {
   if (auto checked = check_define(on, command); !checked) return refuse(checked.failure());
   const std::string& name = command.name();
   const auto newest = read_definition(on.tables, name, 0);
+  v1::DefinitionHead head = read_definition_head(on.tables, name).value_or(v1::DefinitionHead{});
   if (newest && is_same_document(newest->document(), command.document()))
-    return accept_definition(newest->definition(), true);
+    return keep_newest_version(on, command, std::move(head), newest->definition());
   if (!newest && on.state.counters.value(definitions_counter) >= definitions_max) {
     return refuse(errc::failed_precondition,
                   "there are " + std::to_string(definitions_max) + " definitions already: delete unused ones first");
   }
-  v1::DefinitionHead head = read_definition_head(on.tables, name).value_or(v1::DefinitionHead{});
+  const std::string set = next_apply_set(on, command, head.newest());
   v1::DefinitionHead::Version& added = *head.add_versions();
   v1::Definition& brief = *added.mutable_definition();
   brief.set_version(head.newest().version() + 1);
@@ -101,6 +115,7 @@ v1::Outcome apply_define_plan(context& on, const v1::DefinePlan& command) {
 
   v1::StoredDefinition stored;
   *stored.mutable_definition() = definition;
+  definition.set_apply_set(set);  // only in the head, because a version never changes
   *stored.mutable_document() = command.document();
   stored.set_source(command.source());
   *stored.mutable_create_plan() = command.create_plan();

@@ -12,6 +12,7 @@
 #include "core/attempts/timeouts.hpp"
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/records.hpp"
+#include "core/files/cache_twins.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/item_places.hpp"
 #include "core/plans/places.hpp"
@@ -211,6 +212,7 @@ v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
   journal.summary().set_is_active(true);
   if (!report.has_restarted()) fix_run(on, *status);
   note_report(on, id, *status, report);
+  if (status->has_cache()) note_reported_source(on, id, *status, report);
   if (!report.has_record()) {
     end_attempt(journal, report);
     return accept(id, *status);

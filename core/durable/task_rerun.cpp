@@ -12,6 +12,7 @@
 #include "core/journal/retried_calls.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
+#include "core/tasks/inherited_time.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -104,14 +105,18 @@ v1::Outcome create_copy(context& on, const v1::RerunTaskRequest& command, const 
   v1::CreateTask create;
   v1::TaskSpec& spec = *create.mutable_spec() = require_spec(on, task_id{command.task_id()});
   spec.set_idempotency_key(command.idempotency_key());
-  spec.clear_made_for();
+  if (!on.has(feature::lineage_keys)) spec.clear_made_for();
+  if (spec.has_made_for()) *spec.mutable_made_for() = inherited_time(spec.made_for());
   spec.clear_not_before_unix_ms();
   spec.clear_delay_ms();
   if (spec.has_unique()) spec.mutable_unique()->set_on_conflict(v1::Unique::REJECT);
   constexpr std::uint64_t odd_factor = 0x9E3779B97F4A7C15ULL;
   create.set_content_hash(command.task_id() * odd_factor + 2ULL * copy.before_number() +
                           (copy.keeps_approvals() ? 1 : 0));
-  return apply_create_task(on, create);
+  on.made_for = spec.has_made_for() ? &spec.made_for() : nullptr;
+  v1::Outcome outcome = apply_create_task(on, create);
+  on.made_for = nullptr;
+  return outcome;
 }
 
 bool is_workflow_or_its_child(const context& on, const v1::TaskStatus& status) {

@@ -47,7 +47,8 @@ std::string write_path(const std::vector<std::string>& path) {
 
 class explainer {
  public:
-  explainer(plan_scope& scope, v1::ExplainTaskResponse& answer) : scope_(scope), answer_(answer) {}
+  explainer(plan_scope& scope, v1::ExplainTaskResponse& answer, bool is_strict)
+      : scope_(scope), answer_(answer), is_strict_(is_strict) {}
 
   void add_expression(const char* field, const std::string& source) {
     if (source.empty()) return;
@@ -84,7 +85,7 @@ class explainer {
   result<std::string> fill(const std::string& source, bool is_process) {
     expr::budget cost;
     if (!is_process) return expr::fill_json_template(source, scope_, cost);
-    const auto filled = expr::fill_process_template(source, scope_, cost);
+    const auto filled = expr::fill_process_template(source, scope_, cost, is_strict_);
     return filled ? result<std::string>{filled->payload} : filled.failure();
   }
 
@@ -118,6 +119,7 @@ class explainer {
 
   plan_scope& scope_;
   v1::ExplainTaskResponse& answer_;
+  bool is_strict_;
 };
 
 void explain_items(explainer& to, const v1::FanOut& fan_out) {
@@ -137,7 +139,7 @@ void explain_expressions(const table_reader& tables, task_id id, const v1::TaskS
   const auto spec = read_spec(tables, id.value);
   if (!plan_spec || !plan_status || !step || !spec) return;
   plan_scope scope{tables, {plan_id{status.plan_id()}, *plan_spec, *plan_status}, now_unix_ms, nullptr};
-  explainer to{scope, answer};
+  explainer to{scope, answer, plan_spec->is_strict()};
   to.add_expression("if", step->condition());
   // Before it is filled in the spec itself has the templates.
   const bool is_filled = step->has_made_from() && !is_item(status);
@@ -145,7 +147,7 @@ void explain_expressions(const table_reader& tables, task_id id, const v1::TaskS
   if (is_item(status)) {
     const auto array = read_record<v1::Array>(tables, table::array, key{}.u64(status.array_id()));
     const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
-    if (array) scope.name_item(item_reader{tables, status.array_id(), *array}.at(index), index);
+    if (array) scope.name_item(item_reader{tables, status.array_id(), *array}.at(index), index, status.array_id());
   }
   if (!status.is_array()) {
     to.add_expression("allow_failure", step->failure_condition());

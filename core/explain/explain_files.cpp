@@ -27,6 +27,14 @@ void explain_cache(const table_reader& tables, const v1::TaskStatus& status, v1:
     answer.add_details("The cache missed. Compared with the last entry of this step, the key differs in: " +
                        views::join_with_and({cache.changed().begin(), cache.changed().end()}) + ".");
   }
+  if (cache.has_other_source()) {
+    answer.add_details(
+        "The result is not stored in the cache, because the worker's function has another source or version than the "
+        "submitted one, or the worker did not report its source. Run the same code on both sides. For a stub or an "
+        "older worker, set cache.version.");
+  }
+  if (cache.has_changed_needs())
+    answer.add_details("The result is not stored in the cache, because a step that it needs was retried meanwhile.");
   answer.add_details("Cache key: " + cache.key());
 }
 

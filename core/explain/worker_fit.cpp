@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/worker_features.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/records/signature_table.hpp"
@@ -32,6 +33,7 @@ std::vector<std::string> parts_of(const v1::Signature& signature) {
   for (const auto& capability : signature.required_capabilities()) parts.push_back(capability_part(capability));
   for (const auto& label : signature.worker_selector()) parts.push_back(label_part(label));
   if (signature.needs_files()) parts.emplace_back(files_part);
+  for (const std::string& name : signature.worker_features()) parts.push_back(describe_worker_feature(name));
   if (signature.journal_level() != 0) parts.push_back(level_part(signature.journal_level()));
   if (!signature.version().empty()) parts.push_back(version_part(signature.version()));
   parts.push_back(queue_part(signature));
@@ -97,6 +99,9 @@ std::vector<std::string> lacks(const v1::Signature& signature, const v1::WorkerS
     if (!is_there) missing.push_back(label_part(wanted));
   }
   if (signature.needs_files() && !worker.supports_files()) missing.emplace_back(files_part);
+  for (const std::string& name : signature.worker_features()) {
+    if (!has_worker_feature(worker, name)) missing.push_back(describe_worker_feature(name));
+  }
   if (signature.journal_level() > worker.journal_level()) missing.push_back(level_part(signature.journal_level()));
   if (!signature.version().empty() && signature.version() != worker.version())
     missing.push_back(version_part(signature.version()));

@@ -15,13 +15,18 @@ error out_of_work(const budget& cost) {
           {}};
 }
 
-error out_of_room() {
+error out_of_room(const budget& cost) {
+  const std::string room = std::to_string(budget::live_bytes_max * cost.bytes_factor >> 20U) + " MiB";
   return {errc::resource_exhausted,
-          reworded("the expression needs more than 4 MiB of memory; use less data",
-                   "the values in use are larger than 4 MiB"),
+          reworded("the expression needs more than " + room + " of memory; use less data",
+                   "the values in use are larger than " + room),
           {}};
 }
 
-error result_too_large() { return {errc::resource_exhausted, "the result is larger than 1 MiB", {}}; }
+error result_too_large(const budget& cost) {
+  return {errc::resource_exhausted,
+          "the result is larger than " + std::to_string(budget::result_bytes_max * cost.bytes_factor >> 20U) + " MiB",
+          {}};
+}
 
 }  // namespace hive::expr

@@ -76,7 +76,7 @@ class evaluator {
     auto made = compute(what);
     cost_.live_bytes = before;
     if (!made) return made;
-    if (!cost_.has_room(made->bytes())) return blame(what, out_of_room());
+    if (!cost_.has_room(made->bytes())) return blame(what, out_of_room(cost_));
     cost_.live_bytes += made->bytes();
     return made;
   }
@@ -366,11 +366,12 @@ class evaluator {
 
 /// Refuses a value whose text is too long.
 result<void> check_result(const value& what, budget& cost) {
+  const std::uint64_t bytes_max = budget::result_bytes_max * cost.bytes_factor;
   // No JSON is longer than six bytes for each that counts: \u0001.
-  if (!what.is_string() && what.bytes() <= budget::result_bytes_max / 6) return {};
+  if (!what.is_string() && what.bytes() <= bytes_max / 6) return {};
   if (!pay_for_text(what, cost)) return out_of_work(cost);
   const std::size_t bytes = what.is_string() ? what.as_string().size() : write_json(what).size();
-  if (bytes > budget::result_bytes_max) return result_too_large();
+  if (bytes > bytes_max) return result_too_large(cost);
   return {};
 }
 

@@ -37,7 +37,7 @@ class json_reader {
     if (!what) return what;
     // Counted while it grows: a small text can be a large value.
     bytes_ += value::bytes_of_one + (what->is_string() ? what->as_string().size() : what->spelling().size());
-    if (!cost_.has_room(bytes_)) return out_of_room();
+    if (!cost_.has_room(bytes_)) return out_of_room(cost_);
     return what;
   }
 

@@ -188,7 +188,7 @@ result<std::string> fill_json_template(std::string_view json, const template_fil
     replacement made{write_json(*what, form), what->is_null()};
     filled_in += made.json.size();
     if (!cost.spend_bytes(made.json.size())) return out_of_work(cost);
-    if (!cost.has_room(filled_in)) return out_of_room();
+    if (!cost.has_room(filled_in)) return out_of_room(cost);
     return made;
   };
   return document_copier{json, replace}.copy();

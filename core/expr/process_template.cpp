@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <utility>
 
 #include "base/edition.hpp"
-#include "base/utf8.hpp"
 #include "core/expr/json_template.hpp"
+#include "core/expr/literal_code.hpp"
+#include "core/expr/process_words.hpp"
 #include "core/expr/shell/command_words.hpp"
 #include "core/expr/shell/shell_context.hpp"
 #include "core/expr/shell/shell_script.hpp"
@@ -16,7 +18,6 @@
 namespace hive::expr {
 namespace {
 
-constexpr std::size_t shown_source_bytes_max = 100;
 constexpr std::size_t escaped_names_max = 10;
 
 /// Strings of a payload that a program runs as code.
@@ -32,13 +33,6 @@ struct code_field {
     return place.key == key && place.depth == depth && place.index >= first && place.index <= last;
   }
 };
-
-std::vector<std::string> words_of(const value& words) {
-  std::vector<std::string> texts;
-  if (!words.is_list()) return texts;
-  for (const value& word : words.as_list()) texts.push_back(to_text(word));
-  return texts;
-}
 
 void add_code_field(const code_source& code, const std::string& key, std::size_t words, std::vector<code_field>& to) {
   using place = code_source::place;
@@ -58,8 +52,8 @@ std::vector<code_field> find_code_fields(const value& payload) {
   // The worker appends the script's path to the interpreter. `sh -c PATH` starts the file as a program.
   for (auto words : {words_of(payload.member("interpreter")), interpreter_words(script.as_string())}) {
     if (words.empty()) continue;
+    const code_source code = find_script_code(words);
     words.emplace_back("script");
-    const code_source code = find_code(words);
     const bool names_script = code.index + 1 == words.size();
     if (code.is_shell && code.from == code_source::place::word && names_script) continue;
     add_code_field(code, "interpreter", words.size(), fields);
@@ -86,14 +80,6 @@ bool has_computed_program(const value& payload, const std::vector<code_field>& f
   return false;
 }
 
-using text_source = std::function<result<std::string>(const expression&)>;
-
-struct shell_code {
-  std::string text;
-  std::vector<shell_value> values;
-  std::vector<const expression*> expressions;  // one for each value
-};
-
 result<shell_code> make_shell_code(const text_template& source, const code_field& field, const text_source& text_of,
                                    budget& cost) {
   const error has_nul{errc::invalid_argument, "shell code cannot contain a NUL character", {}};
@@ -116,7 +102,7 @@ result<shell_code> make_shell_code(const text_template& source, const code_field
         code.text += *text;
         continue;
       }
-      one.source = cut_utf8(embedded.to_text(), shown_source_bytes_max);
+      one.source = shown_source(embedded);
       one.text = *std::move(text);
       code.text += shell_hole;
       code.values.push_back(std::move(one));
@@ -128,16 +114,6 @@ result<shell_code> make_shell_code(const text_template& source, const code_field
   if (filled->size() > budget::result_bytes_max) return result_too_large();
   code.text = *std::move(filled);
   return code;
-}
-
-/// A field that is one expression, apart from white space, is the command.
-bool is_one_expression(const text_template& source) {
-  std::size_t count = 0;
-  for (const text_template::part& part : source.parts()) {
-    if (part.text.find_first_not_of(" \t\r\n") != std::string::npos) return false;
-    count += part.embedded.size();
-  }
-  return count == 1;
 }
 
 const code_field* field_at(const std::vector<code_field>& fields, const json_place& place) {
@@ -157,15 +133,23 @@ value with_numbers_as_text(const value& what, const json_place& place) {
   return value{std::move(words)};
 }
 
-/// The payload's size is bounded, and filling it is paid for, so reading it is free.
-result<value> read_process_payload(std::string_view payload) {
-  budget cost;
-  cost.work_left = ~std::uint64_t{0};
-  return read_json(payload, cost);
+/// In a strict plan: the code at `place` with literal values; nothing if no shell reads it.
+result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>& fields, const text_template& source,
+                                                  const json_place& place, const text_source& text_of, budget& cost) {
+  // One expression can also give the list or the payload that contains the code.
+  const bool gives_code = std::any_of(fields.begin(), fields.end(), [&](const code_field& one) {
+    return one.is_shell && (one.covers(place) || place.depth == 0 || (place.depth == 1 && place.key == one.key));
+  });
+  if (auto whole = gives_code ? check_whole_code(source) : result<void>{}; !whole) return whole.failure();
+  const code_field* const field = field_at(fields, place);
+  if (field == nullptr || !takes_shell_code(field->program)) return std::optional<shell_code>{};
+  auto code = make_literal_code(source, field->program, field->is_shell, text_of, cost);
+  if (!code) return code.failure();
+  return std::optional{*std::move(code)};
 }
 
 result<filled_process> fill_fields(std::string_view payload, const std::vector<code_field>& fields, scope& from,
-                                   budget& cost) {
+                                   budget& cost, bool is_strict = false) {
   filled_process filled;
   const text_source evaluate = [&](const expression& embedded) -> result<std::string> {
     const auto what = embedded.evaluate(from, cost);
@@ -173,6 +157,11 @@ result<filled_process> fill_fields(std::string_view payload, const std::vector<c
     return to_text(*what);
   };
   const template_filler fill = [&](const text_template& source, const json_place& place) -> result<value> {
+    if (is_strict) {
+      const auto code = literal_code_at(fields, source, place, evaluate, cost);
+      if (!code) return code.failure();
+      if (const std::optional<shell_code>& literal = *code) return value{literal->text};
+    }
     const code_field* const field = field_at(fields, place);
     if (field == nullptr || !field->is_shell || is_one_expression(source)) {
       const auto what = source.evaluate(from, cost);
@@ -192,6 +181,17 @@ result<filled_process> fill_fields(std::string_view payload, const std::vector<c
   return filled;
 }
 
+void add_value_risks(const shell_code& code, std::vector<code_risk>& risks) {
+  for (std::size_t i = 0; i < code.values.size(); ++i) {
+    const shell_value& one = code.values[i];
+    if (!one.evaluator.empty()) {
+      risks.push_back({code.expressions[i]->text_references(), one.evaluator});
+    } else if (one.is_command || one.may_expand) {
+      risks.push_back({code.expressions[i]->unquoted_references(), {}, !one.is_command});
+    }
+  }
+}
+
 result<void> add_risks(const text_template& source, const code_field& field, std::vector<code_risk>& risks) {
   if (!field.is_shell) {
     for (const text_template::part& part : source.parts()) {
@@ -205,43 +205,31 @@ result<void> add_risks(const text_template& source, const code_field& field, std
   budget cost;
   const auto code = make_shell_code(source, field, sample, cost);
   if (!code) return code.failure();
-  for (std::size_t i = 0; i < code->values.size(); ++i) {
-    const shell_value& one = code->values[i];
-    if (!one.evaluator.empty()) {
-      risks.push_back({code->expressions[i]->text_references(), one.evaluator});
-    } else if (one.is_command) {
-      risks.push_back({code->expressions[i]->unquoted_references(), {}});
-    }
-  }
+  add_value_risks(*code, risks);
   return {};
 }
 
-}  // namespace
-
-result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost) {
-  if (!has_second_edition() || !may_have_templates(payload)) return fill_fields(payload, {}, from, cost);
-  const auto source = read_process_payload(payload);
-  if (!source) return source.failure();
-  std::vector<code_field> fields = find_code_fields(*source);
-  if (!has_computed_program(*source, fields)) return fill_fields(payload, fields, from, cost);
-  // The first pass costs the same work as the second, and a step pays only for one.
-  budget trial = cost;
-  auto plain = fill_fields(payload, {}, from, trial);
-  const auto known = plain ? read_process_payload(plain->payload) : result<value>{plain.failure()};
-  if (known) fields = find_code_fields(*known);
-  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost);
-  cost = trial;
-  return known ? std::move(plain) : result<filled_process>{known.failure()};
-}
-
-result<std::vector<code_risk>> check_process_template(std::string_view payload) {
+/// `strict_types` is set for a strict plan.
+result<std::vector<code_risk>> find_risks(std::string_view payload, const type_lookup& strict_types) {
   std::vector<code_risk> risks;
   if (!has_second_edition() || !may_have_templates(payload)) return risks;
   const auto source = read_process_payload(payload);
   if (!source) return source.failure();
   const std::vector<code_field> fields = find_code_fields(*source);
   if (fields.empty()) return risks;
+  const text_source sample = [&](const expression& embedded) -> result<std::string> {
+    return literal_sample(embedded, strict_types);
+  };
   const template_filler check = [&](const text_template& found, const json_place& place) -> result<value> {
+    if (strict_types) {
+      budget of_step;
+      const auto code = literal_code_at(fields, found, place, sample, of_step);
+      if (!code) return code.failure();
+      if (const std::optional<shell_code>& literal = *code) {
+        add_value_risks(*literal, risks);
+        return value{true};
+      }
+    }
     const code_field* const field = field_at(fields, place);
     if (field == nullptr || is_one_expression(found)) return value{true};
     const auto added = add_risks(found, *field, risks);
@@ -252,6 +240,31 @@ result<std::vector<code_risk>> check_process_template(std::string_view payload) 
   const auto checked = fill_json_template(payload, check, cost);
   if (!checked) return checked.failure();
   return risks;
+}
+
+}  // namespace
+
+result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost, bool is_strict) {
+  if (!has_second_edition() || !may_have_templates(payload)) return fill_fields(payload, {}, from, cost);
+  const auto source = read_process_payload(payload);
+  if (!source) return source.failure();
+  std::vector<code_field> fields = find_code_fields(*source);
+  const bool is_computed = has_computed_program(*source, fields) || (is_strict && source->is_string());
+  if (!is_computed) return fill_fields(payload, fields, from, cost, is_strict);
+  // The first pass costs the same work as the second, and a step pays only for one.
+  budget trial = cost;
+  auto plain = fill_fields(payload, {}, from, trial);
+  const auto known = plain ? read_process_payload(plain->payload) : result<value>{plain.failure()};
+  if (known) fields = find_code_fields(*known);
+  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost, is_strict);
+  cost = trial;
+  return known ? std::move(plain) : result<filled_process>{known.failure()};
+}
+
+result<std::vector<code_risk>> check_process_template(std::string_view payload) { return find_risks(payload, {}); }
+
+result<std::vector<code_risk>> check_strict_process_template(std::string_view payload, const type_lookup& types) {
+  return find_risks(payload, types);
 }
 
 }  // namespace hive::expr

@@ -9,156 +9,167 @@
 #include "base/file_tree.hpp"
 #include "core/files/declared_files.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/files/gathered_folder.hpp"
 #include "core/files/trees.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/item_names.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
 
 namespace hive::core {
 namespace {
 
-/// Four digits sort the items of any array whose outputs fit a tree.
-std::string item_folder(std::uint32_t index) {
-  constexpr std::size_t digits = 4;
-  const std::string number = std::to_string(index);
-  return std::string(digits - std::min(digits, number.size()), '0') + number;
+using named_files = google::protobuf::RepeatedPtrField<v1::NamedFile>;
+
+/// What an array may gather at once if it is stopped while it waits to run again.
+constexpr std::uint64_t sudden_gather_rows_max = 10 * command_budget_rows;
+
+google::protobuf::RepeatedPtrField<v1::OutputSpec> outputs_to_gather(const context& on, const v1::TaskStatus& status) {
+  v1::TaskSpec spec = views::read_shared_spec(on.tables, status.array_id()).value_or(v1::TaskSpec{});
+  if (status.plan_id() != 0) add_sub_plan_outputs(on, status, spec);
+  return spec.outputs();
 }
 
-/// A single file keeps the name that it had in the item's folder.
-void add_item_output(v1::TreeListing& all, std::uint32_t index, const std::string& path, v1::TreeListing one) {
-  const std::string folder = item_folder(index);
-  if (is_single_file(one)) one.mutable_entries(0)->set_path(path.substr(path.rfind('/') + 1));
-  for (v1::TreeEntry& entry : *one.mutable_entries()) {
-    entry.set_path(folder + "/" + entry.path());
-    *all.add_entries() = std::move(entry);
-  }
-  if (!one.entries().empty()) return;
-  v1::TreeEntry& empty = *all.add_entries();
-  empty.set_path(folder);
-  empty.set_kind(v1::TreeEntry::FOLDER);
+template <class Named>
+const Named* find_by_name(const google::protobuf::RepeatedPtrField<Named>& all, const std::string& name) {
+  const auto found = std::find_if(all.begin(), all.end(), [&](const Named& one) { return one.name() == name; });
+  return found == all.end() ? nullptr : &*found;
 }
 
-/// Reading counts against the row budget as one row, and one more for every KiB.
-void count_read(context& on, std::size_t bytes) {
-  constexpr std::size_t row_bytes = 1'024;
-  if (!on.has(feature::batched_gather)) return;
-  for (std::size_t rows = 1 + bytes / row_bytes; rows > 0; --rows) on.state.undo.count_row();
-}
-
-/// The rows with the entries that earlier commands have collected for one output. The first item's index follows.
-key collected_prefix(std::uint64_t array, int output) {
-  return gather_key(array).u32(static_cast<std::uint32_t>(output));
-}
-
-/// One command's share of a gather.
+/// One command's share of a gather. It reads the items in the order of their folders, and then closes the outputs.
 class output_gather {
  public:
-  output_gather(context& on, const v1::TaskStatus& status) : on_(on), array_(status.array_id()) {
-    if (!read_message(on.tables, table::array_item, gather_key(array_), state_)) list_outputs(status);
-    first_item_ = state_.next_item();
-    listings_.resize(static_cast<std::size_t>(state_.outputs_size()));
-    if (has_outputs()) started_ = read_array(on.tables, array_).next();
-  }
-
-  [[nodiscard]] bool has_outputs() const { return !state_.outputs().empty(); }
-  [[nodiscard]] bool has_read_all() const { return has_too_many() || state_.next_item() >= started_; }
-
-  void read_next_item() {
-    const std::uint32_t index = state_.next_item();
-    state_.set_next_item(index + 1);
-    const auto row = on_.tables.get(table::task_result, key{}.u64(array_ + index));
-    count_read(on_, row.value_or("").size());
-    const auto left = views::parse_record<v1::TaskResult>(table::task_result, row).value_or(v1::TaskResult{});
-    for (int i = 0; i < state_.outputs_size(); ++i) {
-      const auto made = std::find_if(left.files().begin(), left.files().end(),
-                                     [&](const v1::NamedFile& one) { return one.name() == state_.outputs(i).name(); });
-      if (made != left.files().end()) collect(i, index, *made);
+  output_gather(context& on, const v1::TaskStatus& status)
+      : on_(on), array_(status.array_id()), row_(read_array(on.tables, array_)), names_(on.tables, array_) {
+    if (!read_message(on.tables, table::array_item, gather_key(array_), state_)) {
+      for (const v1::OutputSpec& declared : outputs_to_gather(on, status)) {
+        v1::ArrayGather::Output& output = *state_.add_outputs();
+        output.set_name(declared.name());
+        output.set_path(declared.path());
+      }
     }
+    for (int i = 0; i < state_.outputs_size(); ++i) folders_.emplace_back(on, status, i, *state_.mutable_outputs(i));
   }
 
-  /// Keeps what has been read for a later call.
+  [[nodiscard]] bool is_done() const { return state_.next_output() == folders_.size(); }
+  [[nodiscard]] const v1::ArrayGather& state() const { return state_; }
+
+  /// Adds one tree of one item, or closes one output.
+  void advance() {
+    const bool has_read_all = state_.next_item() >= (row_.has_names() ? row_.count() : row_.next());
+    if (has_read_all) {
+      folders_[state_.next_output()].close();
+    } else if (collect_next_tree()) {
+      return state_.set_next_part(state_.next_part() + 1);
+    }
+    state_.clear_next_part();
+    state_.set_next_output(state_.next_output() + 1);
+    if (has_read_all || state_.next_output() < folders_.size()) return;
+    state_.clear_next_output();
+    state_.set_next_item(state_.next_item() + 1);
+    item_.reset();
+  }
+
   void store_progress() {
-    for (int i = 0; i < state_.outputs_size(); ++i) {
-      const v1::TreeListing& part = listings_[static_cast<std::size_t>(i)];
-      if (!part.entries().empty())
-        put_message(on_, table::array_item, collected_prefix(array_, i).u32(first_item_), part);
-    }
+    for (gathered_folder& folder : folders_) folder.save();
     put_message(on_, table::array_item, gather_key(array_), state_);
   }
 
-  /// Stores a tree for each output. Call once all results have been read.
-  google::protobuf::RepeatedPtrField<v1::NamedFile> store_trees() {
-    google::protobuf::RepeatedPtrField<v1::NamedFile> files;
-    for (int i = 0; i < state_.outputs_size(); ++i) {
-      v1::NamedFile& gathered = *files.Add();
-      gathered.set_name(state_.outputs(i).name());
-      if (has_too_many() || state_.outputs(i).paths() > static_cast<std::uint32_t>(tree_paths_max)) continue;
-      v1::TreeListing all = whole_listing(i);
-      if (normalize_listing(all, listing_bytes_max_of(on_))) *gathered.mutable_file() = put_tree(on_, all);
+  named_files take_files() {
+    if (!is_done()) {
+      for (v1::ArrayGather::Output& output : *state_.mutable_outputs())
+        output.set_error("the array was stopped; retry it");
     }
+    named_files files;
+    for (const gathered_folder& folder : folders_) *files.Add() = folder.file();
     return files;
   }
 
-  [[nodiscard]] const v1::ArrayGather& state() const { return state_; }
-
  private:
-  [[nodiscard]] bool has_too_many() const { return started_ > static_cast<std::uint32_t>(tree_paths_max); }
+  struct ended_item {
+    std::uint32_t index = 0;
+    std::string folder;
+    named_files files;
+  };
 
-  void list_outputs(const v1::TaskStatus& status) {
-    v1::TaskSpec spec = views::read_shared_spec(on_.tables, array_).value_or(v1::TaskSpec{});
-    if (status.plan_id() != 0) add_sub_plan_outputs(on_, status, spec);
-    for (const v1::OutputSpec& declared : spec.outputs()) {
-      v1::ArrayGather::Output& output = *state_.add_outputs();
-      output.set_name(declared.name());
-      output.set_path(declared.path());
-    }
+  ended_item read_next_item() {
+    const std::uint32_t index = names_.index_at(state_.next_item());
+    const auto row = on_.tables.get(table::task_result, key{}.u64(array_ + index));
+    count_gather_read(on_, row.value_or("").size());
+    const auto left = views::parse_record<v1::TaskResult>(table::task_result, row).value_or(v1::TaskResult{});
+    return {index, row_.has_names() ? names_.at(index) : numbered_folder(index, row_.count()), left.files()};
   }
 
-  void collect(int which, std::uint32_t index, const v1::NamedFile& made) {
-    v1::ArrayGather::Output& output = *state_.mutable_outputs(which);
-    if (output.paths() > static_cast<std::uint32_t>(tree_paths_max)) return;
-    if (on_.has(feature::checked_files) && !find_declared_file(on_, made.file().tree(), {})) {
+  /// A path with an expression is known only to the item.
+  std::string path_of(const v1::ArrayGather::Output& output, std::uint32_t index) {
+    if (!output.path().empty()) return output.path();
+    const auto spec = views::read_spec_without_payload(on_.tables, array_ + index).value_or(v1::TaskSpec{});
+    count_gather_read(on_, spec.ByteSizeLong());
+    const v1::OutputSpec* const own = find_by_name(spec.outputs(), output.name());
+    return own == nullptr ? output.name() : own->path();
+  }
+
+  /// Returns true if the item's output has further parts, as the gathered output of a sub-plan can.
+  bool collect_next_tree() {
+    if (!item_) item_ = read_next_item();
+    v1::ArrayGather::Output& output = *state_.mutable_outputs(static_cast<int>(state_.next_output()));
+    const v1::NamedFile* const made = find_by_name(item_->files, output.name());
+    if (made == nullptr || !output.error().empty()) return false;
+    if (!read_tree(on_.tables, made->file().tree())) {
       if (!state_.has_missing()) {
-        state_.mutable_missing()->set_item(index);
-        *state_.mutable_missing()->mutable_output() = made;
+        state_.mutable_missing()->set_item(item_->index);
+        *state_.mutable_missing()->mutable_output() = *made;
       }
-      return give_up(output);
+      output.set_error("the file of item " + item_label(on_.tables, array_, item_->index) + " is not stored");
+      return false;
     }
-    v1::TreeListing& part = listings_[static_cast<std::size_t>(which)];
-    const int before = part.entries_size();
-    add_item_output(part, index, output.path(), require_listing(on_.tables, made.file().tree()));
-    output.set_paths(output.paths() + static_cast<std::uint32_t>(part.entries_size() - before));
-    for (int i = before; i < part.entries_size(); ++i) {
-      const std::size_t bytes = part.entries(i).ByteSizeLong();
-      output.set_bytes(output.bytes() + bytes);
-      count_read(on_, bytes);
-    }
-    if (on_.has(feature::batched_gather) && output.bytes() > listing_bytes_max) give_up(output);
-  }
-
-  /// The output gets no file, like one with too many paths.
-  static void give_up(v1::ArrayGather::Output& output) { output.set_paths(tree_paths_max + 1); }
-
-  v1::TreeListing whole_listing(int which) {
-    v1::TreeListing all = std::move(listings_[static_cast<std::size_t>(which)]);
-    const std::string prefix{collected_prefix(array_, which).view()};
-    for (const std::string& first : keys_after(on_.tables, table::array_item, prefix)) {
-      v1::TreeListing part;
-      read_message(on_.tables, table::array_item, prefix + first, part);
-      all.MergeFrom(part);
-    }
-    return all;
+    v1::TreeListing listing = require_listing(on_.tables, made->file().tree());
+    const int part = static_cast<int>(state_.next_part());
+    const int parts = listing.parts_size();
+    if (part < parts) listing = require_listing(on_.tables, listing.parts(part).file().tree());
+    folders_[state_.next_output()].add(
+        in_item_folder(std::move(listing), item_->folder, path_of(output, item_->index)));
+    return part + 1 < parts;
   }
 
   context& on_;
   std::uint64_t array_;
+  v1::Array row_;
+  name_reader names_;
   v1::ArrayGather state_;
-  std::uint32_t started_ = 0;
-  std::uint32_t first_item_ = 0;           // of this command
-  std::vector<v1::TreeListing> listings_;  // collected by this command, one for each output
+  std::vector<gathered_folder> folders_;  // one for each output
+  std::optional<ended_item> item_;        // the next one, once it has been read
 };
+
+/// Level 20 gathers in one command. An output that exceeds the limits of one tree gets no file.
+named_files gather_at_level_20(context& on, const v1::TaskStatus& status) {
+  const auto outputs = outputs_to_gather(on, status);
+  if (outputs.empty()) return {};
+  const std::uint32_t started = read_array(on.tables, status.array_id()).next();
+  const bool has_too_many = started > static_cast<std::uint32_t>(tree_paths_max);
+  std::vector<v1::TreeListing> listings(static_cast<std::size_t>(outputs.size()));
+  for (std::uint32_t index = 0; index < started && !has_too_many; ++index) {
+    const v1::TaskResult left = load_result(on, task_id{status.array_id() + index}).value_or(v1::TaskResult{});
+    for (int i = 0; i < outputs.size(); ++i) {
+      v1::TreeListing& all = listings[static_cast<std::size_t>(i)];
+      const v1::NamedFile* const made = find_by_name(left.files(), outputs[i].name());
+      if (made == nullptr || all.entries_size() > tree_paths_max) continue;
+      all.MergeFrom(in_item_folder(require_listing(on.tables, made->file().tree()), numbered_folder(index, started),
+                                   outputs[i].path()));
+    }
+  }
+  named_files files;
+  for (int i = 0; i < outputs.size(); ++i) {
+    v1::TreeListing& all = listings[static_cast<std::size_t>(i)];
+    v1::NamedFile& gathered = *files.Add();
+    gathered.set_name(outputs[i].name());
+    if (!has_too_many && normalize_listing(all, level_20_listing_bytes_max))
+      *gathered.mutable_file() = put_tree(on, all);
+  }
+  return files;
+}
 
 std::optional<error> describe_missing(const context& on, const v1::ArrayGather& state) {
   if (!state.has_missing()) return std::nullopt;
@@ -174,13 +185,13 @@ std::optional<error> describe_missing(const context& on, const v1::ArrayGather& 
 bool read_item_outputs(context& on, const v1::TaskStatus& status) {
   if (!on.has(feature::batched_gather) || !on.tables.get(table::meta, file_ledger_key)) return true;
   output_gather gather{on, status};
-  if (gather.has_read_all()) return true;
+  if (gather.is_done()) return true;
   do {
-    gather.read_next_item();
-  } while (!gather.has_read_all() && !is_budget_spent(on));
+    gather.advance();
+  } while (!gather.is_done() && !is_budget_spent(on));
   gather.store_progress();
-  if (!gather.has_read_all()) arm_timer(on, on.now, timer_kind::array_gather, status.array_id());
-  return gather.has_read_all();
+  if (!gather.is_done()) arm_timer(on, on.now, timer_kind::array_gather, status.array_id());
+  return gather.is_done();
 }
 
 std::optional<error> find_missing_output(const context& on, const v1::TaskStatus& status) {
@@ -194,16 +205,24 @@ void forget_item_outputs(context& on, std::uint64_t array) {
   const std::string prefix{gather_key(array).view()};
   for (const std::string& rest : keys_after(on.tables, table::array_item, prefix))
     on.tables.erase(table::array_item, prefix + rest);
+  release_gathered_parts(on, array);
 }
 
 void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status) {
+  if (!on.has(feature::folder_parts)) {
+    if (const named_files files = gather_at_level_20(on, status); !files.empty())
+      put_result_files(on, id, status, files);
+    return;
+  }
   // A rerun has copied the gathered outputs. After an internal error, gathering may be the rule that throws.
-  const bool is_skipped = status.reason() == v1::REASON_REUSED || status.reason() == v1::REASON_INTERNAL_ERROR;
-  if (on.has(feature::batched_gather) && is_skipped) return forget_item_outputs(on, status.array_id());
+  if (status.reason() == v1::REASON_REUSED || status.reason() == v1::REASON_INTERNAL_ERROR)
+    return forget_item_outputs(on, status.array_id());
   output_gather gather{on, status};
-  if (!gather.has_outputs()) return;
-  while (!gather.has_read_all()) gather.read_next_item();
-  put_result_files(on, id, status, gather.store_trees());
+  if (gather.state().outputs().empty()) return;
+  const std::uint64_t rows_max = on.state.undo.rows() + sudden_gather_rows_max;
+  while (!gather.is_done() && (status.state() == v1::TASK_STATE_COMPLETED || on.state.undo.rows() < rows_max))
+    gather.advance();
+  put_result_files(on, id, status, gather.take_files());
   if (const auto missing = describe_missing(on, gather.state()); missing && reason_text_of(status).empty())
     set_reason_text(status, hive_text(on, *missing));
   forget_item_outputs(on, status.array_id());

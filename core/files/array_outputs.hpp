@@ -21,9 +21,9 @@ std::optional<error> find_missing_output(const context& on, const v1::TaskStatus
 /// Discards what read_item_outputs() has read.
 void forget_item_outputs(context& on, std::uint64_t array);
 
-/// Gives an array that has ended one folder for each declared output, with 0000/, 0001/ and so on for its items. Reads
-/// the results that are still unread. An output that exceeds the limits of a tree, or that lacks an item's file, gets
-/// no file. Does not store the status.
+/// Gives an array that has ended one folder for each declared output, with a folder in it for each item. Reads the
+/// results that are still unread. An output that exceeds a limit, or that lacks an item's file, gets no file. Does not
+/// store the status.
 void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status);
 
 /// If the step runs a sub-plan, lists that plan's `outputs` in `spec`, each with its name as its path.

@@ -6,8 +6,10 @@
 
 #include "base/file_tree.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/files/lineage.hpp"
 #include "core/files/trees.hpp"
 #include "core/records/hold_rows.hpp"
+#include "core/scope/item_names.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/validation/text_rules.hpp"
@@ -72,12 +74,21 @@ bool may_free(const context& on, const std::vector<std::string>& rows, std::uint
 
 }  // namespace
 
-std::string cached_step_name(task_id id, const v1::TaskStatus& status, const v1::PlanStep& step) {
+std::string cached_step_name(const context& on, task_id id, const v1::TaskStatus& status, const v1::PlanStep& step) {
   if (!views::is_item(status)) return step.name();
-  return step.name() + "[" + std::to_string(id.value - status.array_id()) + "]";
+  const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
+  return step.name() + "[" + item_label(on.tables, status.array_id(), index) + "]";
 }
 
 std::int64_t ttl_ms_of(const v1::CachePolicy& policy) { return policy.ttl_ms() > 0 ? policy.ttl_ms() : ttl_ms_default; }
+
+std::optional<v1::CacheEntry> find_fresh_entry(const context& on, std::string_view cache_key,
+                                               const v1::CachePolicy& policy) {
+  auto entry = read_cache_entry(on.tables, cache_key);
+  if (entry && std::min(entry->expires_unix_ms(), due_after(entry->created_unix_ms(), ttl_ms_of(policy))) <= on.now)
+    entry.reset();
+  return entry;
+}
 
 void put_cache_entry(context& on, task_id id, const v1::TaskStatus& status) {
   const std::string& cache_key = status.cache().key();
@@ -86,7 +97,7 @@ void put_cache_entry(context& on, task_id id, const v1::TaskStatus& status) {
   entry.set_key(cache_key);
   entry.set_key_parts(status.cache().key_parts());
   entry.set_step_name(
-      cached_step_name(id, status, require_plan_step(on, plan_id{status.plan_id()}, status.step_index())));
+      cached_step_name(on, id, status, require_plan_step(on, plan_id{status.plan_id()}, status.step_index())));
   entry.set_task_id(id.value);
   entry.set_created_unix_ms(on.now);
   entry.set_expires_unix_ms(due_after(on.now, ttl_ms_of(require_spec_without_payload(on, id).cache())));
@@ -170,6 +181,7 @@ bool evict_cache_until(context& on, std::uint64_t bytes_max) {
 void leave_key(context& on, task_id id, const std::string& cache_key) {
   if (cache_key.empty()) return;
   on.tables.erase(table::cache, waiter_row(cache_key, id));
+  if (on.has(feature::lineage_keys)) on.tables.erase(table::cache, candidate_row(cache_key, id));
   if (read_cache_runner(on.tables, cache_key) != id.value) return;
   on.tables.erase(table::cache, cache_row_key(cache_row::runner, cache_key));
   if (has_key_with(on.tables, table::cache, cache_row_key(cache_row::waiter, cache_key)))
@@ -180,16 +192,25 @@ std::string waiter_row(std::string_view cache_key, task_id id) {
   return cache_row_key(cache_row::waiter, key{}.bytes(cache_key).u64(id.value));
 }
 
+std::string candidate_row(std::string_view cache_key, task_id id) {
+  return cache_row_key(cache_row::candidate, key{}.bytes(cache_key).u64(id.value));
+}
+
 void release_cache_key(context& on, task_id id, const v1::TaskStatus& status) {
   if (on.has(feature::released_cache_keys)) leave_key(on, id, status.cache().key());
 }
 
-void note_cached_step_ended(context& on, task_id id, const v1::TaskStatus& status) {
+void note_cached_step_ended(context& on, task_id id, v1::TaskStatus& status) {
   if (status.reason() == v1::REASON_CACHED) return;
+  v1::CacheStatus& cache = *status.mutable_cache();
   // A result that a client has set, or that an exit rule has accepted, says nothing about the work.
-  if (status.state() == v1::TASK_STATE_COMPLETED && status.reason() == v1::REASON_UNSPECIFIED)
-    put_cache_entry(on, id, status);
-  leave_key(on, id, status.cache().key());
+  const bool has_done_work = status.state() == v1::TASK_STATE_COMPLETED && status.reason() == v1::REASON_UNSPECIFIED;
+  // A worker may fetch its inputs at any time during the attempt.
+  if (has_done_work && status.has_lineage() && is_cache_key_outdated(on, id, status)) cache.set_has_changed_needs(true);
+  if (has_done_work && !cache.has_other_source() && !cache.has_changed_needs()) put_cache_entry(on, id, status);
+  leave_key(on, id, cache.key());
+  if (has_done_work && has_key_with(on.tables, table::cache, cache_row_key(cache_row::candidate, cache.key())))
+    arm_file_timer(on, on.now, file_timer::cache_waiters, cache.key());
 }
 
 }  // namespace hive::core

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -11,8 +12,11 @@ namespace hive::core {
 
 /// Keeps the result of a step that a worker has completed, in place of an entry with its key.
 void put_cache_entry(context& on, task_id id, const v1::TaskStatus& status);
+/// The entry with this key, unless it has expired or is older than the policy allows.
+std::optional<v1::CacheEntry> find_fresh_entry(const context& on, std::string_view cache_key,
+                                               const v1::CachePolicy& policy);
 /// "build", or "build[3]" for an item.
-std::string cached_step_name(task_id id, const v1::TaskStatus& status, const v1::PlanStep& step);
+std::string cached_step_name(const context& on, task_id id, const v1::TaskStatus& status, const v1::PlanStep& step);
 std::int64_t ttl_ms_of(const v1::CachePolicy& policy);
 
 v1::Outcome drop_cache_entries(context& on, const v1::DropCacheRequest& request);
@@ -22,10 +26,12 @@ void expire_cache_entry(context& on, std::string_view cache_key);
 bool evict_cache_until(context& on, std::uint64_t bytes_max);
 
 /// Stores the entry of a step that a worker has completed, and gives up its key.
-void note_cached_step_ended(context& on, task_id id, const v1::TaskStatus& status);
+void note_cached_step_ended(context& on, task_id id, v1::TaskStatus& status);
 
 /// The row of a step that waits for another with this cache key.
 std::string waiter_row(std::string_view cache_key, task_id id);
+/// The row of a step that would run with this cache key; see core/files/cache_twins.hpp.
+std::string candidate_row(std::string_view cache_key, task_id id);
 
 /// The task no longer runs with its key, or waits for it.
 void leave_key(context& on, task_id id, const std::string& cache_key);

@@ -5,24 +5,30 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "core/expr/value.hpp"
 #include "core/tables/table.hpp"
-#include "hive/v1/task.pb.h"
+#include "hive/v1/plan.pb.h"
 
+/// The cache key of plans that were submitted from rules level 21. tests/core/files/cache_key_fields_test.cpp declares
+/// for every field whether the key covers it.
 namespace hive::core {
 
-/// The key of a step or an item whose needs have ended, with its parts. `filled` is its spec after templates. The key
-/// covers the type, the payload, the required capabilities, the outputs of its needs, the item, the input files, the
-/// declared outputs and cache.version. It depends on no name of a step, id or time.
+/// The key of a step or an item, with its parts. `filled` is its spec after templates. The step, or the item's array,
+/// must have its lineage (core/files/lineage.hpp).
 v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::TaskStatus& status,
-                             const v1::TaskSpec& filled);
+                             const v1::TaskSpec& filled, const v1::PlanStep& step);
 
-/// The part of the key that stands for the outputs of a step's needs. It is the same for all items of an array.
-std::string hash_of_needs(const table_reader& tables, task_id id, const v1::TaskStatus& status);
-/// cache_key_of() for a caller that has that part already.
-v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::TaskStatus& status,
-                             const v1::TaskSpec& filled, std::string_view needs_hash);
-
-/// The names of the parts in which two keys differ.
+/// The names of the parts in which two keys differ. Empty if one is of level 20 and the other is not.
 std::vector<std::string> differing_parts(std::string_view key_parts, std::string_view other);
+
+/// The item as it counts for a key: without the attempts of earlier items, and optionally without its position prefix.
+std::string item_for_key(const expr::value& item, const v1::Lineage& array, bool keeps_prefix);
+
+/// A digest of the outcomes of the earlier items that an item gets through `items_of`.
+std::string digest_of_earlier_items(const table_reader& tables, task_id id, const v1::TaskStatus& item,
+                                    bool is_side_effects_only);
+
+/// Whether the text has the name, other than as the start of a longer name.
+bool mentions_name(std::string_view text, std::string_view name);
 
 }  // namespace hive::core

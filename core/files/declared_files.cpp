@@ -14,6 +14,7 @@ result<v1::FileRef> find_declared_file(const context& on, const std::string& has
   v1::FileRef file;
   file.set_tree(hash);
   file.set_bytes(tree->bytes());
+  file.set_has_parts(tree->has_parts());
   return file;
 }
 

@@ -52,9 +52,16 @@ v1::Outcome apply_change_files(context& on, const v1::ChangeFiles& command) {
 
 std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spec, const field_path& path) {
   if (!on.has_level_20()) return std::nullopt;
+  if (!spec.fan_out().items_of().empty())
+    return invalid(path + "fan_out.items_of", "only the steps of a plan can take the items of another step");
   if (spec.has_cache()) return invalid(path + "cache", "only the steps of a plan can have a cache");
   for (int i = 0; i < spec.files_size(); ++i) {
     if (auto failure = check_whole_file(on, spec.files(i), path + "files" + index_path(i))) return failure;
+  }
+  for (int i = 0; on.has(feature::output_patterns) && i < spec.outputs_size(); ++i) {
+    if (!spec.outputs(i).path_template().empty())
+      return invalid(path + "outputs" + index_path(i) + ".path_template",
+                     "only the steps of a plan can have a template");
   }
   for (int i = 0; i < spec.input_files_size(); ++i) {
     const std::string field = path + "input_files" + index_path(i);

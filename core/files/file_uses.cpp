@@ -89,13 +89,17 @@ void put_result_files(context& on, task_id id, v1::TaskStatus& status,
     hold_tree(on, owner, hash);
     // Later steps get these references in the array's results, and may read what their plan holds.
     if (is_item_of_step && one.name().empty()) hold_tree(on, task_owner(task_id{status.plan_id()}), hash);
-    auto tree = read_tree(on.tables, hash);
-    if (!tree || !tree->made_by().empty()) continue;
-    tree->set_made_by(to_string(id));
-    if (const auto step = views::read_step(on.tables, status.plan_id(), status.step_index()))
-      tree->set_made_by(step->name() + " (" + to_string(id) + ")");
-    put_message(on, table::file_tree, hash, *tree);
+    note_maker(on, id, status, hash);
   }
+}
+
+void note_maker(context& on, task_id id, const v1::TaskStatus& status, const std::string& hash) {
+  auto tree = read_tree(on.tables, hash);
+  if (!tree || !tree->made_by().empty()) return;
+  tree->set_made_by(to_string(id));
+  if (const auto step = views::read_step(on.tables, status.plan_id(), status.step_index()))
+    tree->set_made_by(step->name() + " (" + to_string(id) + ")");
+  put_message(on, table::file_tree, hash, *tree);
 }
 
 }  // namespace hive::core

@@ -42,4 +42,7 @@ void release_task_files(context& on, task_id id, const v1::TaskStatus& status);
 void put_result_files(context& on, task_id id, v1::TaskStatus& status,
                       const google::protobuf::RepeatedPtrField<v1::NamedFile>& files);
 
+/// Records that the task has made the tree, unless another one made it first.
+void note_maker(context& on, task_id id, const v1::TaskStatus& status, const std::string& hash);
+
 }  // namespace hive::core

@@ -8,7 +8,9 @@
 #include "core/expr/text_template.hpp"
 #include "core/files/declared_files.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/files/output_paths.hpp"
 #include "core/files/trees.hpp"
+#include "core/records/folder_items.hpp"
 #include "core/validation/file_fields.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -40,6 +42,9 @@ result<void> fill_files(const context& on, expr::scope& names, expr::budget& cos
     if (!file) return file.failure();
     *input.mutable_file() = *std::move(file);
   }
+  if (on.has(feature::output_patterns)) {
+    if (auto filled = fill_output_paths(names, cost, spec); !filled) return filled;
+  }
   // The list only has to send the step to a worker that supports files: the plan holds whatever is beyond its limit.
   for (const std::string& hash : trees_named_in(spec.payload())) {
     if (spec.files_size() == spec_files_max) break;
@@ -49,8 +54,21 @@ result<void> fill_files(const context& on, expr::scope& names, expr::budget& cos
     v1::FileRef& file = *spec.add_files();
     file.set_tree(hash);
     file.set_bytes(tree->bytes());
+    file.set_has_parts(tree->has_parts());
   }
   return {};
+}
+
+bool has_input_with_parts(const context& on, expr::scope& names, const v1::TaskSpec& spec) {
+  if (!on.has(feature::folder_parts)) return false;
+  expr::budget cost;
+  return std::any_of(spec.input_files().begin(), spec.input_files().end(), [&](const v1::FileInput& input) {
+    const auto source = expr::text_template::parse(input.source());
+    const auto value = source ? source->evaluate(names, cost) : result<expr::value>{source.failure()};
+    if (!value) return false;
+    const auto file = find_file(on, *value, {});
+    return file && file->has_parts();
+  });
 }
 
 result<void> list_files_as_items(context& on, plan_id plan, std::string& items) {
@@ -61,6 +79,7 @@ result<void> list_files_as_items(context& on, plan_id plan, std::string& items) 
   const auto folder = find_file(on, *reference, "foreach");
   if (!folder) return folder.failure();
   v1::TreeListing listing = require_listing(on.tables, folder->tree());
+  if (auto whole = read_parts_for_items(on.tables, listing); !whole) return whole;
   expr::list values;
   for (v1::TreeEntry& entry : *listing.mutable_entries()) {
     if (entry.kind() != v1::TreeEntry::FILE) continue;

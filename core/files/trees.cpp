@@ -45,14 +45,20 @@ class piece_edit {
   v1::FileLedger ledger_;
 };
 
+/// One more or one fewer of the tree's pieces or parts is missing.
+void count_missing(context& on, const std::string& hash, bool is_missing) {
+  auto tree = read_tree(on.tables, hash);
+  if (!tree) throw broken_invariant{"a piece is used by tree " + hash + ", which does not exist"};
+  tree->set_pieces_missing(is_missing ? tree->pieces_missing() + 1 : one_less(on, tree->pieces_missing()));
+  put_message(on, table::file_tree, hash, *tree);
+  if (is_missing) drop_entries_with_tree(on, hash);
+  if (tree->pieces_missing() != (is_missing ? 1U : 0U)) return;
+  for (const std::string& folder : folders_with_part(on.tables, hash)) count_missing(on, folder, is_missing);
+}
+
 void count_missing_piece(context& on, std::string_view piece, bool is_missing) {
-  for (const std::string& hash : keys_after(on.tables, table::file_piece_use, piece)) {
-    auto tree = read_tree(on.tables, hash);
-    if (!tree) throw broken_invariant{"a piece is used by tree " + hash + ", which does not exist"};
-    tree->set_pieces_missing(is_missing ? tree->pieces_missing() + 1 : one_less(on, tree->pieces_missing()));
-    put_message(on, table::file_tree, hash, *tree);
-    if (is_missing) drop_entries_with_tree(on, hash);
-  }
+  for (const std::string& hash : keys_after(on.tables, table::file_piece_use, piece))
+    count_missing(on, hash, is_missing);
 }
 
 std::optional<error> check_pieces_stored(const context& on, const v1::TreeListing& listing) {
@@ -76,6 +82,12 @@ bool write_tree(context& on, const v1::FileRef& file, const v1::TreeListing& lis
   if (on.tables.get(table::file_tree, file.tree())) return false;
   v1::TreeRecord record;
   record.set_bytes(file.bytes());
+  record.set_has_parts(file.has_parts());
+  for (const v1::TreePart& part : listing.parts()) {
+    const auto tree = read_tree(on.tables, part.file().tree());
+    if (!tree) throw broken_invariant{"part " + part.file().tree() + " has no record"};
+    if (tree->pieces_missing() != 0) record.set_pieces_missing(record.pieces_missing() + 1);
+  }
   for (const auto& [hash, bytes] : pieces_of(listing)) {
     const auto piece = read_piece(on.tables, hash);
     if (!piece) throw broken_invariant{"piece " + hash + " has no record"};
@@ -111,7 +123,10 @@ void collect_tree(context& on, std::string_view tree) {
   if (!record || record->held_until_unix_ms() > on.now || has_key_with(on.tables, table::file_tree_use, tree)) return;
   if (are_holds_incomplete(on.tables)) return;
   piece_edit edit{on};
-  for (const auto& [hash, bytes] : pieces_of(require_listing(on.tables, tree))) {
+  const v1::TreeListing listing = require_listing(on.tables, tree);
+  // Paths without pieces of their own write no rows, yet one tick must not read all parts of a large folder.
+  for (int i = 1; i < listing.entries_size() && on.has(feature::folder_parts); ++i) on.state.undo.count_row();
+  for (const auto& [hash, bytes] : pieces_of(listing)) {
     on.tables.erase(table::file_piece_use, joined(hash, tree));
     edit.collect(hash);
   }

@@ -74,9 +74,10 @@ error child_refusal(const context& on, const v1::JournalEntry& call, const std::
 std::optional<error> check_not_replaced(const context& on, task_id id, const v1::TaskStatus& status) {
   const v1::ParentLink& link = status.parent();
   if (const task_id other{read_replacement(on.tables, id.value, status)}; other.is_set()) {
-    const std::string what = other.value == link.task_id()
-                                 ? "a retry of its parent " + to_string(other) + " has replaced " + to_string(id)
-                                 : "the task was rerun as " + to_string(other);
+    const std::string what =
+        other.value == link.task_id()
+            ? "a retry of its parent " + to_string(other) + " has replaced " + to_string(id)
+            : (status.is_plan_parent() ? "the plan was rerun as " : "the task was rerun as ") + to_string(other);
     return retry_refusal(what + ", so its work could be done twice: continue with " + to_string(other));
   }
   const auto parent = link.name().empty() ? std::nullopt : load_status(on, task_id{link.task_id()});

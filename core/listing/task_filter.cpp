@@ -104,6 +104,7 @@ bool task_filter::passes(std::uint64_t id, const v1::TaskStatus& status, const v
   if (status.plan_id() == 0 && !is_item(status)) return false;
   v1::Task task;
   describe_part(tables_, id, status, task);
+  if (contains_text(task.item_name(), request_.title_contains())) return true;
   const std::string& name = task.step_name().empty() ? spec.title() : task.step_name();
   return contains_text(is_item(status) ? name + " " + task.item() : name, request_.title_contains());
 }

@@ -1,6 +1,7 @@
 // Every kind of command, in one table: the rule that applies it, the level that knows it, whether it needs room, and
 // what it is about.
 #include "core/machine/commands.hpp"
+#include "base/level_21_fields.hpp"
 
 #include <algorithm>
 #include <array>
@@ -284,6 +285,7 @@ bool needs_room(const v1::Command& command) {
 }
 
 std::uint32_t level_of(const v1::Command& command) {
+  if (!find_level_21_field(command).empty()) return first_level_of(feature::worker_features);
   const auto* kind = find_kind(command);
   const std::uint32_t level = kind == nullptr ? rules_level_min : kind->level(command);
   if (level < level_20 && (needs_level_20(command) || uses_sub_plans(command))) return level_20;

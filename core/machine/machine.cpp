@@ -5,12 +5,13 @@
 #include <new>
 #include <span>
 
+#include "base/argument_limits.hpp"
+#include "base/syntax_scope.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/admission/placement_view.hpp"
 #include "core/admission/worker_matching.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
 #include "core/files/holding_transaction.hpp"
 #include "core/machine/commands.hpp"
 #include "core/machine/event_writer.hpp"
@@ -157,7 +158,8 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   content_hash digest = meta.digest != 0 ? content_hash{meta.digest} : content_hash{};
   if (command.has_tick()) state_->events.flush(tables);  // retention reads the events
   noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, has_level_20);
-  const expr::strict_quote_scope quotes{!has_feature(meta.rules_level, feature::quote_by_value)};
+  const level_20_syntax_scope syntax{!has_feature(meta.rules_level, feature::newer_syntax)};
+  const large_arguments_scope argument_limit{has_feature(meta.rules_level, feature::large_arguments)};
   const wording_scope wording{!has_level_20};
   const std::int64_t now = std::max(command.time_unix_ms(), state_->meta.applied_time);
   holding_transaction holding{{*state_, noted, out, now, command.by()}};

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/records/argument_rows.hpp"
 #include "core/records/record_reader.hpp"
 
 namespace hive::core {
@@ -40,6 +41,7 @@ std::optional<v1::PreparedPlan> read_document_part(const table_reader& tables, s
 v1::PlanDocuments read_documents(const table_reader& tables, std::uint64_t root) {
   v1::PlanDocuments documents;
   scan_prefix(tables, table::plan_document, key{}.u64(root), [&](std::string_view at, std::string_view value) {
+    if (read_u32(at, 8) == arguments_document) return;
     const v1::PreparedPlan row = views::parse_record<v1::PreparedPlan>(table::plan_document, value).value();
     if (read_u32(at, 8) == 0) {
       *documents.mutable_head() = row.head();

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/argument_limits.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/plan_validator.hpp"
@@ -22,6 +23,7 @@ class parameter_scope : public expr::scope {
 
   result<found> find(std::span<const std::string> path, expr::budget& cost) override {
     if (path.front() != "params") return error{errc::invalid_argument, "only params can choose a definition", {}};
+    if (are_large_arguments(arguments_.size())) cost.widen();
     auto parsed = expr::read_json(arguments_.empty() ? "{}" : arguments_, cost);
     if (!parsed) return parsed.failure();
     return found{*std::move(parsed), 1};

@@ -2,16 +2,17 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "base/text.hpp"
 #include "core/expr/process_template.hpp"
-#include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
+#include "core/plan_validation/strict_refusal.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
-
-constexpr std::size_t code_warnings_max = 10;
 
 /// Whether someone other than the plan's author can choose its text.
 bool is_foreign_text(const std::vector<std::string>& path, const v1::PlanStepSpec& step, const v1::PlanDocument& head,
@@ -24,23 +25,51 @@ bool is_foreign_text(const std::vector<std::string>& path, const v1::PlanStepSpe
              core::type_of(one) != v1::PlanParameter::TYPE_NUMBER;
     });
   }
-  if (path.front() == "item") return step.task().fan_out().SerializeAsString().find("${{") != std::string::npos;
+  if (path.front() == "item" || path.front() == "item_name") {
+    v1::FanOut items = step.task().fan_out();
+    items.clear_name_by();
+    return !items.items_of().empty() || items.SerializeAsString().find("${{") != std::string::npos;
+  }
   return path.front() != "steps" || path.size() != 3 || (path[2] != "state" && path[2] != "reason");
 }
 
-std::optional<std::string> find_code_warning(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
-                                             const expr::type_lookup& types) {
-  if (!step.has_templates() || step.task().type() != "process") return std::nullopt;
-  const auto risks = expr::check_process_template(step.task().payload());
-  if (!risks) return std::nullopt;
-  for (const expr::code_risk& risk : *risks) {
+bool is_file_name(const std::vector<std::string>& path) {
+  return path.front() == "item_name" || (path.front() == "item" && path.back() == "path");
+}
+
+bool has_integer_items(const v1::FanOut& items) {
+  if (items.range_digits() != 0 || !items.number_spellings().empty() || !items.include().empty()) return false;
+  return items.has_range_first() ||
+         (items.items().starts_with('[') && items.items().find_first_not_of("-0123456789, ]", 1) == std::string::npos);
+}
+
+result<std::vector<expr::code_risk>> find_code_risks(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
+                                                     const expr::type_lookup& types) {
+  if (!step.has_templates() || step.task().type() != "process") return std::vector<expr::code_risk>{};
+  if (!head.is_strict()) return expr::check_process_template(step.task().payload());
+  const bool has_integers = has_integer_items(step.task().fan_out());
+  return expr::check_strict_process_template(step.task().payload(), [&](const std::vector<std::string>& path) {
+    return has_integers && path.size() == 1 && path.front() == "item" ? expr::value{0} : types(path);
+  });
+}
+
+std::string describe_risk(const expr::code_risk& risk, const std::string& name) {
+  if (risk.is_only_expanded) {
+    return "the shell would expand a name such as Q1$2024.txt in " + name +
+           "; set 'strict: true', or write ${{ quote(" + name + ") }} outside of quotes";
+  }
+  const std::string problem = risk.program.empty()
+                                  ? name + " chooses the program that runs; limit it with enum"
+                                  : risk.program + " would run any code in " + name + "; pass it through env";
+  return problem + ", or mark it as code with raw()";
+}
+
+std::optional<error> find_foreign_text(const std::vector<expr::code_risk>& risks, const v1::PlanStepSpec& step,
+                                       const v1::PlanDocument& head, const expr::type_lookup& types) {
+  for (const expr::code_risk& risk : risks) {
     for (const auto& path : risk.references) {
-      if (!is_foreign_text(path, step, head, types)) continue;
-      const std::string name = join(path, ".");
-      const std::string problem = risk.program.empty()
-                                      ? name + " chooses the program that runs; limit it with enum"
-                                      : risk.program + " would run any code in " + name + "; pass it through env";
-      return "step " + step.name() + ": " + problem + ", or mark it as code with raw()";
+      if ((!risk.is_only_expanded || is_file_name(path)) && is_foreign_text(path, step, head, types))
+        return error{errc::invalid_argument, describe_risk(risk, join(path, ".")), "task.payload"};
     }
   }
   return std::nullopt;
@@ -48,14 +77,22 @@ std::optional<std::string> find_code_warning(const v1::PlanStepSpec& step, const
 
 }  // namespace
 
-std::vector<std::string> find_code_warnings(const v1::PlanDocument& head, std::size_t step_count,
-                                            const std::function<const v1::PlanStepSpec&(std::size_t)>& step_at) {
-  std::vector<std::string> warnings;
-  const expr::type_lookup types = types_of_names(head);
-  for (std::size_t i = 0; i < step_count && warnings.size() < code_warnings_max; ++i) {
-    if (const auto line = find_code_warning(step_at(i), head, types)) warnings.push_back(*line);
-  }
-  return warnings;
+std::optional<error> find_code_warning(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
+                                       const expr::type_lookup& types) {
+  auto risks = find_code_risks(step, head, types);
+  if (!risks) return std::nullopt;
+  std::stable_partition(risks->begin(), risks->end(), [](const expr::code_risk& one) { return !one.is_only_expanded; });
+  return find_foreign_text(*risks, step, head, types);
+}
+
+result<void> check_strict_code(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
+                               const expr::type_lookup& types) {
+  auto risks = find_code_risks(step, head, types);
+  if (!risks) return invalid("task.payload", risks.failure().message);
+  // A value that names the program is still one literal word.
+  std::erase_if(*risks, [](const expr::code_risk& one) { return one.program.empty(); });
+  const auto found = find_foreign_text(*risks, step, head, types);
+  return found ? strict_refusal(found->message, found->field) : result<void>{};
 }
 
 }  // namespace hive::core

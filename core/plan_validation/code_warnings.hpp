@@ -1,17 +1,21 @@
 #pragma once
 
-#include <cstddef>
-#include <functional>
-#include <string>
-#include <vector>
+#include <optional>
 
+#include "base/result.hpp"
+#include "core/expr/expression.hpp"
 #include "hive/v1/plan.pb.h"
 
 namespace hive::core {
 
-/// Finds steps in which text that the plan's author does not control can become code, although hive escapes values for
-/// the shell. Returns one line for each of the first ten. A step from `step_at` must stay valid until the next call.
-std::vector<std::string> find_code_warnings(const v1::PlanDocument& head, std::size_t step_count,
-                                            const std::function<const v1::PlanStepSpec&(std::size_t)>& step_at);
+/// Finds text that the plan's author does not control and that can become code, although hive escapes values for the
+/// shell. Also finds a file's name that the shell would expand. `types` are those of types_of_names().
+std::optional<error> find_code_warning(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
+                                       const expr::type_lookup& types);
+
+/// Refuses a step of a strict plan if a value in its shell code cannot be kept literal, or if another interpreter would
+/// run text that the author does not control.
+result<void> check_strict_code(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
+                               const expr::type_lookup& types);
 
 }  // namespace hive::core

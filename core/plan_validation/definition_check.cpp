@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/argument_limits.hpp"
 #include "core/expr/json.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -33,6 +34,7 @@ void set_call_arguments(const v1::DefinitionCall& call, v1::PlanDocument& docume
     // The spelling of a default does not apply to the value that replaces it. resolve_arguments() reports bad JSON.
     expr::budget cost;
     cost.work_left = call.arguments().size();
+    if (are_large_arguments(call.arguments().size())) cost.widen();
     if (const auto given = expr::read_json(call.arguments(), cost); given && given->is_map()) {
       const auto is_replaced = [&](const v1::Label& one) { return given->as_map().contains(one.key()); };
       spellings.erase(std::remove_if(spellings.begin(), spellings.end(), is_replaced), spellings.end());

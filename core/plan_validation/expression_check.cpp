@@ -12,6 +12,7 @@
 #include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/expression_names.hpp"
+#include "core/plan_validation/item_naming.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/validation/file_fields.hpp"
@@ -110,16 +111,36 @@ class expression_checker {
     own_names_ = {};
     if (auto checked = check_expression(step.condition(), &at, "condition"); !checked) return checked;
     const auto name = [this](const auto& names) { own_names_.insert(own_names_.end(), names.begin(), names.end()); };
+    if (auto checked = check_item_keys(step); !checked) return within("task.fan_out.", checked.failure());
     name(attempt_names);
-    if (step.task().has_fan_out()) name(item_names);
+    add_item_names(step.task());
     if (auto checked = check_expression(step.repeat().until(), &at, "repeat.until"); !checked) return checked;
     if (auto checked = check_expression(step.retry_condition(), &at, "retry_condition"); !checked) return checked;
     own_names_ = {};
     if (auto checked = check_fan_out(step.task().fan_out(), at, "task.fan_out."); !checked) return checked;
-    if (step.task().has_fan_out()) name(item_names);
+    add_item_names(step.task());
     if (auto checked = check_expression(step.failure_condition(), &at, "failure_condition"); !checked) return checked;
     if (step.has_repeat()) name(round_names);
     return check_fields(step, at);
+  }
+
+  result<void> check_item_keys(const v1::PlanStepSpec& step) const {
+    for (const std::string& name : step.task().fan_out().items_of()) {
+      const auto found = graph_.index.positions.find(name);
+      if (found == graph_.index.positions.end() ||
+          std::find(step.needs().begin(), step.needs().end(), name) == step.needs().end())
+        return invalid("items_of", "the step takes the items of " + in_quotes(name) + ": add it to needs");
+      if (!graph_.index.has_items[found->second])
+        return invalid("items_of", "step " + in_quotes(name) + " has no items; use foreach to go through its output");
+    }
+    return check_item_names(step, graph_.steps.head());
+  }
+
+  void add_item_names(const v1::TaskSpec& task) {
+    if (!task.has_fan_out()) return;
+    own_names_.insert(own_names_.end(), item_names.begin(), item_names.end());
+    sources_.assign(task.fan_out().items_of().begin(), task.fan_out().items_of().end());
+    if (!task.fan_out().name_by().empty() || !sources_.empty()) own_names_.emplace_back("item_name");
   }
 
   result<void> check_fields(const v1::PlanStepSpec& step, position at) {
@@ -134,6 +155,7 @@ class expression_checker {
       const std::string path = "task.input_files" + index_path(i) + ".source";
       if (auto checked = check_text(step.task().input_files(i).source(), check, path); !checked) return checked;
     }
+    if (auto checked = check_output_templates(step.task(), check); !checked) return checked;
     if (auto checked = check_requirements(step.task(), check, "task."); !checked) return checked;
     const bool is_json =
         step.task().content_type().empty() || step.task().content_type().find("json") != std::string::npos;
@@ -141,9 +163,24 @@ class expression_checker {
     const std::string payload = secrets_.empty() ? step.task().payload() : without_variables(step);
     const auto checked = expr::check_json_template(payload, check, types_);
     if (!checked) return invalid("task.payload", checked.failure().message);
-    if (step.task().type() != "process") return {};
+    if (step.task().type() != "process" || graph_.steps.head().is_strict()) return {};  // see strict_rules.hpp
     const auto risks = expr::check_process_template(step.task().payload());
     return risks ? result<void>{} : invalid("task.payload", risks.failure().message);
+  }
+
+  result<void> check_output_templates(const v1::TaskSpec& task, const expr::reference_check& check) {
+    for (int i = 0; i < task.outputs_size(); ++i) {
+      const std::string& text = task.outputs(i).path_template();
+      if (text.empty()) continue;
+      const std::string field = "task.outputs" + index_path(i) + ".path_template";
+      if (auto checked = check_text(text, check, field); !checked) return checked;
+      // The text around the expressions may be wrong whatever their values are.
+      const auto parsed = expr::text_template::parse(text);
+      std::string shape;
+      for (const auto& part : parsed->parts()) shape += part.text + (part.embedded.empty() ? "" : "${{ }}");
+      if (auto checked = normalize_output_path(shape, task.outputs(i).is_glob(), field); !checked) return checked;
+    }
+    return {};
   }
 
   result<void> check_text(const std::string& text, const expr::reference_check& check, const std::string& path) {
@@ -268,14 +305,27 @@ class expression_checker {
       return followed_too_much_ ? "the step refers to '" + name + "': add it to needs"
                                 : "the step refers to '" + name + "' but does not depend on it: add it to needs";
     }
+    if (reference.size() < 3 || reference[2] != "item" || !graph_.index.has_items[found->second])
+      return result_fault(reference, found->second, /*is_item=*/false);
+    if (std::ranges::count(own_names_, "item") == 0 || std::ranges::count(sources_, name) == 0)
+      return "only the items of a step with '" + name + "' in items_of can read steps." + name + ".item";
+    if (reference.size() == 3)
+      return "steps." + name + ".item needs a field, such as files; the item's record is `item`";
+    std::vector<std::string> as_step = reference;
+    as_step.erase(as_step.begin() + 2);
+    return result_fault(as_step, found->second, /*is_item=*/true);
+  }
+
+  /// `reference` is steps.NAME and what follows it, for the step at `at` or for one of its items.
+  std::string result_fault(const std::vector<std::string>& reference, position at, bool is_item) const {
     if (reference.size() > 3 && reference[2] == "output") return "output is a string; use json to read its fields";
     if (reference.size() > 2 && reference[2] == "files") {
-      if (graph_.index.has_sub_plan[found->second]) return {};  // a definition is looked up later
-      const auto outputs = graph_.index.outputs.find(found->second);
+      if (graph_.index.has_sub_plan[at]) return {};  // a definition is looked up later
+      const auto outputs = graph_.index.outputs.find(at);
       return output_fault(reference, outputs == graph_.index.outputs.end() ? nullptr : &outputs->second);
     }
-    const bool is_array = graph_.index.has_items[found->second];
-    return field_fault(reference, 2, fields_of_step(is_array), "steps." + name);
+    const bool is_array = graph_.index.has_items[at] && !is_item;
+    return field_fault(reference, 2, fields_of_step(is_array), "steps." + reference[1] + (is_item ? ".item" : ""));
   }
 
   bool may_name(position step, position other) {
@@ -296,6 +346,7 @@ class expression_checker {
   ancestry ancestry_;
   expr::type_lookup types_;
   std::vector<std::string_view> own_names_;  // of the step itself, where it has some
+  std::vector<std::string> sources_;         // its items_of, while own_names_ has "item"
   bool followed_too_much_ = false;
   std::set<std::string> secrets_;  // names of parameters
 };

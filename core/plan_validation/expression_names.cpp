@@ -38,6 +38,7 @@ expr::type_lookup types_of_names(const v1::PlanDocument& head) {
                                                          {"count", 0},
                                                          {"round", 0},
                                                          {"item_index", 0},
+                                                         {"item_name", ""},
                                                          {"failed_count", 0},
                                                          {"started_ms", 0},
                                                          {"now_ms", 0},
@@ -49,7 +50,10 @@ expr::type_lookup types_of_names(const v1::PlanDocument& head) {
   for (const auto& parameter : head.parameters()) parameters[parameter.name()] = type_of_parameter(parameter);
   return [parameters = std::move(parameters)](const std::vector<std::string>& path) {
     const std::string& root = path.front();
-    const std::size_t parts = root == "steps" ? 3 : root == "params" || root == "plan" || root == "last" ? 2 : 1;
+    const std::size_t step_parts = path.size() > 2 && path[2] == "item" ? 4 : 3;
+    const std::size_t parts = root == "steps"                                        ? step_parts
+                              : root == "params" || root == "plan" || root == "last" ? 2
+                                                                                     : 1;
     const auto& known = root == "params" ? parameters : fields;
     const auto found = known.find(path.back());
     return path.size() == parts && found != known.end() ? found->second : expr::value{};

@@ -47,7 +47,8 @@ result<expr::list> read_verbatim(std::string_view json, item_fields& from) {
                     : text.front() == '"' ? expr::value{json_string_value(text)}
                                           : expr::value::verbatim(compact_json(text)));
     bytes += items.back().bytes();
-    if (!from.cost.has_room(bytes)) return error{errc::resource_exhausted, expr::out_of_room().message, "items"};
+    if (!from.cost.has_room(bytes))
+      return error{errc::resource_exhausted, expr::out_of_room(from.cost).message, "items"};
     at = skip_json_space(json, at);
     if (json[at] == ',') ++at;
   }
@@ -140,7 +141,7 @@ result<expr::list> combine(const std::vector<axis>& axes, const expr::list& excl
     });
     if (!is_excluded) {
       bytes += item.bytes();
-      if (!cost.has_room(bytes)) return expr::out_of_room();
+      if (!cost.has_room(bytes)) return expr::out_of_room(cost);
       items.push_back(item);
     }
     std::size_t turned = axes.size();
@@ -180,10 +181,17 @@ result<expr::list> list_values(const v1::FanOut& made, item_fields& from) {
 
 }  // namespace
 
+expr::value range_item(std::int64_t number, std::uint32_t digits) {
+  if (digits == 0 || number < 0) return number;
+  const std::string text = std::to_string(number);
+  return text.size() < digits ? expr::value::spelled(number, std::string(digits - text.size(), '0') + text) : number;
+}
+
 result<item_values> list_items(const v1::FanOut& made, expr::budget& cost, array_owner owner) {
   item_values items;
   if (made.has_range_first()) {
     items.range_first = made.range_first();
+    items.range_digits = made.range_digits();
     items.count = static_cast<std::uint32_t>(made.range_last() - made.range_first() + 1);
     return items;
   }

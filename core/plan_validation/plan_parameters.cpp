@@ -7,11 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/nearest_name.hpp"
+#include "core/expr/counts.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/regex/regex.hpp"
 #include "core/expr/spelling.hpp"
+#include "core/plan_validation/parameter_columns.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -20,14 +23,14 @@ namespace {
 
 constexpr int parameters_max = 1'000;
 constexpr std::size_t secret_name_bytes_max = 128;
-constexpr std::size_t arguments_bytes_max = 64 << 10;  // they are read with the plan, at each step of it
-constexpr std::uint64_t work_max = 10'000'000;         // of all values together
+constexpr std::uint64_t work_max = 10'000'000;  // of all values together
 
 using type = v1::PlanParameter;
 
 expr::budget value_budget() {
   expr::budget cost;
   cost.work_left = work_max;
+  if (large_arguments_scope::is_allowed()) cost.widen();
   return cost;
 }
 
@@ -103,7 +106,7 @@ result<void> check_value(const checked_parameter& parameter, const expr::value& 
   if (is_secret_reference(value))
     return invalid(
         path, "an object whose only key is 'secret' is reserved for secrets: declare the parameter with secret: true");
-  const type::Type is = type_of_value(value);
+  const type::Type is = type_of_value(parameter.wanted == type::TYPE_INTEGER ? expr::as_count(value) : value);
   const bool is_number = is == type::TYPE_INTEGER || is == type::TYPE_NUMBER;
   const bool fits = parameter.wanted == type::TYPE_UNSPECIFIED || is == parameter.wanted ||
                     (parameter.wanted == type::TYPE_NUMBER && is_number);
@@ -126,6 +129,7 @@ result<void> check_value(const checked_parameter& parameter, const expr::value& 
   if (is_number && says.has_maximum() && as_number(value) > says.maximum()) {
     return invalid(path, "must be at most " + expr::write_json(says.maximum()));
   }
+  if (!says.columns().empty() && value.is_list()) return check_records(says, value.as_list(), path);
   if (!parameter.pattern || !value.is_string()) return {};
   const auto matches = parameter.pattern->matches(value.as_string(), cost);
   if (!matches) return invalid(path, "cannot be matched with its pattern: " + matches.failure().message);
@@ -142,7 +146,8 @@ result<void> check_rules(const v1::PlanParameter& says, type::Type wanted, const
   if (says.has_minimum() && !is_number) return refuse(".minimum", "numbers");
   if (says.has_maximum() && !is_number) return refuse(".maximum", "numbers");
   if (!says.pattern().empty() && wanted != type::TYPE_STRING) return refuse(".pattern", "strings");
-  return {};
+  if (!says.columns().empty() && wanted != type::TYPE_LIST) return refuse(".columns", "lists");
+  return check_columns(says, path + ".columns");
 }
 
 result<checked_parameter> check_parameter(const v1::PlanParameter& says, int i, const core_limits& limits,
@@ -151,7 +156,7 @@ result<checked_parameter> check_parameter(const v1::PlanParameter& says, int i, 
   if (auto named = check_name(says.name(), limits.name_bytes_max, path + ".name"); !named) return named.failure();
   if (!type::Type_IsValid(says.type())) return invalid(path + ".type", "unknown value");
   const bool has_rules = !says.allowed_values().empty() || !says.pattern().empty() || says.has_minimum() ||
-                         says.has_maximum() ||
+                         says.has_maximum() || !says.columns().empty() ||
                          (says.type() != type::TYPE_UNSPECIFIED && says.type() != type::TYPE_STRING);
   if (says.is_secret() && has_rules)
     return invalid(path + ".is_secret", "a secret must be a plain string, without allowed values or a pattern");
@@ -177,7 +182,18 @@ result<checked_parameter> check_parameter(const v1::PlanParameter& says, int i, 
   return parameter;
 }
 
+result<void> check_arguments_size(std::size_t bytes) {
+  const std::size_t bytes_max =
+      large_arguments_scope::is_allowed() ? plan_arguments_bytes_max : inline_arguments_bytes_max;
+  if (bytes <= bytes_max) return {};
+  return invalid("arguments", "are " + std::to_string(bytes) + " bytes in total; at most " + std::to_string(bytes_max) +
+                                  " are allowed");
+}
+
 result<expr::map> read_given(const v1::PlanDocument& document, expr::budget& cost) {
+  if (const std::size_t bytes = document.arguments().size(); are_large_arguments(bytes)) {
+    if (auto fits = check_arguments_size(bytes); !fits) return fits.failure();
+  }
   const auto given = read_value(document.arguments(), "arguments", cost);
   if (!given) return given.failure();
   if (!*given) return expr::map{};
@@ -199,7 +215,7 @@ result<void> check_spellings(const v1::PlanDocument& document) {
   std::size_t bytes = 0;
   for (const v1::Label& spelling : document.number_spellings()) {
     bytes += spelling.ByteSizeLong();
-    if (bytes > arguments_bytes_max) return invalid("number_spellings", "are larger than 64 KiB in total");
+    if (bytes > inline_arguments_bytes_max) return invalid("number_spellings", "are larger than 64 KiB in total");
     if (!expr::read_number(spelling.value()))
       return invalid("number_spellings", in_quotes(spelling.value()) + " is not a number");
     if (!has_second_edition())
@@ -212,6 +228,7 @@ result<void> check_spellings(const v1::PlanDocument& document) {
 /// As expressions see it. A number is a double however it was written, so that the same arithmetic works with each of
 /// its values. A secret is a map, which its worker knows how to read (apps/executor).
 expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& given, plan_arguments& resolved) {
+  if (given.is_double() && type_of(parameter) == type::TYPE_INTEGER) return expr::as_count(given);
   if (given.is_int() && stated_type(parameter) == type::TYPE_NUMBER) {
     if (!has_second_edition()) return as_number(given);
     // The JSON says 3.0, but the number was written 3. An earlier spelling of the same number wins.
@@ -220,6 +237,7 @@ expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& g
     spelling.set_value(expr::to_text(given));
     return as_number(given);
   }
+  if (!parameter.columns().empty() && given.is_list()) return complete_records(parameter, given.as_list());
   if (!parameter.is_secret() || given.is_null()) return given;
   return expr::map{{"secret", given}};
 }
@@ -228,6 +246,7 @@ expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& g
 
 v1::PlanParameter::Type stated_type(const v1::PlanParameter& parameter) {
   if (parameter.type() != type::TYPE_UNSPECIFIED) return parameter.type();
+  if (!parameter.columns().empty()) return type::TYPE_LIST;
   expr::budget cost = value_budget();
   const auto fallback = expr::read_json(parameter.default_value(), cost);
   if (fallback && !fallback->is_null()) return type_of_value(*fallback);
@@ -295,29 +314,25 @@ result<plan_arguments> resolve_arguments(const v1::PlanDocument& document, const
   if (auto unknown = find_unknown(document, *given)) return *unknown;
   if (document.parameters().empty()) return plan_arguments{};
   expr::map values;
+  std::uint64_t record_bytes = 0;  // completed records can be much larger than the given ones
   for (int i = 0; i < document.parameters_size(); ++i) {
     const v1::PlanParameter& says = document.parameters(i);
     const auto parameter = check_parameter(says, i, limits, cost);
     if (!parameter) return parameter.failure();
     const auto found = given->find(says.name());
-    if (found == given->end()) {
-      if (says.is_required()) {
-        return invalid("arguments." + says.name(),
-                       "is required" + (says.description().empty() ? "" : ": " + says.description()));
-      }
-      values[says.name()] = as_argument(says, parameter->fallback.value_or(expr::value{}), resolved);
-      continue;
-    }
-    if (auto checked = check_value(*parameter, found->second, "arguments." + says.name(), cost); !checked) {
+    const bool is_given = found != given->end();
+    const std::string path = "arguments." + says.name();
+    if (!is_given && says.is_required())
+      return invalid(path, "is required" + (says.description().empty() ? "" : ": " + says.description()));
+    const expr::value value = is_given ? found->second : parameter->fallback.value_or(expr::value{});
+    if (auto checked = is_given ? check_value(*parameter, value, path, cost) : result<void>{}; !checked)
       return checked.failure();
-    }
-    values[says.name()] = as_argument(says, found->second, resolved);
+    values[says.name()] = as_argument(says, value, resolved);
+    if (!says.columns().empty()) record_bytes += values[says.name()].bytes();
+    if (!cost.has_room(record_bytes)) return invalid("arguments", "are larger than 8 MiB with all their columns");
   }
   std::string text = expr::write_json(expr::value{std::move(values)}, expr::whole_double::with_point);
-  if (text.size() > arguments_bytes_max) {
-    return invalid("arguments", "are " + std::to_string(text.size()) + " bytes in total; at most " +
-                                    std::to_string(arguments_bytes_max) + " are allowed");
-  }
+  if (auto fits = check_arguments_size(text.size()); !fits) return fits.failure();
   resolved.json = std::move(text);
   return resolved;
 }

@@ -1,4 +1,5 @@
 #include "core/plan_validation/plan_validator.hpp"
+#include "core/plan_validation/strict_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/validation/spec_rules.hpp"
 
@@ -232,6 +233,9 @@ result<sorted_steps> check_all(plan_steps& steps, const core_limits& limits) {
   if (order.size() < graph->needs.size()) return name_cycle(steps, *graph, find_cycle(*graph, order));
   if (auto checked = check_parameters(steps.head(), limits); !checked) return checked.failure();
   if (auto checked = check_expressions({steps, *index, graph->needs, order}); !checked) return checked.failure();
+  if (steps.head().is_strict()) {
+    if (auto made = make_steps_strict(steps, limits); !made) return made.failure();
+  }
   return sorted_steps{*std::move(graph), std::move(order)};
 }
 

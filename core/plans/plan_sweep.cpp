@@ -316,7 +316,7 @@ void erase_head(context& on, const plan_record& plan, bool is_purge) {
     if (const auto parent = load_status(on, plan.id)) erase_task(on, plan.id, *parent);
   }
   unindex_definition_run(on, plan.id, plan.spec);
-  if (plan.spec.has_documents()) erase_documents(on.tables, plan.id.value);
+  if (plan.spec.has_documents() || !plan.spec.large_arguments().empty()) erase_documents(on.tables, plan.id.value);
   // Documents and the reused results of a rerun hold files before the plan has a task that would release them.
   if (!is_purge && plan.spec.has_staged_parent()) release_files(on, task_owner(plan.id));
   on.tables.erase(table::plan, plan_key(plan.id));

@@ -3,10 +3,13 @@
 
 #include "base/wording.hpp"
 #include "core/files/declared_files.hpp"
+#include "core/files/lineage.hpp"
+#include "core/plan_validation/item_naming.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/plans/places.hpp"
 #include "core/plans/plan_changes.hpp"
+#include "core/scope/earlier_items.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/step_cache.hpp"
 #include "core/steps/step_values.hpp"
@@ -83,11 +86,17 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
   if (status.array_id() != 0) return {};
   const task_id id = step_task(plan, status.step_index());
   v1::TaskSpec spec = require_spec(on, id);
-  const result<item_values> items = values.list(spec.fan_out());
+  result<item_values> items = spec.fan_out().items_of().empty()
+                                  ? values.list(spec.fan_out())
+                                  : list_source_items(on.tables, plan.id, spec.fan_out().items_of(0));
   if (!items) return items.failure();
+  if (auto named = name_items(spec.fan_out(), *items); !named) return named;
+  on.work_done += items->names.size() + (spec.fan_out().items_of().empty() ? 0 : items->list.size());
+  values.log_escaped_values(id, status);
   const bool goes_on = plan.spec.failure_policy() == v1::FAILURE_POLICY_CONTINUE;
   const bool queues_items = step.has_wait() || step.has_placement() || step.is_cached() ||
-                            (step.has_templates() && has_requirement_templates(spec));
+                            (step.has_templates() && has_requirement_templates(spec)) ||
+                            (items->count <= queued_items_max && values.shares_large_folder(spec));
   const bool has_sub_plan = step.sub_plan() != 0;
   if (queues_items && !has_sub_plan && items->count > queued_items_max) {
     return error{errc::resource_exhausted,
@@ -196,6 +205,7 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
     return;
   }
   if (is_reopened(on, status)) return begin_step(on, plan, index, status, ended);  // it was decided before
+  if (plan.status.tracks_lineage()) record_needs(on, plan, status);
   v1::PlanStep step;
   if (status.has_rules()) step = require_plan_step(on, plan.id, index);
   if (is_final(step.reuse().state())) return end_reused(on, plan, step, status, ended);

@@ -47,7 +47,7 @@ std::optional<v1::DefinitionRun> read_definition_run(const table_reader& tables,
 
 bool is_run_of_schedule(const table_reader& tables, std::uint64_t plan, const std::string& schedule) {
   const auto spec = views::read_spec_without_payload(tables, plan);
-  return spec && spec->made_for().schedule() == schedule;
+  return spec && spec->made_for().schedule_id() != 0 && spec->made_for().schedule() == schedule;
 }
 
 /// Adds the steps of runs to a page, in one column for each step name.

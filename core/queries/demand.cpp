@@ -4,10 +4,13 @@
 #include <cmath>
 #include <limits>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "base/worker_features.hpp"
 #include "core/queries/due_tasks.hpp"
+#include "core/queries/ending_waits.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/records/signature_table.hpp"
@@ -168,8 +171,10 @@ class demand_counter {
     return most == 0 ? 0 : static_cast<std::uint64_t>(std::max(1.0, std::ceil(most - rounding_error)));
   }
 
-  /// Whether the worker lives long enough for each task that has been counted.
-  [[nodiscard]] bool has_time_for_all(const v1::Worker& worker) const {
+  /// Whether the worker has the features and the lifetime for each task that has been counted.
+  [[nodiscard]] bool suits_all(const v1::Worker& worker) const {
+    const auto is_declared = [&worker](const std::string& name) { return has_worker_feature(worker.spec(), name); };
+    if (!std::ranges::all_of(features_, is_declared)) return false;
     return worker.retires_unix_ms() == 0 || longest_run_ms_ == 0 || longest_run_ms_ <= worker.retires_unix_ms() - now_;
   }
 
@@ -187,6 +192,7 @@ class demand_counter {
     for (const auto& [row, units] : asks) counted_[row] += count * units;
     for (const auto& [name, part] : load) load_[name] += static_cast<double>(count) * part;
     longest_run_ms_ = std::max(longest_run_ms_, run_ms);
+    features_.insert(signature.worker_features().begin(), signature.worker_features().end());
     return count;
   }
 
@@ -227,6 +233,7 @@ class demand_counter {
   worker_load load_;
   std::uint64_t spare_slots_ = 0;
   std::int64_t longest_run_ms_ = 0;
+  std::set<std::string> features_;
 };
 
 std::uint32_t demand_figure(std::uint64_t count) {
@@ -241,6 +248,7 @@ result<sized_worker> describe_kind(const table_reader& tables, const v1::GetDema
   spec.set_grants_max(request.grants_max());
   spec.set_lifetime_ms(request.lifetime_ms());
   spec.set_supports_files(true);
+  for (const std::string& name : known_worker_features()) spec.add_features(name);
   spec.set_journal_level(workflow_journal_level);
   spec.set_version(request.version());
   *spec.mutable_queues() = request.queues();
@@ -324,10 +332,11 @@ result<v1::GetDemandResponse> get_demand(const table_reader& tables, const v1::G
                         return counter.add_due(spec, status, count);
                       });
   const auto usable =
-      std::ranges::count_if(idle, [&](std::size_t at) { return counter.has_time_for_all(present[at].record); });
+      std::ranges::count_if(idle, [&](std::size_t at) { return counter.suits_all(present[at].record); });
   response.set_startable(demand_figure(startable));
   response.set_held(demand_figure(held));
   response.set_due_soon(demand_figure(due_soon));
+  response.set_waits_ending_soon(count_ending_waits(tables, now_unix_ms, within_ms));
   response.set_tasks(demand_figure(startable + held + due_soon));
   response.set_workers(demand_figure(busy + counter.workers()));
   response.set_workers_registered(demand_figure(busy + static_cast<std::uint64_t>(usable)));

@@ -86,10 +86,12 @@ result<void> check_task_may_read(const table_reader& tables, std::uint64_t task,
                  "no worker holds attempt " + std::to_string(attempt) + " of " + to_string(task_id{task}), "task_id"};
   }
   if (!read_tree(tables, tree)) return no_such_tree(tree);
-  const tree_holders holders{tables, tree};
-  if (holders.has_task(task, *status) || (status->plan_id() != 0 && holders.has_plan(status->plan_id())) ||
-      is_in_payload(tables, task, tree))
-    return {};
+  const auto belongs = [&](const std::string& hash) {
+    const tree_holders holders{tables, hash};
+    return holders.has_task(task, *status) || (status->plan_id() != 0 && holders.has_plan(status->plan_id())) ||
+           is_in_payload(tables, task, hash);
+  };
+  if (belongs(tree) || std::ranges::any_of(folders_with_part(tables, tree), belongs)) return {};
   return error{errc::permission_denied, "file " + tree + " does not belong to " + to_string(task_id{task}), "tree"};
 }
 

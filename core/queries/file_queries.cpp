@@ -6,6 +6,7 @@
 
 #include "base/file_tree.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/records/hold_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -22,12 +23,20 @@ bool has_piece(const v1::TreeEntry& entry, const std::string& hash) {
 
 error no_such_tree(const std::string& tree) { return {errc::not_found, "there is no file " + in_quotes(tree), "tree"}; }
 
-result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree) {
+result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree, bool accepts_parts) {
   const auto record = read_tree(tables, tree);
   if (!record) return no_such_tree(tree);
+  if (record->has_parts() && !accepts_parts) {
+    return error{errc::failed_precondition,
+                 "folder " + tree +
+                     " exceeds 10000 paths or 100 GiB, so it is listed in parts: read it with a client or worker of "
+                     "release 1.2.0 or later, or set accepts_parts",
+                 "accepts_parts"};
+  }
   v1::GetTreeResponse response;
   v1::TreeListing listing = require_listing(tables, tree);
   response.mutable_entries()->Swap(listing.mutable_entries());
+  response.mutable_parts()->Swap(listing.mutable_parts());
   response.set_bytes(record->bytes());
   response.set_made_by(record->made_by());
   return response;
@@ -79,8 +88,12 @@ result<std::uint64_t> check_wanted(const table_reader& tables, const v1::WantPie
 std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const std::string& hash) {
   std::vector<std::string> keys;
   for (const std::string& tree : keys_after(tables, table::file_piece_use, hash)) {
-    const auto more = keys_after(tables, table::file_tree_use, joined(tree, cache_owner_bytes({})));
-    keys.insert(keys.end(), more.begin(), more.end());
+    std::vector<std::string> trees = folders_with_part(tables, tree);
+    trees.push_back(tree);
+    for (const std::string& one : trees) {
+      const auto more = keys_after(tables, table::file_tree_use, joined(one, cache_owner_bytes({})));
+      keys.insert(keys.end(), more.begin(), more.end());
+    }
   }
   return keys;
 }

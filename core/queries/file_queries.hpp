@@ -14,7 +14,7 @@ namespace hive::core {
 
 error no_such_tree(const std::string& tree);
 /// not_found if there is no such tree.
-result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree);
+result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree, bool accepts_parts = false);
 /// A piece of a tree. not_found if the tree lacks the piece.
 result<v1::PieceRecord> find_piece(const table_reader& tables, const std::string& tree, const std::string& hash);
 /// A piece that is stored or that a tree uses; nothing for one that has only been announced.

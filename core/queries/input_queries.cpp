@@ -1,6 +1,7 @@
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/scope/earlier_items.hpp"
 #include "core/scope/item_records.hpp"
 
 namespace hive::core {
@@ -69,12 +70,16 @@ result<v1::GetStepInputsResponse> get_step_inputs(const table_reader& tables, co
   const auto plan = read_plan(tables, status->plan_id());
   if (!plan) return no_such_task(id);
   const std::uint64_t first_step = plan->first_step_task_id();
+  const v1::Array array = is_item(*status) ? read_array(tables, status->array_id()) : v1::Array{};
   std::size_t bytes = 0;
   std::uint32_t at = request.first();
   std::uint32_t first_item = request.first_item();
   for (; at < count && static_cast<std::uint32_t>(response.inputs_size()) < *limit && bytes < page_bytes_max; ++at) {
     auto& input = *response.add_inputs();
     input = read_input(tables, status->plan_id(), first_step, step->needs(static_cast<int>(at)));
+    if (takes_items_of(array, input.step_name()))
+      narrow_input(tables, status->array_id(), static_cast<std::uint32_t>(id.value - status->array_id()), SIZE_MAX,
+                   input);
     if (input.result().payload().empty()) {  // an array's own result has only its gathered files
       const std::uint32_t next_item = read_items(tables, first_item, page_bytes_max - bytes, input);
       if (next_item != 0) {

@@ -5,10 +5,14 @@
 
 #include "base/text.hpp"
 #include "core/listing/list_filter.hpp"
+#include "core/plan_documents/document_rows.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/argument_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/scope/item_names.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/views/array_views.hpp"
 #include "core/views/step_columns.hpp"
@@ -218,12 +222,18 @@ std::uint64_t id_by_name(const table_reader& tables, plan_id plan, const v1::Pla
   };
   if (const std::uint64_t id = id_of(name); id != 0) return id;
   if (const auto id = parse_task_id(name)) return id->value;
-  const std::size_t open = name.rfind('[');
-  if (open == std::string_view::npos || !name.ends_with(']')) return 0;
-  const auto index = parse_number<std::uint32_t>(name.substr(open + 1, name.size() - open - 2));
-  const auto array = read_status(tables, id_of(name.substr(0, open)));
-  const auto items = array ? read_item_counts(tables, *array) : std::nullopt;
-  return index && items && *index < items->total() ? array->array_id() + *index : 0;
+  if (!name.ends_with(']')) return 0;
+  // The names of both steps and items can contain brackets.
+  for (std::size_t open = name.find('['); open != std::string_view::npos; open = name.find('[', open + 1)) {
+    const auto array = read_status(tables, id_of(name.substr(0, open)));
+    if (!array || !read_item_counts(tables, *array)) continue;
+    const v1::Array row = read_array(tables, array->array_id());
+    const std::string_view label = name.substr(open + 1, name.size() - open - 2);
+    const auto index = row.has_names() ? name_reader{tables, array->array_id()}.find(label, row.count())
+                                       : parse_number<std::uint32_t>(label);
+    if (index && *index < row.count()) return array->array_id() + *index;
+  }
+  return 0;
 }
 
 /// The failed step that the plan's reason names, or 0. From rules level 20, the reason's code is "step=NAME", followed
@@ -260,6 +270,12 @@ result<v1::GetPlanStatusResponse> get_plan_status(const table_reader& tables, co
   count_steps(tables, *plan, held);
   name_critical_path(tables, *plan);
   plan->set_failed_step_task_id(find_failed_step(tables, *plan));
+  if (request.with_parameters()) {
+    v1::PlanSpec& spec = *plan->mutable_spec();
+    restore_large_arguments(tables, plan->id(), spec);
+    if (const auto own = read_document_part(tables, root_of(plan->id(), spec), spec.document_number(), 0))
+      *response.mutable_parameters() = own->head().parameters();
+  }
   if (request.with_steps()) add_steps(tables, *plan, request.steps_offset(), *limit, response);
   *response.mutable_plan() = *std::move(plan);
   return response;

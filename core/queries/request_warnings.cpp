@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/released_words.hpp"
+#include "base/worker_features.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/records/record_reader.hpp"
@@ -16,6 +17,9 @@ constexpr std::size_t step_warnings_max = 10;
 constexpr std::size_t worker_comparisons_max = 5'000'000;
 /// A step that takes more comparisons is remembered, which spares them for the steps that are like it.
 constexpr std::size_t few_worker_comparisons = 64;
+
+constexpr const char* unenforced_memory_warning =
+    "its memory request is not enforced, because none of its workers limits memory; see hive-worker --cgroup";
 
 bool has_template_mark(const std::string& text) { return text.find("${{") != std::string::npos; }
 
@@ -74,6 +78,29 @@ std::string request_warnings::of_task(const v1::TaskSpec& spec, std::uint32_t fa
          "; the task waits until one does";
 }
 
+bool request_warnings::is_memory_unenforced(const v1::TaskSpec& spec, bool is_placed_later) {
+  const auto has_memory = [](const auto& request) {
+    return std::ranges::any_of(
+        request.resources(), [](const v1::Label& amount) { return amount.key() == "memory" && amount.value() != "0"; });
+  };
+  if (!has_memory(spec) && std::ranges::none_of(spec.resource_variants(), has_memory)) return false;
+  const auto variants = parse_requests(known_request_of(spec), 0);
+  if (!variants) return false;
+  const v1::Signature signature = views::signature_of(spec);
+  const bool is_place_unknown = is_placed_later || has_template_mark(signature.SerializeAsString());
+  for (std::size_t next = 0; next < workers_.size() || (read_more_workers() && next < workers_.size()); ++next) {
+    ++comparisons_;
+    const v1::Worker& worker = workers_[next].record;
+    // A worker of release 1.1.0 declares no features, but may limit memory.
+    const bool may_limit =
+        worker.spec().features().empty() || has_worker_feature(worker.spec(), worker_feature::memory_limits);
+    if (may_limit && workers_[next].book.find_holdable(*variants) != nullptr &&
+        (is_place_unknown || views::serves_but_for_resources(worker, signature)))
+      return false;
+  }
+  return true;
+}
+
 void request_warnings::check_step(const v1::PlannedStep& step, const std::string& place) {
   if (lines_.size() == step_warnings_max || comparisons_ >= worker_comparisons_max) return;
   const v1::TaskSpec& task = step.task();
@@ -88,7 +115,11 @@ void request_warnings::check_step(const v1::PlannedStep& step, const std::string
   };
   if (!checked_.empty() && checked_.contains(likeness())) return;
   const std::size_t before = comparisons_;
-  const std::string warning = of_task(task, 0, is_placed_later);
+  std::string warning = of_task(task, 0, is_placed_later);
+  // A caller with workers in memory reads too few records to tell.
+  if (warning.empty() && !in_memory_ && !warned_.contains(unenforced_memory_warning) &&
+      is_memory_unenforced(task, is_placed_later))
+    warning = unenforced_memory_warning;
   if (comparisons_ - before > few_worker_comparisons) checked_.insert(likeness());
   if (!warning.empty() && warned_.insert(warning).second)
     lines_.push_back("step " + step.step().name() + place + ": " + warning);

@@ -35,7 +35,8 @@ class request_warnings {
   std::string of_task(const v1::TaskSpec& spec, std::uint32_t failures = 0, bool is_placed_later = false);
 
   /// The warnings for the steps of a plan and of its sub-plans: one for each request, and at most ten. After five
-  /// million comparisons of a request with a worker, the remaining steps are not checked.
+  /// million comparisons of a request with a worker, the remaining steps are not checked. The first step whose memory
+  /// request would not be enforced gets a warning too.
   template <class Steps>
   std::vector<std::string> of_plan(const v1::BeginPlan& begin, const Steps& steps, const core_limits& limits) {
     for (const v1::PlannedStep& step : steps) check_step(step, {});
@@ -53,6 +54,8 @@ class request_warnings {
   /// `place` names the step's sub-plan; it is empty in the outermost plan.
   void check_step(const v1::PlannedStep& step, const std::string& place);
   std::vector<std::string> with_sub_plans(const v1::BeginPlan& begin, const core_limits& limits);
+  /// Whether the task asks for memory, and all known workers that could run it say that they do not limit memory.
+  bool is_memory_unenforced(const v1::TaskSpec& spec, bool is_placed_later);
   /// False if there are no further workers to look at.
   bool read_more_workers();
 

@@ -24,6 +24,7 @@ result<v1::StoredDefinition> read_definition(const table_reader& tables, std::st
   const std::uint32_t wanted = version == 0 ? newest : version;
   auto stored =
       views::read_record<v1::StoredDefinition>(tables, table::definition_version, definition_version_key(name, wanted));
+  if (stored && wanted == newest) stored->mutable_definition()->set_apply_set(head->newest().apply_set());
   if (stored) return *std::move(stored);
   return error{errc::not_found,
                "the definition '" + std::string{name} + "' has no version " + std::to_string(wanted) +

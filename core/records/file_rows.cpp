@@ -56,6 +56,8 @@ std::vector<std::string> keys_after(const table_reader& tables, table where, std
 
 bool is_entry_of_step(const v1::CacheEntry& entry, std::string_view step_name) {
   const std::string_view name = entry.step_name();
+  // Only an entry of level 21, whose parts end with a dot, can be of a named item. Such a name may contain '['.
+  if (entry.key_parts().ends_with('.') && name.ends_with(']') && name.starts_with(joined(step_name, "["))) return true;
   return name == step_name || (name.ends_with(']') && name.substr(0, name.rfind('[')) == step_name);
 }
 

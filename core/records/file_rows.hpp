@@ -28,12 +28,14 @@ enum class file_timer : char {
 
 /// The first byte of a key of table::cache.
 enum class cache_row : char {
-  entry = 'e',    // key -> CacheEntry
-  by_age = 'a',   // created ms | key -> ""; the entries that have files
-  by_name = 'n',  // hash of a step's name -> key of its last entry
-  runner = 'r',   // key -> the task that does the work now
-  waiter = 'w',   // key | task -> ""; exactly the tasks that are blocked behind a runner
-  inputs = 'i'    // array -> hash of the outputs of its needs, while its items start
+  entry = 'e',      // key -> CacheEntry
+  by_age = 'a',     // created ms | key -> ""; the entries that have files
+  by_name = 'n',    // hash of a step's name -> key of its last entry
+  runner = 'r',     // key -> the task that does the work now
+  waiter = 'w',     // key | task -> ""; exactly the tasks that are blocked behind a runner
+  inputs = 'i',     // array -> hash of the outputs of its needs, while its items start; only in plans of level 20
+  candidate = 'c',  // key | task -> ""; tasks that have missed the cache, and that no worker has
+  share_sum = 's'   // array or sub-plan -> see core/records/lineage_digest.hpp
 };
 
 inline std::string cache_row_key(cache_row kind, std::string_view rest = {}) {

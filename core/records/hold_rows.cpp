@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/file_tree.hpp"
+#include "core/records/array_value_rows.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/worded_rows.hpp"
@@ -22,7 +23,10 @@ const Message* record_with_references(table where, std::string_view at) {
     case table::task_result:
       return &v1::TaskResult::default_instance();
     case table::array_value:
-      return read_u32(at, 8) == views::shared_spec_index ? &v1::TaskSpec::default_instance() : nullptr;
+      if (read_u32(at, 8) == views::shared_spec_index) return &v1::TaskSpec::default_instance();
+      return read_u32(at, 8) >= gathered_parts_index ? &v1::TreePart::default_instance() : nullptr;
+    case table::file_listing:
+      return &v1::TreeListing::default_instance();
     case table::plan:
       return &v1::PlanSpec::default_instance();
     case table::plan_document:
@@ -73,7 +77,10 @@ tree_set files_named_by(table where, std::string_view at, std::string_view row) 
   tree_set trees;
   if (row.size() <= hash_digits) return trees;
   if (where == table::cache && static_cast<cache_row>(at.front()) != cache_row::entry) return trees;
-  add_mentioned_files(row, trees);
+  // A listing has either entries or parts, and holds only its parts.
+  constexpr char parts_tag = v1::TreeListing::kPartsFieldNumber << 3 | 2;
+  if (where == table::file_listing && row.front() != parts_tag) return trees;
+  if (where != table::file_listing) add_mentioned_files(row, trees);
   if (!trees.empty() && may_have_wording(where, row)) {  // versions may word a message differently
     trees.clear();
     add_mentioned_files(without_wording(where, row), trees);
@@ -91,6 +98,10 @@ std::string owner_of_row(table where, std::string_view at) {
   if (where == table::task_result) return static_cast<char>(owner_kind::result) + std::string{at};
   if (where == table::cache) return cache_owner_bytes(at.substr(1));
   return joined(key{}.u8(static_cast<std::uint8_t>(owner_kind::row)).u8(static_cast<std::uint8_t>(where)), at);
+}
+
+std::vector<std::string> folders_with_part(const table_reader& tables, std::string_view tree) {
+  return keys_after(tables, table::file_tree_use, joined(tree, owner_of_row(table::file_listing, {})));
 }
 
 std::optional<row_address> row_of_owner(std::string_view owner) {

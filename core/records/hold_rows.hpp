@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/records/file_mentions.hpp"
 #include "core/tables/keys.hpp"
@@ -15,10 +16,10 @@
 namespace hive::core {
 
 /// The tables with users' values or file references. No key in one of them is the start of another.
-inline constexpr std::array holding_tables{table::task_spec,   table::task_payload,      table::task_result,
-                                           table::array_value, table::journal,           table::plan,
-                                           table::plan_step,   table::plan_document,     table::schedule_work,
-                                           table::cache,       table::definition_version};
+inline constexpr std::array holding_tables{
+    table::task_spec,     table::task_payload, table::task_result,        table::array_value,
+    table::journal,       table::plan,         table::plan_step,          table::plan_document,
+    table::schedule_work, table::cache,        table::definition_version, table::file_listing};
 
 constexpr bool is_holding_table(table where) {
   constexpr auto flags = [] {
@@ -47,6 +48,9 @@ tree_set files_named_by(table where, std::string_view at, std::string_view row);
 
 /// The bytes by which the row stands in table::file_owner. The start of a key gives the start of its rows' owners.
 std::string owner_of_row(table where, std::string_view at);
+
+/// The large folders that have this tree as a part.
+std::vector<std::string> folders_with_part(const table_reader& tables, std::string_view tree);
 
 struct row_address {
   table where = table::meta;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/worker_features.hpp"
 #include "core/records/step_limits.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/scans.hpp"
@@ -43,6 +44,9 @@ void add_run_needs(std::string& to, const v1::Signature& signature) {
   add_text(to, signature.version());
 }
 
+const auto& features_of(const v1::Signature& signature) { return signature.worker_features(); }
+std::vector<std::string> features_of(const v1::TaskSpec& spec) { return needed_worker_features(spec); }
+
 template <class Source>
 std::string canonical_of(const Source& source) {
   std::string bytes;
@@ -64,6 +68,8 @@ std::string canonical_of(const Source& source) {
   if (needs_files(source)) bytes += key{}.u32(files_mark).view();
   constexpr std::uint32_t waking_mark = 0xFFFFFFE0;
   if (is_waking(source)) bytes += key{}.u32(waking_mark).view();
+  constexpr std::uint32_t feature_mark = 0xFFFFFFB0;
+  for (const std::string& name : features_of(source)) add_text(bytes.append(key{}.u32(feature_mark).view()), name);
   add_run_needs(bytes, source);
   add_needs(bytes, source);
   return bytes;
@@ -117,6 +123,8 @@ bool fits(const v1::Signature& signature, const v1::WorkerSpec& worker) {
   for (const auto& capability : signature.required_capabilities()) {
     if (!contains(worker.capabilities(), capability)) return false;
   }
+  const auto is_declared = [&worker](const std::string& name) { return has_worker_feature(worker, name); };
+  if (!std::ranges::all_of(signature.worker_features(), is_declared)) return false;
   for (const auto& wanted : signature.worker_selector()) {
     const auto is_same = [&](const v1::Label& label) {
       return label.key() == wanted.key() && label.value() == wanted.value();
@@ -156,6 +164,7 @@ std::uint32_t signature_table::intern(const v1::TaskSpec& spec, std::uint32_t co
   *record.mutable_worker_selector() = spec.worker_selector();
   record.set_queue(spec.queue());
   record.set_needs_files(needs_files(spec));
+  for (const std::string& name : needed_worker_features(spec)) record.add_worker_features(name);
   if (has_worker_needs(spec)) *record.mutable_needs() = needs_of(spec);
   return add(std::move(record), std::move(bytes), count_max, counters, tables);
 }

@@ -40,7 +40,11 @@ std::optional<error> check_step_may_reopen(const context& on, task_id id, const 
       return cannot_retry("its sub-plan has completed: use hivectl plan rerun " +
                           to_string(plan_id{plan->spec.root_plan_id()}) + " --from STEP");
     }
-    if (!require_step(on, plan->id).has_limits()) return std::nullopt;
+    const v1::TaskStatus parent = require_step(on, plan->id);
+    if (on.has(feature::replaced_plans)) {
+      if (auto replaced = check_journal_retry(on, plan->id, parent)) return replaced;
+    }
+    if (!parent.has_limits()) return std::nullopt;
     return cannot_retry("its plan has completed and must take its limits again: retry the plan");
   }
   if (!is_releasing(state)) {

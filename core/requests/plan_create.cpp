@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
@@ -12,16 +13,23 @@
 #include "core/admission/task_index.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/files/lineage.hpp"
+#include "core/journal/retried_calls.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_line.hpp"
+#include "core/records/argument_rows.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/requests/plan_head_check.hpp"
 #include "core/requests/plan_part.hpp"
+#include "core/requests/replaced_plans.hpp"
 #include "core/requests/unique_claims.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/idempotency.hpp"
+#include "core/tasks/inherited_time.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tasks/task_hooks.hpp"
 #include "core/tasks/task_rows.hpp"
@@ -57,39 +65,6 @@ std::optional<v1::Outcome> find_by_unique_key(context& on, const plan_record& pl
   if (const auto holder = load_plan(on, plan_id{answered->id()})) return accept_plan(*holder, true);
   return taken("task " + to_string(task_id{answered->id()}) +
                reworded(" holds the unique key and is not a plan", " has the key, and is no plan"));
-}
-
-std::optional<error> check_head(const v1::BeginPlan& command, const core_limits& limits) {
-  const v1::PlanDocument& document = command.document();
-  if (!document.name().empty()) {
-    if (auto named = check_name(document.name(), limits.name_bytes_max, "document.name"); !named)
-      return named.failure();
-  }
-  if (!v1::FailurePolicy_IsValid(document.failure_policy())) {
-    return invalid("document.failure_policy", "unknown value");
-  }
-  if (auto checked = check_duration(document.deadline_ms(), "document.deadline_ms"); !checked) return checked.failure();
-  if (auto checked = check_duration(document.finally_timeout_ms(), "document.finally_timeout_ms"); !checked)
-    return checked.failure();
-  if (document.result().size() > limits.payload_bytes_max || document.arguments().size() > limits.payload_bytes_max) {
-    return invalid("document.arguments", "is longer than " + std::to_string(limits.payload_bytes_max) + " bytes");
-  }
-  if (document.steps_size() != 0)
-    return invalid("document.steps",
-                   reworded("send the steps separately from the document", "steps arrive apart from the document"));
-  if (command.step_count() == 0 || command.step_count() > limits.plan_steps_max) {
-    return out_of_range("step_count", command.step_count(), 1, limits.plan_steps_max);
-  }
-  const std::uint64_t edges_possible = std::uint64_t{command.step_count()} * (command.step_count() - 1) / 2;
-  if (command.edge_count() > limits.plan_edges_max || command.edge_count() > edges_possible) {
-    return invalid("edge_count", "is " + std::to_string(command.edge_count()) + ", more than " +
-                                     std::to_string(command.step_count()) + " steps may have");
-  }
-  if (!command.idempotency_key().empty()) {
-    auto named = check_name(command.idempotency_key(), limits.name_bytes_max, "idempotency_key");
-    if (!named) return named.failure();
-  }
-  return std::nullopt;
 }
 
 /// Moves out what came with limits, queues and schedules.
@@ -146,13 +121,17 @@ result<v1::TaskSpec> parent_spec(const context& on, const v1::BeginPlan& command
   if (auto wrong = check_asks(on, spec, "document.")) return *wrong;
   if (auto full = check_signature(on, spec)) return *full;
   spec.MergeFrom(later);
+  if (command.rerun_of_plan_id() != 0 && on.has(feature::lineage_keys)) {
+    const auto earlier = views::read_spec_without_payload(on.tables, command.rerun_of_plan_id());
+    if (earlier && earlier->has_made_for()) *spec.mutable_made_for() = inherited_time(earlier->made_for());
+  }
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
   return spec;
 }
 
 /// The plan as it is when nothing has arrived yet; no table and no counter has been touched.
 result<plan_record> check_begin(const context& on, const v1::BeginPlan& command) {
-  if (auto wrong = check_head(command, on.state.limits)) return *wrong;
+  if (auto wrong = check_plan_head(command, on.state.limits)) return *wrong;
   plan_record plan;
   plan.read_at = on.state.undo.mark();
   if (command.parent_task_id() == 0) {
@@ -188,6 +167,7 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_result(document.result());
   plan.spec.set_max_parallel(document.max_parallel());
   plan.spec.set_finally_timeout_ms(document.finally_timeout_ms());
+  plan.spec.set_is_strict(document.is_strict());
   plan.spec.set_description(document.description());
   if (on.has_level_20()) *plan.spec.mutable_no_cache() = document.no_cache();
   if (on.has_level_20()) {
@@ -220,9 +200,13 @@ void write_begin(context& on, plan_record& plan, const v1::PlanDocuments& docume
   plan.status.set_state(v1::PLAN_STATE_STAGED);
   plan.status.set_created_unix_ms(on.now);
   plan.status.set_created_by(std::string{on.by});
+  if (are_large_arguments(plan.spec.arguments().size())) put_large_arguments(on.tables, plan.id.value, plan.spec);
   put_message(on, table::plan, plan_key(plan.id), plan.spec);
   if (plan.spec.has_documents()) {
     put_documents(on.tables, plan.id.value, documents);
+    // Only a plan that tracks its lineage passes its scheduled time down, so that older plans finish without it.
+    const bool passes_time_down = plan.spec.staged_parent().has_made_for() && !documents.plans().empty();
+    plan.status.set_tracks_lineage(on.has(feature::lineage_keys) && (passes_time_down || needs_lineage(documents)));
     hold_document_files(on, task_owner(plan.id), documents);
   }
   arm_timer(on, due_after(on.now, on.state.limits.plan_upload_ms), timer_kind::plan_upload, plan.id.value);
@@ -235,6 +219,8 @@ void write_step(context& on, const plan_record& plan, std::uint32_t index, const
   v1::TaskSpec spec = planned.task();
   spec.set_plan_id(plan.id.value);
   spec.set_step_index(index);
+  if (on.has(feature::lineage_keys) && plan.spec.staged_parent().has_made_for())
+    *spec.mutable_made_for() = plan.spec.staged_parent().made_for();
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
   leave_out_held(on, plan.spec.staged_parent().limits(), *spec.mutable_limits());
   insert_spec(on, id, spec);
@@ -272,6 +258,9 @@ void write_part(context& on, plan_record& plan, const step_list& steps) {
     if (plan.spec.has_staged_parent())
       holds_more |= cover_step(on, *plan.spec.mutable_staged_parent()->mutable_limits(), step.task());
     edges += static_cast<std::uint64_t>(step.step().needs_size());
+    // A sub-plan does as the plan above it, which may have been submitted at an earlier level.
+    if (on.has(feature::lineage_keys) && plan.spec.parent_step_id() == 0 && needs_lineage(step))
+      plan.status.set_tracks_lineage(true);
     if (step.step().is_finally()) plan.status.set_finally_steps(plan.status.finally_steps() + 1);
     if (is_ruled(step.step()) || (on.has_level_19() && step.task().has_fan_out())) plan.status.set_has_rules(true);
   }
@@ -445,11 +434,14 @@ v1::Outcome apply_commit_plan(context& on, const v1::CommitPlan& command) {
   if (!plan->spec.has_staged_parent()) {
     if (auto wrong = check_parent(on, plan->id)) return refuse(*wrong);
   }
+  const auto replaced = find_replaced_plan(on, plan->spec, command);
+  if (!replaced) return refuse(replaced.failure());
   task_id after;
   if (auto taken = find_by_unique_key(on, *plan, after)) {
     if (is_ok(taken->status())) drop_staged(on, *plan);
     return *std::move(taken);
   }
+  if (replaced->is_set()) mark_replaced(on, *replaced, plan->id);
   return start_plan(on, *plan, after);
 }
 

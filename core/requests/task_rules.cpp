@@ -7,6 +7,7 @@
 #include "core/admission/signature_budget.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/journal/journal.hpp"
+#include "core/plan_validation/item_naming.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/requests/forced_state.hpp"
@@ -230,6 +231,8 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
     if (on.has(feature::item_depth_limit)) listed = with_readable_depth(std::move(listed));
     if (!listed)
       return refuse(listed.failure().code, listed.failure().message, "spec.fan_out." + listed.failure().field);
+    if (const auto named = name_items(spec.fan_out(), *listed); !named)
+      return refuse(named.failure().code, named.failure().message, "spec.fan_out.name_by");
     if (listed->count == 0)
       return refuse(errc::invalid_argument,
                     reworded("an array needs at least one item", "an array needs an item at least"),

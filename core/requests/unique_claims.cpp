@@ -5,6 +5,7 @@
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/tasks/predecessor.hpp"
 #include "core/tasks/uniqueness.hpp"
 
 namespace hive::core {
@@ -23,11 +24,9 @@ task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
   } else {
     finish_task(on, id, status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, text});
   }
-  for (const task_id one : {before, id}) {
-    const auto now = one.is_set() ? load_status(on, one) : std::nullopt;
-    if (now && !is_final(now->state())) return one;
-  }
-  return {};
+  if (is_predecessor(on, before, id)) return before;
+  const auto now = load_status(on, id);
+  return now && !is_final(now->state()) ? id : task_id{};
 }
 
 /// Whether the task, plan or array has been canceled or has run out of time, and only waits for workers to stop.

@@ -13,8 +13,16 @@
 #include "core/records/file_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/step_end.hpp"
+#include "core/rerun/edited_needs.hpp"
+#include "core/rerun/guarded_steps.hpp"
+#include "core/rerun/kept_approvals.hpp"
+#include "core/rerun/nested_work.hpp"
+#include "core/rerun/other_sources.hpp"
+#include "core/rerun/stale_inputs.hpp"
 #include "core/rerun/step_changes.hpp"
+#include "core/rerun/unseen_work.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/nested_approvals.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -24,6 +32,8 @@ using rerun_step = v1::RerunPlanResponse::RerunStep;
 using step_indices = std::unordered_map<std::string_view, std::uint32_t>;
 
 constexpr int listed_steps_max = 10'000;
+constexpr std::int64_t guard_work_max = 100'000'000;  // needs that are followed for all approvals together
+constexpr std::int64_t guard_rounds_max = 20;
 
 step_indices index_by_name(const plan_draft& plan) {
   step_indices indices;
@@ -59,6 +69,19 @@ std::set<std::string_view> need_names(const plan_draft& plan, std::uint32_t inde
   return names;
 }
 
+/// A worker gets its inputs in the plan's order, so that order counts, as it does for the cache.
+bool have_same_needs(const plan_draft& earlier, std::uint32_t earlier_index, const plan_draft& next,
+                     std::uint32_t index) {
+  const v1::PlanStep& step = next.steps[index].step();
+  if (step.needs_no_worker() || step.sub_plan() != 0)
+    return need_names(earlier, earlier_index) == need_names(next, index);
+  const auto& old_needs = earlier.steps[earlier_index].step().needs();
+  return std::equal(old_needs.begin(), old_needs.end(), step.needs().begin(), step.needs().end(),
+                    [&](std::uint32_t was, std::uint32_t is) {
+                      return earlier.steps[was].step().name() == next.steps[is].step().name();
+                    });
+}
+
 /// Why the way in which a step ended cannot be reused; empty if it can.
 std::string fault_of_outcome(const v1::PlanStep& step, const v1::TaskStatus& status) {
   const bool has_not_run = status.state() == v1::TASK_STATE_SKIPPED &&
@@ -92,67 +115,100 @@ bool has_lost_output(const table_reader& tables, std::uint64_t task, const v1::T
   return has_lost_file(tables, task);
 }
 
+bool is_single_approval(const v1::PlannedStep& planned) {
+  return planned.step().wait().is_approval() && !planned.task().has_fan_out();
+}
+
+void note_lost_dependents(const plan_draft& earlier, const plan_draft& next, std::vector<step_fate>& fates) {
+  const step_indices indices = index_by_name(next);
+  for (std::uint32_t index = 0; index < earlier.steps.size(); ++index) {
+    const std::string& name = earlier.steps[index].step().name();
+    const auto same = indices.find(name);
+    const auto needs_now = same == indices.end() ? std::set<std::string_view>{} : need_names(next, same->second);
+    for (const std::string_view need : need_names(earlier, index)) {
+      const auto needed = indices.find(need);
+      if (needed != indices.end() && !needs_now.contains(need)) fates[needed->second].lost_dependent = name;
+    }
+  }
+}
+
+/// A step of the new plan, beside the earlier step of its name. The defaults are those of a new step.
+struct step_choice {
+  task_id source;  // the earlier step, which the next four fields describe
+  std::uint32_t earlier_index = 0;
+  v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
+  v1::Reason reason = v1::REASON_UNSPECIFIED;
+  bool was_retried = false;
+  bool is_changed = true;
+  bool is_stale = false;
+  bool is_kept = false;                // an approval that is reused only because the request says so
+  std::string obstacle = "it is new";  // why it cannot be reused, even if all its needs are
+  rerun_step::Action action = rerun_step::ACTION_RUN;
+};
+
 class reuse_chooser {
  public:
   reuse_chooser(const table_reader& tables, const stored_plan& earlier, const v1::RerunPlanRequest& request,
-                plan_draft& next, std::vector<bool> is_chosen)
+                plan_draft& next, std::vector<bool> is_chosen, std::string_view caller)
       : tables_(tables),
         earlier_(earlier),
         request_(request),
         next_(next),
+        caller_(caller),
         is_chosen_(std::move(is_chosen)),
-        earlier_indices_(index_by_name(earlier.draft)),
-        changes_(tables, earlier, next) {}
+        changes_(tables, earlier, next),
+        approvals_(next.begin.documents(), [](const v1::PlannedStep& one) { return one.step().wait().is_approval(); }),
+        steps_(next.steps.size()) {}
 
-  /// Call for each step in order.
-  result<rerun_step> decide(std::uint32_t index) {
+  /// Chooses an action for each step. An approval that is asked again makes more steps run, which others may guard.
+  result<void> choose() {
+    const step_indices earlier_indices = index_by_name(earlier_.draft);
+    for (std::uint32_t index = 0; index < steps_.size(); ++index) {
+      const auto earlier = earlier_indices.find(next_.steps[index].step().name());
+      if (earlier != earlier_indices.end()) compare(index, earlier->second);
+    }
+    for (std::int64_t work_left = guard_work_max;; work_left -= guard_work_max / guard_rounds_max) {
+      for (std::uint32_t index = 0; index < steps_.size(); ++index) steps_[index].action = action_for(index);
+      const result<bool> asks_more = review_approvals(work_left);
+      if (!asks_more) return asks_more.failure();
+      if (!*asks_more) return {};
+    }
+  }
+
+  /// Writes the choice into the step. Call this after choose(), for each step in order.
+  result<rerun_step> apply(std::uint32_t index) {
+    const step_choice& choice = steps_[index];
     v1::PlanStep& step = *next_.steps[index].mutable_step();
-    const auto earlier = earlier_indices_.find(step.name());
     rerun_step made;
     made.set_name(step.name());
-    std::optional<v1::TaskStatus> status;
-    if (earlier != earlier_indices_.end()) {
-      made.set_source_task_id(earlier_.spec.first_step_task_id() + earlier->second);
-      status = views::read_status(tables_, made.source_task_id());
-    }
-    std::string why = status ? why_not_reused(index, earlier->second, *status) : "it is new";
-    const bool is_only = !request_.only_steps().empty();
+    made.set_action(choice.action);
+    made.set_reason(reason_for(index));
+    made.set_source_task_id(choice.source.value);
     if (is_chosen_[index]) {
-      if (auto wrong = is_only ? check_inputs_of(step) : std::nullopt) return *wrong;
+      if (auto wrong = request_.only_steps().empty() ? std::nullopt : check_inputs_of(step)) return *wrong;
       step.set_is_left_out(false);
-      made.set_action(rerun_step::ACTION_RUN);
-      why = "it was chosen";
-    } else if (step.is_left_out()) {
-      made.set_action(rerun_step::ACTION_LEAVE_OUT);
-      why = "no target needs it";
-    } else if (why.empty()) {
-      made.set_action(rerun_step::ACTION_REUSE);
-      why = "it is unchanged";
-      step.mutable_reuse()->set_task_id(made.source_task_id());
-      step.mutable_reuse()->set_state(status->state());
-      step.mutable_reuse()->set_reason(status->state() == v1::TASK_STATE_COMPLETED ? v1::REASON_REUSED
-                                                                                   : status->reason());
-    } else if (is_only) {
-      made.set_action(rerun_step::ACTION_LEAVE_OUT);
+      if (auto wrong = step.sub_plan() == 0 ? std::nullopt : carry_answer(index, made)) return *wrong;
+    } else if (choice.action == rerun_step::ACTION_REUSE) {
+      step.mutable_reuse()->set_task_id(choice.source.value);
+      step.mutable_reuse()->set_state(choice.state);
+      step.mutable_reuse()->set_reason(choice.state == v1::TASK_STATE_COMPLETED ? v1::REASON_REUSED : choice.reason);
+    } else if (choice.action == rerun_step::ACTION_RUN) {
+      if (auto wrong = carry_answer(index, made)) return *wrong;
+    } else if (!step.is_left_out()) {
       step.mutable_reuse()->set_state(v1::TASK_STATE_SKIPPED);
       step.mutable_reuse()->set_reason(v1::REASON_NOT_TARGETED);
-    } else {
-      made.set_action(rerun_step::ACTION_RUN);
     }
-    made.set_reason(why);
-    actions_.push_back(made.action());
-    reasons_.push_back(is_only ? std::move(why) : std::string{});
     return made;
   }
 
   /// The first reused step that a worker ran and that a running step depends on; empty if there is none. Call this
-  /// after the last decide().
+  /// after the last apply().
   [[nodiscard]] std::string first_reused_input() const {
-    std::vector<bool> is_input(actions_.size());
+    std::vector<bool> is_input(steps_.size());
     std::string first;
-    for (std::size_t index = actions_.size(); index-- > 0;) {
+    for (std::size_t index = steps_.size(); index-- > 0;) {
       const v1::PlanStep& step = next_.steps[index].step();
-      if (step.is_finally() || (!is_input[index] && actions_[index] != rerun_step::ACTION_RUN)) continue;
+      if (step.is_finally() || (!is_input[index] && steps_[index].action != rerun_step::ACTION_RUN)) continue;
       for (const std::uint32_t need : step.needs()) is_input[need] = true;
       if (step.reuse().state() == v1::TASK_STATE_COMPLETED && !step.needs_no_worker()) first = step.name();
     }
@@ -160,30 +216,142 @@ class reuse_chooser {
   }
 
  private:
-  std::string why_not_reused(std::uint32_t index, std::uint32_t earlier_index, const v1::TaskStatus& status) {
-    const v1::PlanStep& step = next_.steps[index].step();
+  void compare(std::uint32_t index, std::uint32_t earlier_index) {
+    const task_id source{earlier_.spec.first_step_task_id() + earlier_index};
+    const auto status = views::read_status(tables_, source.value);
+    if (!status) return;
     const v1::PlanStep& old_step = earlier_.draft.steps[earlier_index].step();
-    if (request_.all()) return "all steps run";
-    if (step.is_finally() || old_step.is_finally()) return "it is a `finally` step";
-    for (const std::uint32_t need : step.needs()) {
-      if (actions_[need] == rerun_step::ACTION_REUSE) continue;
-      return "it needs " + in_quotes(next_.steps[need].step().name()) +
-             (actions_[need] == rerun_step::ACTION_RUN ? ", which runs" : ", which is left out");
+    step_choice& choice = steps_[index];
+    choice.source = source;
+    choice.earlier_index = earlier_index;
+    choice.state = status->state();
+    choice.reason = status->reason();
+    choice.was_retried = status->has_rerun();
+    if (request_.all()) return;
+    const bool has_same_needs = have_same_needs(earlier_.draft, earlier_index, next_, index);
+    const std::string change = has_same_needs ? changes_.find(earlier_index, index) : "its needs have changed";
+    choice.is_changed = !change.empty();
+    choice.is_stale = has_stale_inputs(tables_, source, *status);
+    std::string& why = choice.obstacle = fault_of_outcome(old_step, *status);
+    if (old_step.is_finally() || next_.steps[index].step().is_finally()) why = "it is a `finally` step";
+    if (why.empty() && has_lost_output(tables_, source.value, *status))
+      why = "the file store has lost one of its outputs";
+    if (why.empty()) why = change;
+    if (why.empty() && choice.is_stale) why = "a retry has changed its inputs since it ran";
+    if (why.empty() && old_step.sub_plan() != 0 && has_stale_sub_plan(tables_, source))
+      why = "a retry has changed the inputs of a step in its sub-plan";
+  }
+
+  [[nodiscard]] std::optional<std::uint32_t> first_need_not_reused(std::uint32_t index) const {
+    for (const std::uint32_t need : next_.steps[index].step().needs()) {
+      if (steps_[need].action != rerun_step::ACTION_REUSE) return need;
     }
-    if (std::string why = fault_of_outcome(old_step, status); !why.empty()) return why;
-    if (has_lost_output(tables_, earlier_.spec.first_step_task_id() + earlier_index, status))
-      return "the file store has lost one of its outputs";
-    if (need_names(next_, index) != need_names(earlier_.draft, earlier_index)) return "its needs have changed";
-    return changes_.find(earlier_index, status, index);
+    return std::nullopt;
+  }
+
+  [[nodiscard]] rerun_step::Action action_for(std::uint32_t index) const {
+    if (is_chosen_[index]) return rerun_step::ACTION_RUN;
+    if (next_.steps[index].step().is_left_out()) return rerun_step::ACTION_LEAVE_OUT;
+    if (!request_.all() && steps_[index].obstacle.empty() && !first_need_not_reused(index))
+      return rerun_step::ACTION_REUSE;
+    return request_.only_steps().empty() ? rerun_step::ACTION_RUN : rerun_step::ACTION_LEAVE_OUT;
+  }
+
+  [[nodiscard]] std::string reason_for(std::uint32_t index) const {
+    const step_choice& choice = steps_[index];
+    const v1::PlanStep& step = next_.steps[index].step();
+    if (is_chosen_[index]) return "it was chosen";
+    if (step.is_left_out()) return "no target needs it";
+    if (choice.action == rerun_step::ACTION_REUSE) return choice.is_kept ? "its approval is kept" : "it is unchanged";
+    if (!choice.source.is_set()) return choice.obstacle;
+    if (request_.all()) return "all steps run";
+    const auto need = step.is_finally() ? std::nullopt : first_need_not_reused(index);
+    if (!need) return choice.obstacle;
+    return "it needs " + in_quotes(next_.steps[*need].step().name()) +
+           (steps_[*need].action == rerun_step::ACTION_RUN ? ", which runs" : ", which is left out");
+  }
+
+  /// A step that is left out counts like one that runs, because a later rerun compares only with this plan.
+  [[nodiscard]] std::vector<step_fate> list_fates() const {
+    std::vector<step_fate> fates(steps_.size());
+    for (std::uint32_t index = 0; index < steps_.size(); ++index) {
+      const step_choice& choice = steps_[index];
+      const v1::PlanStep& step = next_.steps[index].step();
+      const bool is_newly_targeted =
+          earlier_.draft.steps[choice.earlier_index].step().is_left_out() && (is_chosen_[index] || !step.is_left_out());
+      step_fate& fate = fates[index];
+      fate.is_reused = choice.action == rerun_step::ACTION_REUSE;
+      fate.is_changed = choice.is_changed || is_newly_targeted || changes_.has_moved(choice.earlier_index, index) ||
+                        (!fate.is_reused && changes_.may_differ(choice.earlier_index, index));
+      fate.has_new_result = !fate.is_reused && choice.state == v1::TASK_STATE_COMPLETED && !step.has_wait();
+      for (const std::uint32_t need : step.needs()) {
+        if (choice.is_stale && steps_[need].was_retried) fates[need].has_new_result = true;
+      }
+    }
+    note_lost_dependents(earlier_.draft, next_, fates);
+    return fates;
+  }
+
+  /// Returns true if an approval that was to be reused has to be asked again.
+  result<bool> review_approvals(std::int64_t& work_left) {
+    std::optional<guarded_steps> guarded;
+    bool asks_more = false;
+    for (std::uint32_t index = 0; index < steps_.size(); ++index) {
+      step_choice& choice = steps_[index];
+      const bool was_asked = choice.state != v1::TASK_STATE_SKIPPED || choice.reason == v1::REASON_NOT_APPROVED;
+      if (choice.action != rerun_step::ACTION_REUSE || !was_asked || !approvals_.finds_in(next_.steps[index])) continue;
+      if (!guarded) guarded.emplace(next_, list_fates(), work_left);
+      std::string why = guarded->find_change(index);
+      if (why.empty()) continue;
+      choice.is_kept = request_.keep_approvals() && choice.state == v1::TASK_STATE_COMPLETED;
+      if (!choice.is_kept) {
+        choice.obstacle = std::move(why);
+        asks_more = true;
+      } else if (auto refused = check_may_keep(next_.begin.documents(), next_.steps[index], caller_)) {
+        return *refused;
+      }
+    }
+    return asks_more;
+  }
+
+  /// A kept approval that cannot be reused gets its earlier answer in advance. It still waits for its needs.
+  std::optional<error> carry_answer(std::uint32_t index, rerun_step& made) {
+    const step_choice& choice = steps_[index];
+    v1::PlannedStep& planned = next_.steps[index];
+    if (!request_.keep_approvals() || !choice.source.is_set() || !approvals_.finds_in(planned)) return std::nullopt;
+    const v1::PlannedStep& old = earlier_.draft.steps[choice.earlier_index];
+    if (!is_single_approval(planned)) return carry_nested_answers(choice.source, old, planned, made);
+    if (choice.state != v1::TASK_STATE_COMPLETED || !is_single_approval(old)) return std::nullopt;
+    auto answer = kept_answer(tables_, choice.source, caller_);
+    if (!answer) return std::nullopt;
+    if (auto refused = check_may_keep({}, old, caller_)) return refused;
+    if (auto refused = check_may_keep({}, planned, caller_)) return refused;
+    *planned.mutable_step()->mutable_early_answer() = *std::move(answer);
+    made.set_reason(made.reason() + "; its approval is kept");
+    return std::nullopt;
+  }
+
+  std::optional<error> carry_nested_answers(task_id source, const v1::PlannedStep& old, v1::PlannedStep& planned,
+                                            rerun_step& made) const {
+    const auto may_have_answer = [](task_id, const v1::TaskStatus& part) {
+      return part.state() == v1::TASK_STATE_COMPLETED &&
+             (part.reason() == v1::REASON_UPDATED_BY_CLIENT || part.reason() == v1::REASON_REUSED);
+    };
+    if (planned.step().has_repeat() || !has_task_within(tables_, source, may_have_answer)) return std::nullopt;
+    if (auto refused = check_may_keep(earlier_.draft.begin.documents(), old, caller_)) return refused;
+    if (auto refused = check_may_keep(next_.begin.documents(), planned, caller_)) return refused;
+    keep_nested_approvals(*planned.mutable_step(), caller_);
+    made.set_reason(made.reason() + "; its approvals are kept");
+    return std::nullopt;
   }
 
   /// A step that runs alone must find all its inputs.
   [[nodiscard]] std::optional<error> check_inputs_of(const v1::PlanStep& step) const {
     for (const std::uint32_t need : step.needs()) {
-      if (actions_[need] != rerun_step::ACTION_LEAVE_OUT) continue;
+      if (steps_[need].action != rerun_step::ACTION_LEAVE_OUT) continue;
       return error{errc::failed_precondition,
                    "step " + in_quotes(step.name()) + " needs " + in_quotes(next_.steps[need].step().name()) +
-                       ", which cannot be reused because " + reasons_[need] + "; choose that step too",
+                       ", which cannot be reused because " + reason_for(need) + "; choose that step too",
                    "only_steps"};
     }
     return std::nullopt;
@@ -193,11 +361,11 @@ class reuse_chooser {
   const stored_plan& earlier_;
   const v1::RerunPlanRequest& request_;
   plan_draft& next_;
+  std::string_view caller_;
   std::vector<bool> is_chosen_;
-  step_indices earlier_indices_;
   step_changes changes_;
-  std::vector<rerun_step::Action> actions_;
-  std::vector<std::string> reasons_;  // only with only_steps
+  step_search approvals_;
+  std::vector<step_choice> steps_;
 };
 
 void add_to_response(rerun_step step, v1::RerunPlanResponse& response) {
@@ -248,20 +416,27 @@ result<void> check_rerun_request(const v1::RerunPlanRequest& request) {
 
 result<v1::RerunPlanResponse> choose_reuse(const table_reader& tables, const stored_plan& earlier,
                                            const v1::RerunPlanRequest& request, plan_draft& next,
-                                           const core_limits& limits) {
+                                           const core_limits& limits, std::string_view caller) {
   v1::BeginPlan& begin = next.begin;
   if (begin.has_documents()) {
     auto linked = link_definitions(tables, *begin.mutable_documents(), begin.document().arguments(), limits);
     if (!linked) return linked.failure();
   }
-  auto is_chosen = find_chosen(request, next);
+  const auto is_chosen = find_chosen(request, next);
   if (!is_chosen) return is_chosen.failure();
-  reuse_chooser chooser{tables, earlier, request, next, *std::move(is_chosen)};
+  reuse_chooser chooser{tables, earlier, request, next, *is_chosen, caller};
+  if (auto chosen = chooser.choose(); !chosen) return chosen.failure();
   v1::RerunPlanResponse response;
   for (std::uint32_t index = 0; index < next.steps.size(); ++index) {
-    auto step = chooser.decide(index);
+    auto step = chooser.apply(index);
     if (!step) return step.failure();
     add_to_response(*std::move(step), response);
+  }
+  if (std::string line = warn_of_unseen_work(next, *is_chosen); !line.empty()) response.add_warnings(std::move(line));
+  const char* option = request.only_steps().empty() ? "--from" : "--only";
+  if (earlier.status.tracks_lineage()) {
+    if (auto line = separate_keys_after_edits(earlier, next); !line.empty()) response.add_warnings(std::move(line));
+    if (auto line = warn_of_other_sources(tables, next, option); !line.empty()) response.add_warnings(std::move(line));
   }
   if (request.from_steps().empty() && has_run_finally(tables, earlier)) {
     if (const std::string reused = chooser.first_reused_input(); !reused.empty())

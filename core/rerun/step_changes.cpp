@@ -1,26 +1,28 @@
 #include "core/rerun/step_changes.hpp"
 
+#include <algorithm>
 #include <array>
 #include <optional>
-#include <set>
+#include <string_view>
 #include <utility>
 #include <vector>
+
+#include <google/protobuf/descriptor.h>
 
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
-#include "core/files/cache_key.hpp"
-#include "core/plan_validation/step_rules.hpp"
-#include "core/scope/plan_scope.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
 
-/// Collects the parameters that expressions name. An empty name stands for `params` as a whole.
-class parameter_names {
+constexpr std::string_view parameter_prefix = "params.";
+
+/// Collects the values that expressions name, as "params.NAME", "params" or "plan.FIELD".
+class named_values {
  public:
   void add_expression(const std::string& text) {
     if (text.empty()) return;
@@ -33,84 +35,166 @@ class parameter_names {
     if (!expr::may_have_templates(json)) return;
     if (const auto references = expr::check_json_template(json)) add(*references);
   }
-
-  /// Each as JSON, and as the text that a template makes of it.
-  [[nodiscard]] std::map<std::string, std::string> values_in(plan_scope& scope) const {
-    std::map<std::string, std::string> values;
-    const std::array<std::string, 1> path{"params"};
-    expr::budget cost;
-    const auto all = names_.empty() ? std::nullopt : std::optional{scope.find(path, cost)};
-    if (!all || !*all) return values;
-    for (const auto& [name, value] : (*all)->what.as_map()) {
-      if (names_.contains(name) || names_.contains({})) values[name] = expr::write_json(value) + expr::to_text(value);
+  /// Searches all fields, so that none that can hold a template is missed. Fields of bytes hold JSON.
+  void add_fields(const google::protobuf::Message& message) {  // NOLINT(misc-no-recursion): no step contains a step
+    using google::protobuf::FieldDescriptor;
+    const auto& read = *message.GetReflection();
+    std::vector<const FieldDescriptor*> fields;
+    read.ListFields(message, &fields);
+    for (const FieldDescriptor* field : fields) {
+      const bool is_list = field->is_repeated();
+      for (int i = 0; i < (is_list ? read.FieldSize(message, field) : 1); ++i) {
+        if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE)
+          add_fields(is_list ? read.GetRepeatedMessage(message, field, i) : read.GetMessage(message, field));
+        if (field->cpp_type() != FieldDescriptor::CPPTYPE_STRING) continue;
+        const std::string text = is_list ? read.GetRepeatedString(message, field, i) : read.GetString(message, field);
+        field->type() == FieldDescriptor::TYPE_BYTES ? add_json(text) : add_text(text);
+      }
     }
-    return values;
+  }
+
+  /// Describes the first of the `changed` values that is named and begins with `prefix`; empty if there is none.
+  [[nodiscard]] std::string find_in(const std::set<std::string>& changed, std::string_view prefix = {}) const {
+    for (const std::string& name : changed) {
+      const bool is_parameter = name.starts_with(parameter_prefix);
+      const bool is_named = names_.contains(name) || (is_parameter && names_.contains("params"));
+      if (!is_named || !name.starts_with(prefix)) continue;
+      return (is_parameter ? "parameter " + in_quotes(name.substr(parameter_prefix.size())) : name) + " has changed";
+    }
+    return {};
   }
 
  private:
   void add(const std::vector<std::vector<std::string>>& references) {
-    for (const auto& reference : references) {
-      if (reference.front() == "params") names_.insert(reference.size() > 1 ? reference[1] : std::string{});
-    }
+    for (const auto& path : references) names_.insert(path.size() > 1 ? path[0] + "." + path[1] : path[0]);
   }
 
   std::set<std::string> names_;
 };
 
-/// The parts of a step that decide whether and how often it runs, and what its end means.
-std::string control_of(const v1::PlannedStep& planned, parameter_names& names) {
-  const v1::PlanStep& step = planned.step();
-  v1::PlannedStep control;
-  v1::PlanStep& rules = *control.mutable_step();
-  rules.set_condition(step.condition());
-  rules.set_trigger(step.trigger());
-  rules.set_allow_failure(step.allow_failure());
-  rules.set_failure_condition(step.failure_condition());
-  *rules.mutable_wait() = step.wait();
-  *rules.mutable_on_exit() = step.on_exit();
-  *rules.mutable_repeat() = step.repeat();
-  rules.mutable_repeat()->clear_every_ms();
-  rules.set_ends_plan(step.ends_plan());
-  rules.mutable_placement()->set_type(step.placement().type());
-  // An approval answers its prompt.
-  if (step.wait().is_approval()) control.mutable_task()->set_title(planned.task().title());
-  v1::FanOut& items = *control.mutable_task()->mutable_fan_out();
-  items = planned.task().fan_out();
-  items.clear_max_parallel();
-  for (const std::string* text : {&step.condition(), &step.failure_condition(), &step.repeat().until()})
-    names.add_expression(*text);
-  for (const std::string* json : {&items.items(), &items.exclude(), &items.include()}) names.add_json(*json);
-  for (const v1::FanOut::Axis& axis : items.axes()) names.add_json(axis.values());
-  names.add_text(step.placement().type());
-  if (step.has_templates()) names.add_text(control.task().title());
-  return control.SerializeAsString();
+/// Clears the fields that only describe a task, or say when and with what means it runs.
+void keep_work_of_task(v1::TaskSpec& task) {
+  task.clear_priority();
+  task.clear_labels();
+  task.clear_not_before_unix_ms();
+  task.clear_delay_ms();
+  task.clear_retry();
+  task.clear_timeouts();
+  task.clear_limits();
+  task.clear_queue();
+  task.clear_fairness();
+  task.clear_description();
+  task.clear_stage();
+  task.clear_annotations();
+  task.clear_trace_parent();
+  task.clear_trace_state();
+  task.clear_files();  // follows from the payload
+  task.clear_resources();
+  task.clear_resource_variants();
+  task.clear_prefer();
+  task.clear_type_module();
+  task.clear_worker_features();
+  task.mutable_fan_out()->clear_max_parallel();
+  task.mutable_cache()->clear_ttl_ms();
+  task.mutable_cache()->clear_vary();
+  task.mutable_cache()->clear_source_hash();  // compared only if both steps have one
+  for (v1::OutputSpec& output : *task.mutable_outputs()) output.clear_is_always();
+}
+
+/// The step without its payload, needs and sub-plan, and without the fields that cannot change its outcome. A new field
+/// counts as a change until it is cleared here.
+v1::PlannedStep work_of_step(const v1::PlannedStep& planned) {
+  v1::PlannedStep work = planned;
+  keep_work_of_task(*work.mutable_task());
+  work.mutable_task()->clear_payload();
+  v1::PlanStep& step = *work.mutable_step();
+  if (!step.wait().is_approval()) work.mutable_task()->clear_title();  // an approval answers its prompt
+  step.clear_name();
+  step.clear_needs();
+  step.clear_position();
+  step.clear_has_templates();
+  step.clear_retry_condition();
+  step.clear_retry_time_ms();
+  step.clear_fails_plan();
+  step.clear_is_left_out();
+  step.clear_zone_offsets();
+  step.clear_sub_plan();
+  step.clear_reuse();
+  step.clear_is_cached();
+  step.mutable_repeat()->clear_every_ms();
+  step.clear_placement();
+  step.mutable_placement()->set_type(planned.step().placement().type());
+  return work;
 }
 
 /// Nothing if the payload cannot be filled in once for the whole step, because it names the item or the round.
-std::optional<std::string> filled_payload(const v1::TaskSpec& task, plan_scope& scope) {
+std::optional<std::string> filled_payload(const v1::PlannedStep& planned, plan_scope& scope, bool is_strict) {
+  const v1::TaskSpec& task = planned.task();
+  if (!planned.step().has_templates()) return task.payload();
   expr::budget cost;
   if (task.type() != "process") {
     auto filled = expr::fill_json_template(task.payload(), scope, cost);
     return filled ? std::optional{*std::move(filled)} : std::nullopt;
   }
-  auto filled = expr::fill_process_template(task.payload(), scope, cost);
+  auto filled = expr::fill_process_template(task.payload(), scope, cost, is_strict);
   return filled ? std::optional{std::move(filled->payload)} : std::nullopt;
+}
+
+named_values values_in_payload(const v1::PlannedStep& planned) {
+  named_values names;
+  if (planned.step().has_templates()) names.add_json(planned.task().payload());
+  return names;
+}
+
+/// The values that a plan gives its expressions. A parameter is there as JSON, and as the text that a template makes.
+std::map<std::string, std::string> given_values(const v1::BeginPlan& begin, plan_scope& scope) {
+  expr::map labels;
+  for (const v1::Label& label : begin.document().labels()) labels[label.key()] = label.value();
+  for (const v1::Label& label : begin.parent_spec().labels()) labels[label.key()] = label.value();
+  std::map<std::string, std::string> values{{"plan.name", begin.document().name()},
+                                            {"plan.labels", expr::write_json(expr::value{std::move(labels)})}};
+  const std::array<std::string, 1> path{"params"};
+  expr::budget cost;
+  cost.widen();
+  const auto all = scope.find(path, cost);
+  if (!all) throw broken_invariant{"the arguments of a plan cannot be read: " + all.failure().message};
+  for (const auto& [name, value] : all->what.as_map())
+    values[std::string{parameter_prefix} + name] = expr::write_json(value) + expr::to_text(value);
+  return values;
+}
+
+bool has_source_hashes(const v1::PlanDocuments& documents) {
+  return std::any_of(documents.plans().begin(), documents.plans().end(), [](const v1::PreparedPlan& plan) {
+    return std::any_of(plan.steps().begin(), plan.steps().end(),
+                       [](const v1::PlannedStep& one) { return !one.task().cache().source_hash().empty(); });
+  });
+}
+
+v1::PlanSpec spec_with_head(v1::PlanSpec spec, const v1::PlanDocument& head) {
+  spec.set_arguments(head.arguments());
+  *spec.mutable_number_spellings() = head.number_spellings();
+  spec.set_is_strict(head.is_strict());
+  return spec;
 }
 
 }  // namespace
 
-struct step_changes::fingerprint {
-  std::string key;
-  std::string control;
-  std::size_t document = 0;
-  std::map<std::string, std::string> parameters;  // that the key does not cover
-  std::map<std::string, std::string> payload_parameters;
-};
+step_changes::version::version(const table_reader& tables, const stored_plan& earlier, const plan_draft& own)
+    : draft(own),
+      spec(spec_with_head(earlier.spec, own.begin.document())),
+      scope(tables, {earlier.id, spec, earlier.status}, earlier.status.finished_unix_ms(), nullptr) {}
 
 step_changes::step_changes(const table_reader& tables, const stored_plan& earlier, const plan_draft& next)
-    : tables_(tables), earlier_(earlier), old_{earlier.draft, earlier.spec}, new_{next, earlier.spec} {
-  new_.spec.set_arguments(next.begin.document().arguments());
-  *new_.spec.mutable_number_spellings() = next.begin.document().number_spellings();
+    : old_(tables, earlier, earlier.draft),
+      new_(tables, earlier, next),
+      compares_sub_plan_sources_(has_source_hashes(earlier.draft.begin.documents()) &&
+                                 has_source_hashes(next.begin.documents())) {
+  auto was = given_values(earlier.draft.begin, old_.scope);
+  for (const auto& [name, value] : given_values(next.begin, new_.scope)) {
+    if (was[name] != value) changed_values_.insert(name);
+    was.erase(name);
+  }
+  for (const auto& removed : was) changed_values_.insert(removed.first);
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): linked documents have no cycle, and a bounded depth
@@ -126,59 +210,53 @@ std::size_t step_changes::document_id(version& plan, std::uint32_t number) {
     step.set_sub_plan(static_cast<std::uint32_t>(document_id(plan, step.sub_plan())));
     step.clear_zone_offsets();
     planned.mutable_task()->clear_type_module();
+    planned.mutable_task()->clear_worker_features();
+    if (!compares_sub_plan_sources_) planned.mutable_task()->mutable_cache()->clear_source_hash();
   }
   const std::size_t next = ids_by_content_.size() + 1;
   return plan.document_ids[number] = ids_by_content_.emplace(content.SerializeAsString(), next).first->second;
 }
 
-step_changes::fingerprint step_changes::fingerprint_of(version& plan, const v1::PlannedStep& planned,
-                                                       std::uint64_t earlier_task,
-                                                       const v1::TaskStatus& earlier_status) {
-  plan_scope scope{tables_, {earlier_.id, plan.spec, earlier_.status}, earlier_.status.finished_unix_ms(), nullptr};
-  parameter_names names;
-  parameter_names payload_names;
-  fingerprint made;
-  made.control = control_of(planned, names);
-  made.document = document_id(plan, planned.step().sub_plan());
-  v1::TaskSpec task = planned.task();
-  if (planned.step().has_templates()) {
-    payload_names.add_json(task.payload());
-    if (auto filled = filled_payload(task, scope)) {
-      task.set_payload(*std::move(filled));
-    } else {
-      names.add_json(task.payload());
-    }
-    for (const std::string& capability : task.required_capabilities()) names.add_text(capability);
+std::string step_changes::find(std::uint32_t earlier_index, std::uint32_t next_index) {
+  const v1::PlannedStep& was = old_.draft.steps[earlier_index];
+  const v1::PlannedStep& is = new_.draft.steps[next_index];
+  const auto old_payload = filled_payload(was, old_.scope, old_.spec.is_strict());
+  const auto new_payload = filled_payload(is, new_.scope, new_.spec.is_strict());
+  const bool has_same_payload = old_payload == new_payload && (new_payload || !may_differ(earlier_index, next_index));
+  const v1::PlannedStep work = work_of_step(is);
+  if (!changed_values_.empty()) {
+    named_values names;
+    names.add_fields(work);
+    for (const auto* text : {&is.step().condition(), &is.step().failure_condition(), &is.step().repeat().until()})
+      names.add_expression(*text);
+    std::string why = names.find_in(changed_values_);
+    // Both payloads were filled in with the earlier plan's name and labels.
+    if (why.empty()) why = values_in_payload(is).find_in(changed_values_, has_same_payload ? "plan." : "");
+    if (!why.empty()) return why;
   }
-  for (const v1::FileInput& input : task.input_files()) {
-    names.add_text(input.source());
-    made.control += std::to_string(input.ByteSizeLong()) + input.SerializeAsString();
-  }
-  made.key = cache_key_of(tables_, task_id{earlier_task}, earlier_status, task).key();
-  made.parameters = names.values_in(scope);
-  made.payload_parameters = payload_names.values_in(scope);
-  return made;
+  if (!has_same_payload || work.SerializeAsString() != work_of_step(was).SerializeAsString())
+    return "its definition has changed";
+  const std::string& old_source = was.task().cache().source_hash();
+  const std::string& new_source = is.task().cache().source_hash();
+  if (!old_source.empty() && !new_source.empty() && old_source != new_source) return "its function has changed";
+  const bool has_same_document = document_id(old_, was.step().sub_plan()) == document_id(new_, is.step().sub_plan());
+  return has_same_document ? "" : "its sub-plan has changed";
 }
 
-std::string step_changes::find(std::uint32_t earlier_index, const v1::TaskStatus& earlier_status,
-                               std::uint32_t next_index) {
-  const std::uint64_t task = earlier_.spec.first_step_task_id() + earlier_index;
-  const fingerprint was = fingerprint_of(old_, old_.draft.steps[earlier_index], task, earlier_status);
-  const fingerprint is = fingerprint_of(new_, new_.draft.steps[next_index], task, earlier_status);
-  const auto changed_parameter = [](const auto& before, const auto& now) -> std::string {
-    for (const auto& [name, value] : now) {
-      const auto old = before.find(name);
-      if (old != before.end() && old->second != value) return "parameter " + in_quotes(name) + " has changed";
-    }
-    return {};
-  };
-  if (std::string why = changed_parameter(was.parameters, is.parameters); !why.empty()) return why;
-  if (was.key != is.key) {
-    if (std::string why = changed_parameter(was.payload_parameters, is.payload_parameters); !why.empty()) return why;
-  }
-  if (was.key != is.key || was.control != is.control || was.parameters != is.parameters)
-    return "its definition has changed";
-  return was.document == is.document ? "" : "its sub-plan has changed";
+bool step_changes::may_differ(std::uint32_t earlier_index, std::uint32_t next_index) const {
+  const v1::PlannedStep& is = new_.draft.steps[next_index];
+  const bool quotes_differently = is.task().type() == "process" && old_.spec.is_strict() != new_.spec.is_strict();
+  return quotes_differently || is.task().payload() != old_.draft.steps[earlier_index].task().payload() ||
+         !values_in_payload(is).find_in(changed_values_).empty();
+}
+
+bool step_changes::has_moved(std::uint32_t earlier_index, std::uint32_t next_index) const {
+  const v1::PlannedStep& was = old_.draft.steps[earlier_index];
+  const v1::PlannedStep& is = new_.draft.steps[next_index];
+  named_values names;
+  names.add_text(is.step().placement().queue());
+  return was.task().queue() != is.task().queue() || was.step().placement().queue() != is.step().placement().queue() ||
+         !names.find_in(changed_values_).empty();
 }
 
 }  // namespace hive::core

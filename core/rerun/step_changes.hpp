@@ -2,44 +2,49 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "core/rerun/stored_plan.hpp"
+#include "core/scope/plan_scope.hpp"
 
 namespace hive::core {
 
 /// Compares the steps of a new plan with those of the same name in an earlier one.
 ///
-/// Both versions of a step are filled in with the earlier plan's results and with their own plan's arguments, and are
-/// compared by the key of the step cache. So ids, times, titles, retries, timeouts and queues make no difference. What
-/// the key does not cover, or what differs from item to item, is compared as written, with the parameters that it
-/// names.
+/// Both payloads are filled in with the earlier plan's results and with their own plan's arguments, so ids and times
+/// make no difference. Other fields, and a payload that differs from item to item, are compared as written, with the
+/// parameters that they name. No cache key is compared, so a new form of the key never makes a step run again.
 class step_changes {
  public:
   /// The definitions of `next` have been linked. All three must outlive this.
   step_changes(const table_reader& tables, const stored_plan& earlier, const plan_draft& next);
 
-  /// Why the earlier step's outcome does not hold for the new step, given equal needs; empty if it does.
-  std::string find(std::uint32_t earlier_index, const v1::TaskStatus& earlier_status, std::uint32_t next_index);
+  /// Why the earlier step's outcome does not hold for the new step, given equal inputs; empty if it does.
+  std::string find(std::uint32_t earlier_index, std::uint32_t next_index);
+  /// Whether the two payloads could differ with other inputs than the earlier ones.
+  [[nodiscard]] bool may_differ(std::uint32_t earlier_index, std::uint32_t next_index) const;
+  /// Whether the new step may go to another queue.
+  [[nodiscard]] bool has_moved(std::uint32_t earlier_index, std::uint32_t next_index) const;
 
  private:
   /// One of the two plans.
   struct version {
+    version(const table_reader& tables, const stored_plan& earlier, const plan_draft& own);
+
     const plan_draft& draft;
     v1::PlanSpec spec;  // the earlier plan's, with this version's arguments
-    std::map<std::uint32_t, std::size_t> document_ids = {};
+    plan_scope scope;
+    std::map<std::uint32_t, std::size_t> document_ids;
   };
-  struct fingerprint;
 
-  fingerprint fingerprint_of(version& plan, const v1::PlannedStep& planned, std::uint64_t earlier_task,
-                             const v1::TaskStatus& earlier_status);
   /// Equal for documents that have the same content, including the documents that they run.
   std::size_t document_id(version& plan, std::uint32_t number);
 
-  const table_reader& tables_;
-  const stored_plan& earlier_;
   version old_;
   version new_;
+  std::set<std::string> changed_values_;  // such as "params.size" and "plan.name"
+  bool compares_sub_plan_sources_;
   std::map<std::string, std::size_t> ids_by_content_;
 };
 

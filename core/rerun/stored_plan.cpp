@@ -2,12 +2,14 @@
 
 #include <utility>
 
+#include "base/argument_limits.hpp"
 #include "core/expr/json.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
+#include "core/records/argument_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
 #include "core/validation/text_rules.hpp"
@@ -17,6 +19,7 @@ namespace {
 
 result<expr::map> read_arguments(const std::string& json) {
   expr::budget cost;
+  if (are_large_arguments(json.size())) cost.widen();
   const auto parsed = expr::read_json(json.empty() ? "{}" : json, cost);
   if (!parsed) return invalid("arguments", "are not JSON: " + parsed.failure().message);
   if (!parsed->is_map()) return invalid("arguments", "must be an object with a value for each parameter");
@@ -28,6 +31,9 @@ void restore_written(v1::PlanStep& step, v1::TaskSpec& task) {
   if (step.has_made_from()) restore_templates(step, task);
   for (v1::FileInput& input : *task.mutable_input_files()) {
     if (!input.source().empty()) input.clear_file();
+  }
+  for (v1::OutputSpec& output : *task.mutable_outputs()) {
+    if (!output.path_template().empty()) output.clear_path();
   }
   if (step.has_templates()) task.clear_files();
   step.clear_made_from();
@@ -69,6 +75,7 @@ v1::BeginPlan read_begin(const table_reader& tables, plan_id id, const v1::PlanS
   v1::PlanDocument& head = *begin.mutable_document();
   head.set_name(spec.name());
   head.set_description(spec.description());
+  head.set_is_strict(spec.is_strict());
   head.set_failure_policy(spec.failure_policy());
   head.set_deadline_ms(spec.deadline_ms());
   head.set_finally_timeout_ms(spec.finally_timeout_ms());
@@ -98,6 +105,7 @@ result<stored_plan> read_stored_plan(const table_reader& tables, plan_id id) {
     return views::no_such_plan(id);  // it is about to be purged with the plan above it
   stored_plan plan{
       id, *std::move(spec), *std::move(status), revision_of(tables, table::plan_status, key{}.u64(id.value)), {}};
+  restore_large_arguments(tables, id.value, plan.spec);
   plan.draft.begin = read_begin(tables, id, plan.spec);
   plan.draft.steps.resize(plan.spec.step_count());
   for (std::uint32_t index = 0; index < plan.spec.step_count(); ++index) {

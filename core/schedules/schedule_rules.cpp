@@ -8,6 +8,7 @@
 #include "core/schedules/schedule_record.hpp"
 #include "core/schedules/schedule_work.hpp"
 #include "core/schedules/schedules.hpp"
+#include "core/state/apply_sets.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -122,6 +123,7 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   }
   schedule_content content = content_of(on, command);
   v1::Schedule schedule = known ? *known : v1::Schedule{};
+  content.spec.set_apply_set(next_apply_set(on, content.spec, schedule.spec()));
   *schedule.mutable_spec() = std::move(content.spec);
   const std::uint64_t event = on.state.meta.next_event;  // of this change: no other one has it
   schedule.set_revision(std::to_string(event));

@@ -3,6 +3,7 @@
 #include <span>
 #include <utility>
 
+#include "base/argument_limits.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/scope.hpp"
 #include "core/expr/text_template.hpp"
@@ -50,6 +51,7 @@ result<void> fill_scheduled_task(v1::TaskSpec& spec, const v1::ScheduledTime& ti
 result<void> fill_scheduled_plan(v1::CreatePlan& plan, const v1::ScheduledTime& time, expr::budget& cost) {
   v1::PlanDocument& document = *plan.mutable_begin()->mutable_document();
   schedule_scope scope{time};
+  if (are_large_arguments(document.arguments().size())) cost.widen();
   auto arguments = expr::fill_json_template(document.arguments(), scope, cost);
   if (!arguments) return in_field(arguments.failure(), "arguments");
   document.set_arguments(*std::move(arguments));
@@ -60,6 +62,7 @@ result<v1::DefinitionCall> fill_scheduled_call(v1::DefinitionCall call, const v1
                                                expr::budget& cost) {
   if (call.arguments().empty()) return call;
   schedule_scope scope{time};
+  if (are_large_arguments(call.arguments().size())) cost.widen();
   auto arguments = expr::fill_json_template(call.arguments(), scope, cost);
   if (!arguments) return in_field(arguments.failure(), "arguments");
   call.set_arguments(*std::move(arguments));

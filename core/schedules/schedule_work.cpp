@@ -8,6 +8,7 @@
 #include "core/definitions/definitions.hpp"
 #include "core/definitions/step_defaults.hpp"
 #include "core/queries/run_defaults.hpp"
+#include "core/state/apply_sets.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -80,6 +81,7 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
   schedule_content stored{known.spec(), require_work(on, known)};
   // A schedule of an earlier release is compared in that release's form, so setting it again leaves it as it is.
   schedule_content asked = split_content(command, stored.work.takes_queue_defaults() && command.has_asked());
+  asked.spec.set_apply_set(next_apply_set(on, asked.spec, stored.spec));
   asked.work.set_expression_edition(stored.work.expression_edition());
   set_seed(asked.work, seed_of(stored.work));
   // A repeated create is a replay from any module. Any other request updates the modules.

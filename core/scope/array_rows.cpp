@@ -1,18 +1,33 @@
 #include "core/scope/array_rows.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <string>
+#include <utility>
 
 #include "base/edition.hpp"
 #include "core/expr/json.hpp"
+#include "core/plan_validation/item_lists.hpp"
 
 namespace hive::core {
 namespace {
 
-expr::value with_leading_zeros(std::int64_t number, std::uint32_t digits) {
-  if (digits == 0 || number < 0) return number;
-  const std::string text = std::to_string(number);
-  return text.size() < digits ? expr::value::spelled(number, std::string(digits - text.size(), '0') + text) : number;
+/// Remembers the last few rows by their text, because each item of a row reads it again for its key and its outcome.
+result<expr::value> parse_value_row(std::string json) {
+  constexpr std::size_t remembered_rows_max = 8;
+  constexpr std::size_t remembered_row_bytes_max = 16UL << 10U;
+  thread_local std::deque<std::pair<std::string, expr::value>> remembered;
+  for (const auto& [text, values] : remembered) {
+    if (text == json) return values;
+  }
+  expr::budget unbounded;  // it was bounded when it was written
+  unbounded.work_left = ~std::uint64_t{0};
+  const edition_scope unspelled{edition::first};  // a row marks each spelling itself
+  auto values = expr::read_stored_json(json, unbounded);
+  if (!values || json.size() > remembered_row_bytes_max) return values;
+  if (remembered.size() == remembered_rows_max) remembered.pop_back();
+  remembered.emplace_front(std::move(json), *values);
+  return values;
 }
 
 }  // namespace
@@ -57,6 +72,7 @@ v1::ItemCounts counts_of(const v1::Array& row) {
   counts.set_waiting(waiting_items(row));
   counts.set_under_way(row.under_way());
   counts.set_completed(row.completed());
+  counts.set_cached(row.cached());
   counts.set_failed(row.failed());
   counts.set_canceled(row.canceled());
   counts.set_skipped(row.skipped());
@@ -88,7 +104,7 @@ std::optional<std::uint32_t> find_item(const table_reader& tables, std::uint64_t
 }
 
 expr::value item_reader::at(std::uint32_t index) {
-  if (row_.has_range_first()) return with_leading_zeros(row_.range_first() + std::int64_t{index}, row_.range_digits());
+  if (row_.has_range_first()) return range_item(row_.range_first() + std::int64_t{index}, row_.range_digits());
   if (index < first_ || index - first_ >= values_.size()) {
     std::string json;
     tables_.scan_back(table::array_value, key{}.u64(array_).u32(index + 1),
@@ -98,10 +114,7 @@ expr::value item_reader::at(std::uint32_t index) {
                         json = value;
                         return false;
                       });
-    expr::budget unbounded;  // it was bounded when it was written
-    unbounded.work_left = ~std::uint64_t{0};
-    const edition_scope unspelled{edition::first};  // a row marks each spelling itself
-    const auto values = expr::read_stored_json(json, unbounded);
+    const auto values = parse_value_row(std::move(json));
     if (!values || !values->is_list() || index < first_ || index - first_ >= values->as_list().size()) {
       throw broken_invariant{"array " + std::to_string(array_) + " has no value for item " + std::to_string(index)};
     }

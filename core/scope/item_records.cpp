@@ -28,6 +28,7 @@ result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost
                    {"json", expr::value{}},
                    {"output", expr::value{}},
                    {"state", views::name_of(status->state())}};
+  if (row_.has_names()) record["name"] = names_.at(index);
   const auto left = status->has_result()
                         ? views::read_record<v1::TaskResult>(tables_, table::task_result, key{}.u64(id))
                         : std::nullopt;
@@ -40,7 +41,7 @@ result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost
       output.failure = "does not fit in an expression; read it from the step's input file";
     }
     if (!output.failure.empty() && status->state() == v1::TASK_STATE_COMPLETED) {
-      const std::string why = "the output of item " + std::to_string(index) + " " + output.failure;
+      const std::string why = "the output of item " + item_label(tables_, array_, index) + " " + output.failure;
       record["output_error"] = why;
       output.output = expr::value::unreadable(why);
       if (!output.is_binary) output.json = output.output;

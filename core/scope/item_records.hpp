@@ -8,6 +8,7 @@
 #include "core/expr/budget.hpp"
 #include "core/expr/value.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/item_names.hpp"
 #include "core/tables/table.hpp"
 
 /// What became of the items of an array, as later steps see it.
@@ -36,6 +37,7 @@ class item_records {
   v1::Array row_;
   std::string type_;
   item_reader items_;
+  name_reader names_{tables_, array_};
 };
 
 }  // namespace hive::core

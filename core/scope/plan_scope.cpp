@@ -3,13 +3,17 @@
 #include <algorithm>
 #include <map>
 
+#include "base/argument_limits.hpp"
 #include "base/wording.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/spelling.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/records/plan_outcome.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/scope/earlier_items.hpp"
+#include "core/scope/item_names.hpp"
 #include "core/scope/item_records.hpp"
+#include "core/scope/parsed_arguments.hpp"
 #include "core/scope/step_files_value.hpp"
 #include "core/scope/step_output.hpp"
 #include "core/tables/features.hpp"
@@ -60,11 +64,15 @@ std::string plan_scope::type_of(const v1::TaskStatus& status) const {
 }
 
 result<expr::scope::found> plan_scope::find(std::span<const std::string> path, expr::budget& cost) {
+  // The records of a large list also reach later steps, as items and results.
+  if (!plan_.spec.large_arguments().empty() || are_large_arguments(plan_.spec.arguments().size())) cost.widen();
   if (path.front() == "params") return find_parameter(path, cost);
   if (path.front() == "steps") return find_step(path, cost);
   if (path.front() == "plan") return find_plan(path, cost);
   if (item_ && path.front() == "item") return found{item_->first, 1};
   if (item_ && path.front() == "item_index") return found{std::int64_t{item_->second}, 1};
+  if (item_ && array_ != 0 && path.front() == "item_name" && has_feature(tables_, feature::named_items))
+    return found{item_label(tables_, array_, item_->second), 1};
   return own_ != nullptr ? find_own(path, cost) : no_such_name(path.first(1));
 }
 
@@ -92,6 +100,15 @@ result<expr::scope::found> plan_scope::find_parameter(std::span<const std::strin
     if (!parsed) return parsed.failure();
     parameters_ = with_spellings(*parsed, plan_.spec);
   }
+  for (int i = 0; i < plan_.spec.large_arguments_size(); ++i) {
+    const std::string& name = plan_.spec.large_arguments(i).name();
+    if ((path.size() > 1 && path[1] != name) || parameters_->as_map().contains(name)) continue;
+    auto large = parse_large_argument(tables_, plan_.id.value, plan_.spec, i);
+    if (!large) return large.failure();
+    expr::map known = parameters_->as_map();
+    known[name] = *std::move(large);
+    parameters_ = std::move(known);
+  }
   if (path.size() < 2) return found{*parameters_, 1};
   const auto& all = parameters_->as_map();
   const auto parameter = all.find(path[1]);
@@ -109,6 +126,8 @@ result<expr::scope::found> plan_scope::find_step(std::span<const std::string> pa
   if (!row) return no_such_name(path.first(2));
   const task_id id = task_id{plan_.spec.first_step_task_id() + read_u32(*row, 0)};
   const v1::TaskStatus status = read_step_status(id);
+  if (path.size() > 2 && path[2] == "item" && has_feature(tables_, feature::named_items))
+    return find_earlier(path, status, cost);
   if (path.size() > 2) {
     auto field = field_of_step(status, id, path[2], cost);
     if (!field)
@@ -128,6 +147,21 @@ result<expr::scope::found> plan_scope::find_step(std::span<const std::string> pa
     }
   }
   return found{expr::value{std::move(record)}, 2};
+}
+
+result<expr::scope::found> plan_scope::find_earlier(std::span<const std::string> path, const v1::TaskStatus& source,
+                                                    expr::budget& cost) const {
+  constexpr std::size_t parts = 4;  // steps.NAME.item.FIELD
+  if (!item_ || array_ == 0 || path.size() < parts) return no_such_name(path);
+  if (!cost.spend(2 * work_a_name)) return expr::out_of_work(cost);
+  const auto id = find_earlier_item(tables_, array_, item_->second, source);
+  if (!id) return id.failure();
+  const auto status = views::read_status(tables_, id->value);
+  if (!status) return found{path[3] == "state" ? expr::value{"skipped"} : expr::value{}, path.size()};
+  auto field = field_of_step(*status, *id, path[3], cost);
+  if (!field)
+    return error{field.failure().code, "steps." + path[1] + ".item." + path[3] + " " + field.failure().message, {}};
+  return found{*std::move(field), parts};
 }
 
 result<expr::value> plan_scope::field_of_step(const v1::TaskStatus& status, task_id id, std::string_view name,
@@ -157,7 +191,7 @@ result<expr::value> plan_scope::field_of_array(const v1::TaskStatus& status, std
     list.push_back(std::move(one));
     return cost.spend(work_an_item) && cost.has_room(bytes);
   };
-  const auto too_much = [&] { return cost.work_left == 0 ? expr::out_of_work(cost) : expr::out_of_room(); };
+  const auto too_much = [&] { return cost.work_left == 0 ? expr::out_of_work(cost) : expr::out_of_room(cost); };
   if (name == "failed_items") {
     for (auto at = find_item(tables_, status.array_id(), item_kind::bad); at;
          at = find_item(tables_, status.array_id(), item_kind::bad, *at + 1)) {
@@ -167,7 +201,7 @@ result<expr::value> plan_scope::field_of_array(const v1::TaskStatus& status, std
   }
   for (std::uint32_t index = 0; index < records.count(); ++index) {
     // Decoded outputs leave half of the room free, so that they never fail an expression that does not read them.
-    constexpr std::uint64_t half = expr::budget::live_bytes_max / 2;
+    const std::uint64_t half = expr::budget::live_bytes_max * cost.bytes_factor / 2;
     auto one = name == "items" ? result<expr::value>{records.item(index)}
                                : records.record(index, cost, half - std::min(half, bytes));
     if (!one) return one.failure();

@@ -43,14 +43,18 @@ class plan_scope : public expr::scope {
     own_ = &own;
     own_id_ = id;
   }
-  /// Names of an item.
-  void name_item(expr::value item, std::uint32_t index) { item_ = {{std::move(item), index}}; }
+  /// Names of an item. `item_name` and `steps.NAME.item` need its stored array.
+  void name_item(expr::value item, std::uint32_t index, std::uint64_t array = 0) {
+    item_ = {{std::move(item), index}};
+    array_ = array;
+  }
 
   result<found> find(std::span<const std::string> path, expr::budget& cost) override;
 
  private:
   result<found> find_parameter(std::span<const std::string> path, expr::budget& cost);
   result<found> find_step(std::span<const std::string> path, expr::budget& cost);
+  result<found> find_earlier(std::span<const std::string> path, const v1::TaskStatus& source, expr::budget& cost) const;
   result<found> find_own(std::span<const std::string> path, expr::budget& cost) const;
   result<found> find_plan(std::span<const std::string> path, expr::budget& cost) const;
   result<found> find_failed_steps(expr::budget& cost) const;
@@ -70,6 +74,7 @@ class plan_scope : public expr::scope {
   edition_scope edition_;
   const v1::TaskStatus* own_ = nullptr;
   task_id own_id_;
+  std::uint64_t array_ = 0;                                    // of the item
   std::optional<std::pair<expr::value, std::uint32_t>> item_;  // with its index
   std::optional<expr::value> parameters_;                      // parsed when one is asked for
 };

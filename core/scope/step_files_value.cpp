@@ -19,6 +19,11 @@ result<expr::value> files_of_step(const table_reader& tables, task_id id, const 
   if (!left) return expr::value{std::move(files)};
   for (const v1::NamedFile& one : left->files()) {
     if (one.name().empty()) continue;
+    if (!one.has_file() && !one.gather_error().empty()) {
+      return error{errc::resource_exhausted,
+                   "cannot be read: the items' outputs '" + one.name() + "' were not gathered: " + one.gather_error(),
+                   {}};
+    }
     if (!one.has_file()) {
       return error{errc::resource_exhausted,
                    "cannot be read: the items' outputs '" + one.name() + "' exceed 10000 paths or 100 GiB together",

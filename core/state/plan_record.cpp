@@ -7,6 +7,7 @@
 
 #include "core/records/plan_outcome.hpp"
 #include "core/records/record_reader.hpp"
+#include "hive/v1/array.pb.h"
 
 namespace hive::core {
 namespace {
@@ -157,6 +158,14 @@ void count_final_step(context& on, plan_record& plan, const v1::TaskStatus& step
   HIVE_ASSERT(on, is_revived || !step.has_place() || status.steps_under_way() > 0);
   status.set_steps_final(status.steps_final() + one);
   if (step.has_place()) status.set_steps_under_way(status.steps_under_way() - one);
+  if (status.tracks_lineage() && on.has(feature::cached_item_counts)) {
+    if (step.reason() == v1::REASON_CACHED) status.set_steps_cached(status.steps_cached() + one);
+    const auto array = step.array_id() == 0
+                           ? std::nullopt
+                           : views::read_record<v1::Array>(on.tables, table::array, key{}.u64(step.array_id()));
+    const std::uint64_t items = array ? array->cached() : 0;
+    status.set_items_cached(is_revived ? status.items_cached() - items : status.items_cached() + items);
+  }
   if (status.has_rules()) {
     const bool is_last = is_finally(plan, step.step_index());
     const bool is_bad = !is_last && end_of(step) == need_end::bad;

@@ -6,9 +6,13 @@
 #include "base/file_tree.hpp"
 #include "core/files/cache_entries.hpp"
 #include "core/files/cache_key.hpp"
+#include "core/files/cache_key_20.hpp"
+#include "core/files/cache_twins.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/files/lineage.hpp"
 #include "core/files/trees.hpp"
 #include "core/state/plan_record.hpp"
+#include "core/steps/stalled_runner.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/tasks/task_transitions.hpp"
 
@@ -24,12 +28,22 @@ v1::TaskSpec spec_to_look_up(const context& on, task_id id, const v1::TaskStatus
 }
 
 std::string needs_hash_for(context& on, task_id id, const v1::TaskStatus& status) {
-  if (!views::is_item(status)) return hash_of_needs(on.tables, id, status);
+  if (!views::is_item(status)) return level_20_hash_of_needs(on.tables, id, status);
   const std::string row = cache_row_key(cache_row::inputs, key{}.u64(status.array_id()));
   if (const auto known = on.tables.get(table::cache, row)) return std::string{*known};
-  std::string hash = hash_of_needs(on.tables, id, status);
+  std::string hash = level_20_hash_of_needs(on.tables, id, status);
   on.tables.insert(table::cache, row, hash);
   return hash;
+}
+
+v1::CacheStatus key_to_look_up(context& on, task_id id, const v1::TaskStatus& status, const v1::TaskSpec& spec,
+                               const v1::PlanStep& step) {
+  if (!status.has_lineage()) return level_20_cache_key_of(on.tables, id, status, spec, needs_hash_for(on, id, status));
+  v1::CacheStatus made = cache_key_of(on.tables, id, status, spec, step);
+  // A retried function keeps the steps that the other source has recorded.
+  made.set_has_other_source(status.cache().has_other_source() && status.journal().entries() != 0);
+  made.set_has_changed_needs(status.has_rerun() && have_needs_changed(on.tables, id, status));
+  return made;
 }
 
 void take_cached_result(context& on, task_id id, v1::TaskStatus& status, const v1::CacheEntry& entry) {
@@ -46,7 +60,9 @@ void note_changed_parts(const context& on, const std::string& name, v1::CacheSta
   for (std::string& part : differing_parts(cache.key_parts(), last->key_parts())) cache.add_changed(std::move(part));
 }
 
-void wait_behind(context& on, task_id id, v1::TaskStatus& status, std::uint64_t runner) {
+}  // namespace
+
+void wait_for_twin(context& on, task_id id, v1::TaskStatus& status, std::uint64_t runner) {
   status.mutable_cache()->set_source_task_id(runner);
   if (status.state() == v1::TASK_STATE_BLOCKED) {
     status.set_reason(v1::REASON_SAME_KEY_RUNNING);
@@ -56,15 +72,19 @@ void wait_behind(context& on, task_id id, v1::TaskStatus& status, std::uint64_t 
   on.tables.put(table::cache, waiter_row(status.cache().key(), id), {});
   store_status(on, id, status);
   emit_task(on, "task.blocked", id, status);
+  if (!claims_key_at_lease(status)) return;
+  on.tables.erase(table::cache, candidate_row(status.cache().key(), id));
+  release_stalled_runner(on, status.cache().key());
 }
-
-}  // namespace
 
 cache_answer consult_cache(context& on, task_id id, v1::TaskStatus& status, const v1::PlanSpec& plan,
                            const v1::PlanStep& step) {
   if (!on.has_level_20()) return cache_answer::miss;
+  // A step that has waited for its place was looked up before, and a function that has begun must finish.
+  if (claims_key_at_lease(status) && (status.reason() == v1::REASON_PLAN_PARALLEL || is_active_function(status)))
+    return cache_answer::miss;
   const v1::TaskSpec spec = spec_to_look_up(on, id, status);
-  v1::CacheStatus made = cache_key_of(on.tables, id, status, spec, needs_hash_for(on, id, status));
+  v1::CacheStatus made = key_to_look_up(on, id, status, spec, step);
   const std::string cache_key = made.key();
   const std::uint64_t runner = read_cache_runner(on.tables, cache_key);
   if (runner == id.value) return cache_answer::miss;  // it comes back from a pause
@@ -72,20 +92,22 @@ cache_answer consult_cache(context& on, task_id id, v1::TaskStatus& status, cons
   made.set_is_forced(std::any_of(plan.no_cache().begin(), plan.no_cache().end(),
                                  [&](const std::string& name) { return name == "*" || name == step.name(); }));
   *status.mutable_cache() = std::move(made);
-  if (!status.cache().is_forced()) {
-    const auto entry = read_cache_entry(on.tables, cache_key);
-    if (entry && entry->expires_unix_ms() > on.now &&
-        due_after(entry->created_unix_ms(), ttl_ms_of(spec.cache())) > on.now) {
+  if (status.has_lineage() ? accepts_twin(status) : !status.cache().is_forced()) {
+    if (const auto entry = find_fresh_entry(on, cache_key, spec.cache())) {
       take_cached_result(on, id, status, *entry);
       return cache_answer::hit;
     }
     if (runner != 0) {
-      wait_behind(on, id, status, runner);
+      wait_for_twin(on, id, status, runner);
       return cache_answer::waits;
     }
   }
+  note_changed_parts(on, cached_step_name(on, id, status, step), *status.mutable_cache());
+  if (claims_key_at_lease(status)) {
+    add_candidate(on, id, status);
+    return cache_answer::miss;
+  }
   if (runner == 0) on.tables.insert(table::cache, cache_row_key(cache_row::runner, cache_key), key{}.u64(id.value));
-  note_changed_parts(on, cached_step_name(id, status, step), *status.mutable_cache());
   change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_cache_misses(totals.cache_misses() + 1); });
   return cache_answer::miss;
 }

@@ -1,10 +1,12 @@
 #include "core/steps/step_values.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <set>
 #include <string>
 #include <utility>
 
+#include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
@@ -15,8 +17,11 @@
 #include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/files/step_files.hpp"
+#include "core/plan_documents/skipped_links.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
+#include "core/plan_validation/strict_refusal.hpp"
+#include "core/plan_validation/strict_rules.hpp"
 #include "core/tasks/item_depth.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tasks/task_rows.hpp"
@@ -105,7 +110,9 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
   restore_templates(step, spec);
   const bool has_requirements = has_requirement_templates(step.made_from());
   if (auto filled = fill(step, spec); !filled) return filled;
-  if (has_requirements || step.has_placement() || !spec.files().empty()) {
+  const bool has_large_folder = std::any_of(spec.input_files().begin(), spec.input_files().end(),
+                                            [](const v1::FileInput& input) { return input.file().has_parts(); });
+  if (has_requirements || step.has_placement() || has_large_folder || !spec.files().empty()) {
     if (auto failure = place_task(on_, step, status, spec)) return *failure;
   }
   replace_spec(on_, id, spec);
@@ -117,7 +124,7 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
 result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
   const std::string source = step.has_templates() ? spec.payload() : std::string{};
   if (step.has_templates()) {
-    if (auto filled = fill_templates(spec, is_process(step, spec)); !filled) return filled;
+    if (auto filled = fill_templates(spec, step.sub_plan() != 0, is_process(step, spec)); !filled) return filled;
     if (auto filled = fill_files(on_, scope_, cost_, spec); !filled) return filled;
   }
   if (step.has_placement()) {
@@ -128,6 +135,9 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
       spec.set_required_worker_id(step.placement().is_same_worker_soft() ? 0 : worker);
       spec.set_preferred_worker_id(step.placement().is_same_worker_soft() ? worker : 0);
     }
+  }
+  if (plan_.spec.is_strict() && (step.has_templates() || step.has_placement())) {
+    if (auto made = make_task_strict(spec, on_.state.limits); !made) return without_own_name(made.failure());
   }
   return step.has_templates() ? keep_own_secrets(source, spec) : result<void>{};
 }
@@ -177,7 +187,7 @@ bool step_values::is_process(const v1::PlanStep& step, const v1::TaskSpec& spec)
 
 result<std::string> step_values::fill_payload(const std::string& payload, bool is_process) {
   if (!is_process) return expr::fill_json_template(payload, scope_, cost_);
-  auto filled = expr::fill_process_template(payload, scope_, cost_);
+  auto filled = expr::fill_process_template(payload, scope_, cost_, plan_.spec.is_strict());
   if (!filled) return filled.failure();
   escaped_ = std::move(filled->escaped);
   return std::move(filled->payload);
@@ -185,7 +195,7 @@ result<std::string> step_values::fill_payload(const std::string& payload, bool i
 
 void step_values::log_escaped_values(task_id id, v1::TaskStatus& status) {
   // A log is part of the digest, so this text can change only with a new rules level.
-  std::string lines;
+  std::string lines = std::exchange(notes_, {});
   for (const std::string& source : std::exchange(escaped_, {}))
     lines += "[hive: ${{ " + source + " }} contains shell syntax and was passed as text; use raw() if it is code]\n";
   if (lines.empty() || status.log_bytes() + lines.size() > on_.state.limits.log_bytes_max) return;
@@ -200,7 +210,7 @@ void step_values::log_escaped_values(task_id id, v1::TaskStatus& status) {
   status.set_log_bytes(status.log_bytes() + lines.size());
 }
 
-result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_process) {
+result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_sub_plan, bool is_process) {
   if (!cost_.spend_bytes(2 * spec.payload().size())) return in_field(expr::out_of_work(cost_), "payload");
   const auto title = expr::text_template::parse(spec.title());
   if (!title) return in_field(title.failure(), "title");
@@ -208,11 +218,15 @@ result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_process) {
   if (!title_value) return in_field(title_value.failure(), "title");
   const auto payload = fill_payload(spec.payload(), is_process);
   if (!payload) return in_field(payload.failure(), "payload");
-  if (payload->size() > on_.state.limits.payload_bytes_max) {
+  // The payload of a step that runs a sub-plan is that plan's arguments.
+  const std::uint64_t bytes_max = is_sub_plan && are_large_arguments(payload->size())
+                                      ? plan_arguments_bytes_max
+                                      : on_.state.limits.payload_bytes_max;
+  if (payload->size() > bytes_max) {
     return error{errc::resource_exhausted,
                  "has " + std::to_string(payload->size()) +
                      reworded(" bytes once its templates are filled in; at most ", " bytes with its values; at most ") +
-                     std::to_string(on_.state.limits.payload_bytes_max) + " are allowed",
+                     std::to_string(bytes_max) + " are allowed",
                  "payload"};
   }
   spec.set_title(std::string{cut_text(expr::to_text(*title_value), on_.state.limits.title_bytes_max)});
@@ -267,7 +281,9 @@ result<void> step_values::fill_requirements(v1::TaskSpec& spec) {
   // Only now is it known which keys they are.
   if (!spec.limits().empty()) leave_out_held(on_, require_spec(on_, plan_.id).limits(), *spec.mutable_limits());
   leave_out_outer_limits(plan_.spec, *spec.mutable_limits());
-  auto failure = check_spec(on_.state.limits, spec, {});
+  core_limits limits = on_.state.limits;  // fill_templates() has checked the payload, which may be large arguments
+  limits.payload_bytes_max = std::max<std::uint64_t>(limits.payload_bytes_max, spec.payload().size());
+  auto failure = check_spec(limits, spec, {});
   if (!failure) failure = check_asks(on_, spec, {});
   if (!failure) return {};
   const std::string& field = failure->field;
@@ -287,7 +303,14 @@ result<void> step_values::fill_json(std::string& json, const char* field) {
 result<item_values> step_values::list(const v1::FanOut& fan_out) {
   v1::FanOut made = fan_out;
   result<void> filled = fill_json(*made.mutable_items(), "foreach");
+  if (filled && on_.has(feature::reported_links)) {
+    const std::string links = describe_skipped_links(made.items(), stored_listings(on_.tables));
+    if (!links.empty() && plan_.spec.is_strict()) return strict_refusal(links, "foreach");
+    if (!links.empty()) notes_ += "[hive: foreach " + links + "]\n";
+  }
   if (filled) filled = list_files_as_items(on_, plan_.id, *made.mutable_items());
+  // The files of a large folder take more room than an expression can produce.
+  if (on_.has(feature::folder_parts) && made.items().size() > expr::budget::result_bytes_max) cost_.widen();
   for (auto& axis : *made.mutable_axes()) {
     if (filled) filled = fill_json(*axis.mutable_values(), "foreach");
   }
@@ -302,12 +325,16 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   return error{items.failure().code, items.failure().message, is_whole ? "foreach" : "foreach." + field};
 }
 
+bool step_values::shares_large_folder(const v1::TaskSpec& spec) { return has_input_with_parts(on_, scope_, spec); }
+
 result<std::string> step_values::evaluate_json(const std::string& expression) {
   const auto parsed = expr::expression::parse(expression);
   if (!parsed) return parsed.failure();
   const auto value = parsed->evaluate(scope_, cost_);
   if (!value) return value.failure();
-  return expr::write_json(*value);
+  std::string json = expr::write_json(*value);
+  if (cost_.bytes_factor != 1 && json.size() > expr::budget::result_bytes_max) return expr::result_too_large();
+  return json;
 }
 
 }  // namespace hive::core

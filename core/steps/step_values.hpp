@@ -28,7 +28,9 @@ class step_values {
   ~step_values() { on_.work_done += cost_.work_done; }
 
   /// The expressions that follow are those of an item.
-  void name_item(expr::value item, std::uint32_t index) { scope_.name_item(std::move(item), index); }
+  void name_item(expr::value item, std::uint32_t index, std::uint64_t array) {
+    scope_.name_item(std::move(item), index, array);
+  }
 
   /// A condition. invalid_argument or resource_exhausted, with `field` as the field, if it has no value, or another one
   /// than true or false.
@@ -43,8 +45,10 @@ class step_values {
   result<void> fill(const v1::PlanStep& step, v1::TaskSpec& spec);
   /// After fill(step, spec): tells the task's log which values were escaped for the shell. Does not store the status.
   void log_escaped_values(task_id id, v1::TaskStatus& status);
-  /// The items that a step's fan_out says, its templates filled in.
+  /// The items that a step's fan_out says, its templates filled in. log_escaped_values() then names skipped links.
   result<item_values> list(const v1::FanOut& fan_out);
+  /// Whether all items of this array get a folder with parts as an input.
+  bool shares_large_folder(const v1::TaskSpec& spec);
 
   /// The value of an expression as JSON.
   result<std::string> evaluate_json(const std::string& expression);
@@ -53,7 +57,7 @@ class step_values {
   result<expr::value> evaluate(const std::string& expression, const char* field);
   /// Whether the payload can contain shell code that values must be kept out of.
   bool is_process(const v1::PlanStep& step, const v1::TaskSpec& spec);
-  result<void> fill_templates(v1::TaskSpec& spec, bool is_process);
+  result<void> fill_templates(v1::TaskSpec& spec, bool is_sub_plan, bool is_process);
   result<std::string> fill_payload(const std::string& payload, bool is_process);
   result<void> fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec);
   /// `source`: the payload before it was filled.
@@ -68,6 +72,7 @@ class step_values {
   plan_scope scope_;
   expr::budget cost_;
   std::vector<std::string> escaped_;  // expressions, since the last call of log_escaped_values()
+  std::string notes_;                 // further lines for that call
 };
 
 /// A task that stands in no line asks for what its filled spec says from now on. Nothing is changed after a failure.

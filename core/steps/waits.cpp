@@ -9,6 +9,7 @@
 #include "core/expr/json.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/plan_validation/cron_waits.hpp"
+#include "core/scope/nested_approvals.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/signal_waits.hpp"
 #include "core/steps/step_values.hpp"
@@ -59,11 +60,16 @@ result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus
   return answer;
 }
 
-void end_with(context& on, task_id id, v1::TaskStatus& status, const v1::StepAnswer& answer) {
-  put_result(on, id, status, answer.result(), "application/json");
-  finish_task(on, id, status,
-              answer.is_approved() ? ending{v1::TASK_STATE_COMPLETED, v1::REASON_UPDATED_BY_CLIENT, text_of(answer)}
-                                   : ending{v1::TASK_STATE_FAILED, v1::REASON_REJECTED, text_of(answer)});
+bool is_answered_early(const v1::PlanStep& step) { return step.has_early_answer() && !keeps_nested_approvals(step); }
+
+/// Stores the answer that a rerun keeps for a step of a sub-plan as its early answer. False if there is none.
+bool store_kept_answer(context& on, task_id id, const v1::TaskStatus& status) {
+  auto kept = views::is_item(status) ? std::nullopt : find_kept_answer(on, id, status);
+  if (!kept) return false;
+  v1::PlanStep step = step_of(on, status);
+  *step.mutable_early_answer() = *std::move(kept);
+  store_step(on, status, step);
+  return true;
 }
 
 std::int64_t end_of_wait(const v1::PlanStep& step, std::int64_t now_unix_ms) {
@@ -85,12 +91,23 @@ ending ending_at_limit(v1::OnLimit what, v1::Reason reason, const stored_text& t
   }
 }
 
+std::optional<v1::StepAnswer> find_kept_answer(const context& on, task_id id, const v1::TaskStatus& status) {
+  return on.has(feature::kept_approvals) ? find_nested_answer(on.tables, id, status) : std::nullopt;
+}
+
+void end_with_answer(context& on, task_id id, v1::TaskStatus& status, const v1::StepAnswer& answer) {
+  put_result(on, id, status, answer.result(), "application/json");
+  finish_task(on, id, status,
+              answer.is_approved() ? ending{v1::TASK_STATE_COMPLETED, v1::REASON_UPDATED_BY_CLIENT, text_of(answer)}
+                                   : ending{v1::TASK_STATE_FAILED, v1::REASON_REJECTED, text_of(answer)});
+}
+
 void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanStep& step) {
   const v1::StepWait& wait = step.wait();
   if (wait.is_approval()) {
     status.set_reason(v1::REASON_WAITS_FOR_APPROVAL);
     if (wait.timeout_ms() > 0) status.set_due_unix_ms(due_after(on.now, wait.timeout_ms()));
-    if (step.has_early_answer()) {
+    if (is_answered_early(step) || store_kept_answer(on, id, status)) {
       status.set_due_unix_ms(on.now);
     } else {
       emit_task(on, "task.blocked", id, status, {.due_unix_ms = status.due_unix_ms()});
@@ -120,9 +137,9 @@ bool end_wait(context& on, task_id id, v1::TaskStatus& status) {
     finish_task(on, id, status,
                 ending_at_limit(step.wait().on_timeout(), v1::REASON_NO_SIGNAL,
                                 hive_text(on, "the signal did not arrive in time")));
-  } else if (step.has_early_answer()) {
+  } else if (is_answered_early(step)) {
     forget_early_answer(on, status, step);
-    end_with(on, id, status, step.early_answer());
+    end_with_answer(on, id, status, step.early_answer());
   } else {
     finish_task(on, id, status,
                 ending_at_limit(step.wait().on_timeout(), v1::REASON_NOT_APPROVED,
@@ -147,13 +164,13 @@ std::optional<error> check_unanswered(const v1::TaskStatus& status) {
 
 v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateTaskStatus& update) {
   v1::PlanStep step = step_of(on, status);
-  if (step.has_early_answer()) return refuse(answered_already(step.early_answer().text()));
+  if (is_answered_early(step)) return refuse(answered_already(step.early_answer().text()));
   if (const auto refused = check_approver(step.wait().approvers(), on.by)) return refuse(*refused);
   const auto answer = read_answer(on, update);
   if (!answer) return refuse(answer.failure());
   hold_files_named_in(on, task_owner(id), answer->result());
   if (status.reason() == v1::REASON_WAITS_FOR_APPROVAL) {
-    end_with(on, id, status, *answer);
+    end_with_answer(on, id, status, *answer);
     return accept(id, status);
   }
   *step.mutable_early_answer() = *answer;

@@ -12,6 +12,12 @@ namespace hive::core {
 /// What becomes of a step that has waited, or was repeated, as long as it may be.
 ending ending_at_limit(v1::OnLimit what, v1::Reason reason, const stored_text& text);
 
+/// The answer that a rerun keeps for an approval inside an array or a sub-plan, if any.
+std::optional<v1::StepAnswer> find_kept_answer(const context& on, task_id id, const v1::TaskStatus& status);
+
+/// [stores] Ends an approval.
+void end_with_answer(context& on, task_id id, v1::TaskStatus& status, const v1::StepAnswer& answer);
+
 /// [stores] The step waits from now on.
 void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanStep& step);
 

@@ -6,6 +6,7 @@
 
 #include "core/admission/task_index.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/files/outcomes.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/records/revision.hpp"
 #include "core/runs/seeds.hpp"
@@ -45,9 +46,10 @@ void copy_item_values(context& on, task_id id, v1::TaskStatus& status, std::uint
   const v1::Array row = read_array(on.tables, source);
   array_policy policy;
   policy.queues_items = row.are_items_queued();
-  put_array(on, id, status, require_spec(on, id), {row.count(), std::nullopt, {}}, policy);
+  put_array(on, id, status, require_spec(on, id), {row.count(), std::nullopt, {}, row.range_digits()}, policy);
   array_record array = require_array(on, status.array_id());
   if (row.has_range_first()) array.row.set_range_first(row.range_first());
+  array.row.set_has_names(row.has_names());  // their rows are copied with the values
   array.row.set_max_parallel(row.max_parallel());
   array.row.set_failures_max(row.failures_max());
   array.row.set_goes_on(row.goes_on());
@@ -99,6 +101,7 @@ void copy_item(context& on, const v1::TaskStatus& head, array_record& array, con
   status.set_finished_unix_ms(on.now);
   if (has_own_spec) insert_spec(on, id, own);
   copy_result(on, from, id, status);
+  if (head.has_lineage()) copy_outcome(on, source, id, status);
   insert_status(on, id, status);
   put_index(on, id, status);
   count_task(on, status, 1);
@@ -127,6 +130,7 @@ bool copy_step(context& on, const plan_record& plan, std::uint32_t index, copy_b
   if (source && source->plan_id() == plan.spec.rerun_of_plan_id()) {
     const task_id id = step_task(plan, index);
     v1::TaskStatus status = require_step(on, id);
+    if (plan.status.tracks_lineage()) copy_outcome(on, *source, id, status);
     const bool has_items = status.is_array() && source->is_array() && source->array_id() != 0;
     const bool is_whole = !has_items || copy_items(on, id, status, source->array_id(), budget);
     if (is_whole) copy_result(on, from, id, status);

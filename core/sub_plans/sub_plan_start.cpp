@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "base/argument_limits.hpp"
 #include "core/admission/family_load.hpp"
 #include "core/admission/kept_units.hpp"
 #include "core/admission/plan_units.hpp"
@@ -10,11 +11,13 @@
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/argument_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/requests/plan_create.hpp"
 #include "core/runs/seeds.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
 #include "core/tasks/inheritance.hpp"
+#include "core/tasks/inherited_time.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/sub_plan_task.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -49,6 +52,7 @@ result<v1::PreparedPlan> require_document(const context& on, const plan_record& 
 /// Replaces the parameters of `head` by their values, as BeginPlan has them.
 result<void> fill_arguments(context& on, const std::string& payload, v1::PlanDocument& head) {
   expr::budget cost;
+  if (are_large_arguments(payload.size())) cost.widen();
   const auto given = expr::read_json(payload.empty() ? "{}" : payload, cost);
   on.work_done += cost.work_done;
   if (!given || !given->is_map())
@@ -109,7 +113,13 @@ result<plan_id> begin_sub_plan(context& on, const plan_record& outer, task_id id
   if (!is_ok(begun.status())) return to_error(begun.status());
   plan_record plan = load_plan(on, plan_id{begun.id()}).value();
   plan.spec.MergeFrom(link);
+  if (outer.status.tracks_lineage() && outer_parent.has_made_for())
+    *plan.spec.mutable_staged_parent()->mutable_made_for() = inherited_time(outer_parent.made_for());
   put_message(on, table::plan, plan_key(plan.id), plan.spec);
+  if (outer.status.tracks_lineage()) {
+    plan.status.set_tracks_lineage(true);
+    store_plan(on, plan);
+  }
   return plan.id;
 }
 
@@ -192,7 +202,7 @@ result<void> start_or_retry(context& on, const plan_record& outer, task_id id, v
   if (!document) return document.failure();
   if (auto filled = fill_arguments(on, spec.payload(), *document->mutable_head()); !filled) return filled;
   const bool can_go_on = earlier && !is_staged && earlier->status.state() != v1::PLAN_STATE_COMPLETED &&
-                         earlier->spec.arguments() == document->head().arguments();
+                         whole_arguments(on.tables, earlier->id.value, earlier->spec) == document->head().arguments();
   if (can_go_on) {
     note_started(on, id, status, spec);
     const v1::Outcome retried = control_plan(on, *earlier, v1::ControlPlan::ACTION_RETRY, {});

@@ -42,7 +42,7 @@ void add_message(content_hash& hash, const google::protobuf::MessageLite& messag
 
 /// A plan is the same whichever modules its steps name.
 void add_step(content_hash& hash, const v1::PlanStepSpec& step, std::string& scratch) {
-  if (step.task().type_module().empty() && !step.sub_plan().has_document()) return add_message(hash, step, scratch);
+  if (!has_type_modules(step.task()) && !step.sub_plan().has_document()) return add_message(hash, step, scratch);
   v1::PlanStepSpec plain = step;
   clear_type_modules(plain);
   add_message(hash, plain, scratch);
@@ -134,6 +134,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
   rest.set_max_parallel(document.max_parallel());
   rest.set_finally_timeout_ms(document.finally_timeout_ms());
   rest.set_description(document.description());
+  rest.set_is_strict(document.is_strict());
   *rest.mutable_no_cache() = document.no_cache();
   *rest.mutable_labels() = document.labels();
   *rest.mutable_targets() = document.targets();

@@ -12,9 +12,11 @@ namespace hive::core {
 enum class feature : std::uint32_t {
   abandoned_grants = 21,      // an attempt that loses its lease keeps its resources until it has stopped
   ancestor_stops = 21,        // a cancel or pause holds nested work before its sweep gets there
+  apply_sets = 21,            // definitions, schedules, queues, limits and webhooks record the set that applied them
   assertions = 21,            // a failed HIVE_ASSERT fails its command
   attempts_left = 21,         // a worker is told how many more attempts may fail
   batched_gather = 21,        // an array gathers its items' output files within the row budget
+  cached_item_counts = 21,    // an array counts the items that the cache has completed
   call_attribution = 21,      // a child records the worker whose call created it
   checked_files = 21,         // declared inputs and outputs must name stored files
   completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
@@ -22,23 +24,31 @@ enum class feature : std::uint32_t {
   exact_outputs = 21,         // an output that is stored as base64 is decoded, and one that cannot be read is not null
   failure_recovery = 21,      // a task whose rule throws ends with an internal error
   family_throttling = 21,     // nested work is counted, and waits while too much of it is pending
+  folder_parts = 21,          // a gathered folder that exceeds the limits of one tree is stored in parts
   frugal_eviction = 21,       // an upload that cannot fit evicts nothing from the cache
   holder_first = 21,          // a reservation does not block work that a holder of its limit waits for
   item_depth_limit = 21,      // items that are nested too deeply to be read back are refused
   item_failure_causes = 21,   // an array's message names an item's failed sub-plan or internal error
   journal_digests = 21,       // entries keep digests, positions and flags, and can be opened, withdrawn and shielded
+  kept_approvals = 21,        // a plan's rerun can carry over the answers to its approvals
   kept_limits = 21,           // a workflow keeps its units of concurrency limits while it waits
+  large_arguments = 21,       // a plan's arguments may exceed 64 KiB, and the large ones get rows of their own
   large_listings = 21,        // a tree's listing may exceed level_20_listing_bytes_max
   lasting_signal_keys = 21,   // a signal's idempotency key outlives restarts, and is tied to the signal's name
+  lineage_keys = 21,          // new plans record their lineage, use the full cache key, and choose a twin at its lease
   marked_item_source = 21,    // an item's cache key covers the step that listed it, if a marker names that step
+  named_items = 21,           // an array can name its items, and take the items of an earlier array
+  newer_syntax = 21,          // more units, counts and shell launchers are understood (base/syntax_scope.hpp)
+  output_patterns = 21,       // an output's path can be a template or a glob
   own_sub_plan_pauses = 21,   // a client's pause of a sub-plan is independent of the plan above it
   paced_hold_checks = 21,     // the queue timeout of a held task is rechecked at most once a second
   parking = 21,               // a function that has met a bug is retried without limit
-  quote_by_value = 21,        // quote() judges each value, instead of refusing an unsafe place
   recoverable_pieces = 21,    // a lost piece keeps its object's name, because the object may come back
   rejected_signals = 21,      // a signal that does not fit its schema is skipped
   released_cache_keys = 21,   // an item that loses its place lets others compute its cache key
   remembered_calls = 21,      // a repeated call gets its first answer
+  replaced_plans = 21,        // a plan cannot be retried once a rerun has repeated one of its workflows
+  reported_links = 21,        // foreach over a folder logs the links that it skips, or fails in a strict plan
   restart_drops_files = 21,   // a restarted function drops the files that its new payload does not name
   restore_holds = 21,         // one hold pauses a whole restored cluster
   restored_generations = 21,  // a current piece may have a higher generation than a restored cluster's count
@@ -49,6 +59,7 @@ enum class feature : std::uint32_t {
   timer_lanes = 21,           // the owners of overdue timers take turns
   type_modules = 21,          // a task keeps the module of the function that its caller meant
   unfinished_work = 21,       // a completed function's message names its unfinished steps and children
+  worker_features = 21,       // a task goes only to workers that declare the features that it needs
   worker_versions = 21,       // a run is pinned to the version of the worker that began it
 };
 

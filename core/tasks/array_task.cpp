@@ -4,6 +4,7 @@
 
 #include "core/admission/admission.hpp"
 #include "core/files/array_outputs.hpp"
+#include "core/scope/item_names.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/item_values.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -50,6 +51,12 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
   row.set_count(items.count);
   if (items.range_first) row.set_range_first(*items.range_first);
   if (on.has_level_20()) row.set_range_digits(fan_out.range_digits());
+  if (on.has(feature::named_items)) {
+    if (!fan_out.items_of().empty()) row.set_range_digits(items.range_digits);
+    *row.mutable_items_of() = fan_out.items_of();
+    row.set_has_names(!items.names.empty());
+    put_item_names(on.tables, array.id, items.names);
+  }
   row.set_max_parallel(fan_out.max_parallel());
   row.set_failures_max(failures_allowed(fan_out, items.count, policy));
   row.set_goes_on(policy.goes_on && !fan_out.has_max_failures() && !fan_out.has_max_failures_percent());

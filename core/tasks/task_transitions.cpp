@@ -17,8 +17,10 @@
 #include "core/admission/task_index.hpp"
 #include "core/admission/wakings.hpp"
 #include "core/calls/remembered_calls.hpp"
+#include "core/files/cache_twins.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
+#include "core/files/outcomes.hpp"
 #include "core/records/journal_use.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/runs/version_counts.hpp"
@@ -158,6 +160,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
     const bool lingers = reason == v1::REASON_UPDATED_BY_CLIENT && linger(on, id, status, worker);
     if (!lingers) free_units(on, status);
   }
+  if (claims_key_at_lease(status) && !is_final(to)) note_twin_transition(on, id, status);
   if (status.schedule_id() != 0) on_scheduled_task_changed(on, id, status, from);
 }
 
@@ -234,6 +237,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   release_signature_charge(on, id);
   release_unique_key(on, id, status, v1::Unique::ACTIVE);
   if (status.has_cache() || status.is_array()) keep_outputs(on, id, status);
+  if (status.has_lineage()) record_outcome(on, id, status);
   const task_id successor{status.successor_task_id()};
   status.clear_successor_task_id();
   status.set_finished_unix_ms(on.now);
@@ -440,6 +444,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
   }
   release_unique_key(on, id, status, v1::Unique::ALWAYS);
   release_task_files(on, id, status);
+  if (status.has_lineage()) forget_outcome(on, status);
   on.tables.erase(table::task_spec, row);
   on.tables.erase(table::task_payload, row);
   on.tables.erase(table::task_status, row);

@@ -1,6 +1,7 @@
 #include "core/tasks/uniqueness.hpp"
 
 #include "core/state/task_state.hpp"
+#include "core/tasks/predecessor.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -49,6 +50,7 @@ std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& 
     return key_is_held(unique, *holder, other.value_or(v1::TaskStatus{}), "task_id");
   }
   put_holder(on, id, unique, on.now);
+  if (on.has(checked_predecessors)) status.clear_after_task_id();
   return std::nullopt;
 }
 
@@ -61,9 +63,7 @@ void release_unique_key(context& on, task_id id, const v1::TaskStatus& status, v
   on.tables.erase(table::unique, name);
   // It has waited for the end of the one that had the key before: that one has it again until then.
   const task_id before{status.after_task_id()};
-  const auto other = before.is_set() ? load_status(on, before) : std::nullopt;
-  if (other && !is_final(other->state()))
-    put_holder(on, before, require_spec_without_payload(on, before).unique(), on.now);
+  if (is_predecessor(on, before, id)) put_holder(on, before, require_spec_without_payload(on, before).unique(), on.now);
 }
 
 }  // namespace hive::core

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "base/count_text.hpp"
 #include "base/edition.hpp"
 #include "base/text.hpp"
 #include "base/wording.hpp"
@@ -46,6 +47,22 @@ std::optional<error> check_axes(const v1::FanOut& fan_out, const std::string& pa
                  reworded("can be used only with a matrix of several lists", "is for combinations of several lists"));
 }
 
+std::optional<error> check_item_sources(const v1::FanOut& fan_out, const std::string& path) {
+  constexpr std::uint64_t step_name_bytes_max = 128;
+  if (auto checked = check_text(fan_out.name_by(), name_by_bytes_max, path + "name_by"); !checked)
+    return checked.failure();
+  if (fan_out.items_of().empty()) return std::nullopt;
+  if (fan_out.items_of_size() > item_sources_max) return invalid(path + "items_of", "can name at most 16 steps");
+  for (const std::string& name : fan_out.items_of()) {
+    if (auto checked = check_name(name, step_name_bytes_max, path + "items_of"); !checked) return checked.failure();
+  }
+  if (!fan_out.name_by().empty())
+    return invalid(path + "name_by", "cannot be combined with items_of, whose items keep their names");
+  if (!fan_out.items().empty() || fan_out.axes_size() != 0 || fan_out.has_range_first() || !fan_out.include().empty())
+    return invalid(path + "items_of", "cannot be combined with other items");
+  return std::nullopt;
+}
+
 error wrong(std::string message) { return {errc::invalid_argument, std::move(message), {}}; }
 
 }  // namespace
@@ -70,7 +87,8 @@ result<void> set_range(std::string_view text, v1::FanOut& fan_out) {
 
 result<void> set_max_failures(std::string_view text, v1::FanOut& fan_out) {
   const bool is_percentage = text.ends_with('%');
-  const auto number = parse_number<std::int64_t>(text.substr(0, text.size() - (is_percentage ? 1 : 0)));
+  const auto number =
+      parse_number<std::int64_t>(without_zero_fraction(text.substr(0, text.size() - (is_percentage ? 1 : 0))));
   const std::int64_t most = is_percentage ? percent_max : items_max;
   if (!number || *number < 0 || *number > most) {
     return wrong("must be a number of items from 0 to 1000000, or 0% to 100%, got " + in_quotes(text));
@@ -86,7 +104,8 @@ result<void> set_max_failures(std::string_view text, v1::FanOut& fan_out) {
 std::optional<error> check_fan_out(const v1::FanOut& fan_out, std::uint64_t bytes_max, const std::string& path) {
   const int kinds =
       (fan_out.items().empty() ? 0 : 1) + (fan_out.axes_size() != 0 ? 1 : 0) + (fan_out.has_range_first() ? 1 : 0);
-  if (kinds != 1)
+  if (auto wrong = check_item_sources(fan_out, path)) return wrong;
+  if (kinds != 1 && fan_out.items_of().empty())
     return invalid(path + "items", reworded("an array needs exactly one of items, axes or a range",
                                             "an array has exactly one of items, axes and a range"));
   if (fan_out.ByteSizeLong() > bytes_max) {

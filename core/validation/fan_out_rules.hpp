@@ -10,6 +10,9 @@
 
 namespace hive::core {
 
+constexpr std::uint64_t name_by_bytes_max = 4096;
+constexpr int item_sources_max = 16;  // steps in items_of
+
 constexpr std::uint32_t items_max = 1'000'000;  // of an array
 
 /// What can be said of an array before its templates have their values. invalid_argument with the field's path.

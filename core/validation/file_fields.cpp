@@ -4,7 +4,9 @@
 #include <set>
 #include <string_view>
 
+#include "base/cache_variables.hpp"
 #include "base/file_tree.hpp"
+#include "base/glob_pattern.hpp"
 #include "base/nearest_name.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -14,15 +16,42 @@ namespace {
 constexpr std::uint64_t output_name_bytes_max = 128;
 constexpr std::uint64_t source_bytes_max = 4'096;
 constexpr std::uint64_t cache_version_bytes_max = 4'096;
+constexpr int cache_vary_max = 16;
 
 /// Accepts "./dist/" for "dist".
-result<void> normalize_path(std::string& path, const std::string& field) {
+result<void> normalize_literal_path(std::string& path, const std::string& field) {
   while (path.starts_with("./")) path.erase(0, 2);
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
-  if (path.find("${{") != std::string::npos) return invalid(field, "cannot contain an expression");
   const std::string fault = path_fault(path);
   if (fault.empty()) return {};
   return invalid(field, in_quotes(path) + " " + fault + "; it must name something within the task's folder");
+}
+
+result<void> check_vary(const google::protobuf::RepeatedPtrField<std::string>& names, const std::string& path) {
+  if (names.size() > cache_vary_max) return out_of_range(path, names.size(), 0, cache_vary_max);
+  const auto& known = cache_variable::all;
+  for (int i = 0; i < names.size(); ++i) {
+    if (std::find(known.begin(), known.end(), names[i]) != known.end()) continue;
+    std::string choices;
+    for (const std::string_view name : known) choices.append(choices.empty() ? "" : ", ").append(name);
+    return invalid(path + index_path(i), in_quotes(names[i]) + " cannot be part of the key; choose from " + choices +
+                                             ", or put the value in env");
+  }
+  return {};
+}
+
+result<void> normalize_path(std::string& path, const std::string& field) {
+  if (path.find("${{") != std::string::npos) return invalid(field, "cannot contain an expression");
+  return normalize_literal_path(path, field);
+}
+
+result<void> normalize_output(v1::OutputSpec& output, const std::string& field) {
+  if (!output.path_template().empty()) {
+    if (!output.path().empty()) return invalid(field + ".path", "must be empty if there is a path_template");
+    return check_text(output.path_template(), source_bytes_max, field + ".path_template");
+  }
+  auto normal = normalize_path(*output.mutable_path(), field + ".path");
+  return normal && output.is_glob() ? normalize_output_path(*output.mutable_path(), true, field + ".path") : normal;
 }
 
 result<void> check_reference(const v1::FileRef& file, const std::string& field) {
@@ -60,7 +89,7 @@ result<void> normalize_outputs(google::protobuf::RepeatedPtrField<v1::OutputSpec
     if (auto checked = check_name(output.name(), output_name_bytes_max, field + ".name"); !checked) return checked;
     if (!names.insert(output.name()).second)
       return invalid(field + ".name", in_quotes(output.name()) + " is given twice");
-    if (auto normal = normalize_path(*output.mutable_path(), field + ".path"); !normal) return normal;
+    if (auto normal = normalize_output(output, field); !normal) return normal;
   }
   std::sort(outputs.pointer_begin(), outputs.pointer_end(),
             [](const v1::OutputSpec* left, const v1::OutputSpec* right) { return left->name() < right->name(); });
@@ -68,6 +97,12 @@ result<void> normalize_outputs(google::protobuf::RepeatedPtrField<v1::OutputSpec
 }
 
 }  // namespace
+
+result<void> normalize_output_path(std::string& path, bool is_glob, const std::string& field) {
+  if (auto normal = normalize_literal_path(path, field); !normal) return normal;
+  const std::string fault = is_glob ? glob_fault(path) : "";
+  return fault.empty() ? result<void>{} : invalid(field, "the pattern " + in_quotes(path) + " " + fault);
+}
 
 result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path) {
   if (spec.files().empty() && spec.input_files().empty() && spec.outputs().empty() && !spec.has_cache()) return {};
@@ -78,6 +113,10 @@ result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path) {
   if (auto normal = normalize_inputs(*spec.mutable_input_files(), path + "input_files"); !normal) return normal;
   if (auto normal = normalize_outputs(*spec.mutable_outputs(), path + "outputs"); !normal) return normal;
   if (auto checked = check_duration(spec.cache().ttl_ms(), path + "cache.ttl_ms"); !checked) return checked;
+  if (auto checked = check_vary(spec.cache().vary(), path + "cache.vary"); !checked) return checked;
+  if (auto checked = check_text(spec.cache().source_hash(), source_hash_bytes_max, path + "cache.source_hash");
+      !checked)
+    return checked;
   return check_text(spec.cache().version(), cache_version_bytes_max, path + "cache.version");
 }
 
@@ -94,6 +133,9 @@ result<void> check_step_files(const v1::PlanStepSpec& step) {
   const auto has_source = [](const v1::FileInput& input) { return !input.source().empty(); };
   if (!step.has_templates() && std::any_of(task.input_files().begin(), task.input_files().end(), has_source))
     return invalid("has_templates", "must be set, because an input file has a source");
+  const auto has_template = [](const v1::OutputSpec& output) { return !output.path_template().empty(); };
+  if (!step.has_templates() && std::ranges::any_of(task.outputs(), has_template))
+    return invalid("has_templates", "must be set, because an output has a path_template");
   return {};
 }
 

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/text.hpp"
+#include "core/validation/apply_set_name.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -42,6 +43,7 @@ result<void> check_limit_names(const std::string& name, const std::string& key, 
 
 result<void> check_limit(const v1::Limit& limit, const core_limits& limits) {
   if (auto checked = check_name(limit.name(), limits.name_bytes_max, "limit.name"); !checked) return checked;
+  if (auto checked = check_apply_set(limit.apply_set(), "limit.apply_set"); !checked) return checked;
   if (limit.has_rate()) {
     if (auto checked = check_rate(limit.rate(), "limit.rate."); !checked) return checked;
   }
@@ -65,6 +67,7 @@ result<void> check_limit(const v1::Limit& limit, const core_limits& limits) {
 
 result<void> check_queue(const v1::Queue& queue, const core_limits& limits) {
   if (auto checked = check_name(queue.name(), limits.name_bytes_max, "queue.name"); !checked) return checked;
+  if (auto checked = check_apply_set(queue.apply_set(), "queue.apply_set"); !checked) return checked;
   if (queue.weight() > weight_max) return out_of_range("queue.weight", queue.weight(), 0, weight_max);
   if (queue.aging_ms() != 0 && (queue.aging_ms() < aging_ms_min || queue.aging_ms() > per_ms_max))
     return out_of_range("queue.aging_ms", queue.aging_ms(), aging_ms_min, per_ms_max);

@@ -5,6 +5,7 @@
 
 #include "core/expr/json_template.hpp"
 #include "core/expr/text_template.hpp"
+#include "core/validation/apply_set_name.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -53,6 +54,7 @@ result<void> check_schedule(const v1::ScheduleSpec& spec, const core_limits& lim
   if (auto named = check_name(spec.name(), limits.name_bytes_max, "name"); !named) return named;
   if (spec.name().find('/') != std::string::npos)
     return invalid("name", "cannot contain '/', because the name is used in URLs");
+  if (auto checked = check_apply_set(spec.apply_set(), "apply_set"); !checked) return checked;
   if (auto checked = check_policies(spec); !checked) return checked;
   if (spec.has_definition()) {
     if (spec.has_task() || spec.has_plan()) return invalid("definition", "cannot be combined with a task or a plan");

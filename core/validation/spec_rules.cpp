@@ -171,6 +171,11 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
   auto names = normalize_names(*spec.mutable_required_capabilities(), limits.capabilities_max, limits,
                                path + "required_capabilities");
   if (!names) return names;
+  if (!spec.worker_features().empty()) {
+    constexpr std::uint32_t features_max = 16;
+    auto features = normalize_names(*spec.mutable_worker_features(), features_max, limits, path + "worker_features");
+    if (!features) return features;
+  }
   auto labels = normalize_labels(*spec.mutable_labels(), limits.labels_max, limits, path + "labels");
   if (!labels) return labels;
   auto selector =
@@ -217,6 +222,9 @@ result<void> normalize_worker(v1::WorkerSpec& spec, const core_limits& limits) {
   if (!queues) return queues;
   auto types = normalize_names(*spec.mutable_task_types(), limits.worker_capabilities_max, limits, "spec.task_types");
   if (!types) return types;
+  constexpr std::uint32_t features_max = 64;
+  auto features = normalize_names(*spec.mutable_features(), features_max, limits, "spec.features");
+  if (!features) return features;
   if (auto checked = check_worker_code(spec, limits); !checked) return checked;
   return normalize_labels(*spec.mutable_labels(), worker_labels_max, limits, "spec.labels");
 }

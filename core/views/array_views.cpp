@@ -3,6 +3,7 @@
 #include "core/expr/json.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/item_names.hpp"
 
 namespace hive::core::views {
 
@@ -27,7 +28,9 @@ void describe_array(const table_reader& tables, std::uint64_t id, const v1::Task
   task.set_item(expr::write_json(item_reader{tables, status.array_id(), *array}.at(index)));
   task.set_item_index(index);
   task.set_array_task_id(array->task_id());
-  if (!task.step_name().empty()) task.set_step_name(task.step_name() + "[" + std::to_string(index) + "]");
+  if (array->has_names()) task.set_item_name(read_item_name(tables, status.array_id(), index));
+  const std::string label = array->has_names() ? task.item_name() : std::to_string(index);
+  if (!task.step_name().empty()) task.set_step_name(task.step_name() + "[" + label + "]");
 }
 
 }  // namespace hive::core::views

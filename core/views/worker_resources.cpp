@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/worker_features.hpp"
 #include "core/records/abandoned_rows.hpp"
 #include "core/records/lingering_rows.hpp"
 #include "core/records/record_reader.hpp"
@@ -30,6 +31,7 @@ v1::Signature signature_of(const v1::TaskSpec& spec) {
   signature.set_queue(spec.queue());
   *signature.mutable_required_capabilities() = spec.required_capabilities();
   *signature.mutable_worker_selector() = spec.worker_selector();
+  for (const std::string& name : needed_worker_features(spec)) signature.add_worker_features(name);
   signature.mutable_needs()->set_worker_id(spec.required_worker_id());
   return signature;
 }

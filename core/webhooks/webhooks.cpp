@@ -8,6 +8,8 @@
 #include "base/wording.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/event_numbering.hpp"
+#include "core/state/apply_sets.hpp"
+#include "core/validation/apply_set_name.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/webhooks/webhook_url.hpp"
 
@@ -135,6 +137,8 @@ v1::Outcome apply_set_webhook(context& on, const v1::SetWebhook& command) {
   const v1::Webhook& asked = command.webhook();
   if (auto checked = check_name(asked.name(), on.state.limits.name_bytes_max, "webhook.name"); !checked)
     return refuse(checked.failure());
+  if (auto checked = check_apply_set(asked.apply_set(), "webhook.apply_set"); !checked)
+    return refuse(checked.failure());
   if (auto checked = check_webhook_url(asked.url()); !checked) return refuse(checked.failure());
   if (auto checked = validate_filter(asked.filter()); !checked) return refuse(within("webhook.", checked.failure()));
   if (asked.secret().size() > secret_bytes_max)
@@ -153,6 +157,7 @@ v1::Outcome apply_set_webhook(context& on, const v1::SetWebhook& command) {
     webhook->set_cursor(on.state.meta.next_event - 1);
   }
   webhook->set_url(asked.url());
+  webhook->set_apply_set(next_apply_set(on, asked, *webhook));
   *webhook->mutable_filter() = asked.filter();
   if (!asked.secret().empty()) webhook->set_secret(asked.secret());
   begin_anew(*webhook);  // what was wrong with the old address does not hold up the new one

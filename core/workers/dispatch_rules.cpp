@@ -8,9 +8,12 @@
 #include "core/admission/worker_room.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/families/start_gate.hpp"
+#include "core/files/cache_twins.hpp"
 #include "core/journal/journal.hpp"
+#include "core/plans/cache_waiters.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/runs/run_options.hpp"
+#include "core/scope/earlier_items.hpp"
 #include "core/state/assignment_size.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
@@ -39,13 +42,14 @@ v1::TaskAssignment describe(const context& on, task_id id, const v1::TaskStatus&
                             const v1::TaskAssignment* before) {
   v1::TaskAssignment message;
   *message.mutable_spec() = require_spec(on, id);
-  task_id step = id;
   if (is_item(status)) {
     const item_of_array item = read_item(on, id, status);
     name_item(item.array, item.value, item.index, message);
-    step = task_id{item.array.task_id()};
+    if (status.plan_id() != 0) fill_step_inputs(on, task_id{item.array.task_id()}, status, message, before);
+    narrow_inputs(on.tables, status.array_id(), item.array, message);
+  } else if (status.plan_id() != 0) {
+    fill_step_inputs(on, id, status, message, before);
   }
-  if (status.plan_id() != 0) fill_step_inputs(on, step, status, message, before);
   if ((is_item(status) || !message.inputs().empty()) && may_have_markers(message.spec()))
     list_markers(written_payload(on, status, message.spec()), message);
   return message;
@@ -71,6 +75,7 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
   if (status.has_journal()) assign_journal(on, id, status, message);
   to.bytes += size_of(made);
   message.set_must_confirm_start(status.reason() == v1::REASON_WORKER_LOST || status.workers_lost() > 0);
+  if (claims_key_at_lease(status)) claim_cache_key(on, id, status);
   take_lease(on, id, status, made.worker, v1::TASK_STATE_LEASED, v1::REASON_ASSIGNED);
   message.set_task_id(id.value);
   message.set_attempt(status.attempt());
@@ -183,7 +188,8 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
       continue;
     }
     const bool is_admitted = resources.admit(*task, *status) && admit_task(on, *task, *status);
-    if (is_admitted && !gate.admits_task(*task, *status)) {
+    if (is_admitted &&
+        (!gate.admits_task(*task, *status) || (status->has_cache() && !admit_twin(on, *task, *status)))) {
       note_held_by_gate(on, held_back_left);
       continue;
     }

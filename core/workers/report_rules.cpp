@@ -8,6 +8,7 @@
 #include "core/attempts/parking.hpp"
 #include "core/attempts/repetition.hpp"
 #include "core/attempts/timeouts.hpp"
+#include "core/files/cache_twins.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
@@ -16,6 +17,7 @@
 #include "core/state/plan_record.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/task_rows.hpp"
+#include "core/validation/file_fields.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/worker_rules.hpp"
 
@@ -226,6 +228,7 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
     const auto& completed = report.completed();
     put_result(on, id, status, completed.result(), completed.content_type());
     put_result_files(on, id, status, completed.files());
+    if (status.has_cache()) note_reported_source(on, id, status, report);
     if (end_by_exit_rule(on, id, status, completed.result()) || end_round(on, id, status)) return;
     finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
     return;
@@ -276,6 +279,8 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
   const std::int64_t retry_after_ms = report.failed().retry_after_ms();
   if (retry_after_ms < 0 || retry_after_ms > retry_after_ms_max)
     return refuse(out_of_range("failed.retry_after_ms", retry_after_ms, 0, retry_after_ms_max));
+  if (report.source_hash().size() > source_hash_bytes_max && on.has(feature::lineage_keys))
+    return refuse(invalid("source_hash", "is longer than " + std::to_string(source_hash_bytes_max) + " bytes"));
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
   auto found = load_visible_status(on, id);
   const bool is_holder = found && found->worker_id() == worker.value && found->attempt() == report.attempt();

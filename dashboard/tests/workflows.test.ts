@@ -158,3 +158,55 @@ steps:
   expect(faults).toEqual([]);
   await page.close();
 });
+
+const submit = async (text: string) => (await api<{ plan_id: string }>("POST", "/plan_files", { file: { name: "plan.yaml", text } })).plan_id;
+
+test("items have their names, and a rerun says what comes from the cache", async () => {
+  const plan = (genome: string) => `{params: {genome: {default: ${genome}}}, steps: [{name: align, foreach: [{id: "S[1]"}, {id: S2}], name_by: id, run: "echo \${{ params.genome }}", cache: true}]}`;
+  const [earlier, id] = [await submit(plan("old")), await submit(plan("new"))];
+  for (const one of [earlier, id]) await reaches(one, "completed");
+  const { page, faults } = await show(`/plans/${id}?step=align`);
+  await page.getByRole("link", { name: "S[1]", exact: true }).click();
+  await page.getByRole("heading", { name: "align[S[1]]" }).waitFor();
+  await page.getByLabel("Selected step").getByRole("link", { name: "align", exact: true }).waitFor();
+  await press(page, "Run again");
+  await page.getByLabel("Steps to run").selectOption("1");
+  await page.getByLabel(/^genome/).fill("old");
+  await page.getByText("runs 0 steps and reuses 0; it takes 1 from the cache").waitFor();
+  await page.getByRole("dialog").getByText("cached", { exact: true }).waitFor();
+  await page.getByLabel("Keep approvals").check();
+  const [sent] = await Promise.all([page.waitForRequest((one) => one.postData()?.includes("idempotency_key") ?? false), confirm(page, "Start the rerun")]);
+  expect(sent.postDataJSON()).toMatchObject({ keep_approvals: true });
+  await page.goto(`${system.node.http}/plans/${await nextId(page, id)}?step=align`);
+  await page.getByText("2 items came from the cache").waitFor();
+  expect(faults).toEqual([]);
+  await page.close();
+});
+
+test("a large parameter opens on a click, and another run keeps it", async () => {
+  await api("POST", "/definitions", { file: { name: "sheet.yaml", text: `{name: sheet, params: {samples: {type: list, default: []}}, steps: [{name: a, run: "true"}]}` } });
+  const samples = Array.from({ length: 100 }, (_, at) => `sample-${at}-`.padEnd(700, "x"));
+  const { plan_id: id } = await api<{ plan_id: string }>("POST", "/definitions/sheet/runs", { arguments: { samples } });
+  await reaches(id, "completed");
+  const { page, faults } = await show(`/plans/${id}`);
+  await page.locator("summary", { hasText: "samples" }).click();
+  await page.getByText("sample-0-").waitFor();
+  await page.getByRole("link", { name: "sheet@1" }).click();
+  await page.getByRole("table", { name: "Runs" }).getByRole("button", { name: "Run again" }).click();
+  await confirm(page, "Start");
+  expect(await rawText(`/plans/${await nextId(page, id)}?with_parameters=true`)).toContain(JSON.stringify(samples));
+  expect(faults).toEqual([]);
+  await page.close();
+});
+
+test("a large folder is listed one part at a time", async () => {
+  const id = await submit(`steps: [{name: make, foreach: [a, b], run: "mkdir o; cd o; seq 5001 | xargs touch", outputs: {o: o}}]`);
+  await reaches(id, "completed");
+  const { page, faults } = await show(`/plans/${id}?step=make`);
+  await page.getByRole("tab", { name: "Files" }).click();
+  await page.getByRole("link", { name: /^0000\// }).first().waitFor();
+  await page.getByLabel("Part of o").selectOption("1");
+  await page.getByRole("link", { name: /^0001\// }).first().waitFor();
+  expect(faults).toEqual([]);
+  await page.close();
+});

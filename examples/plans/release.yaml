@@ -2,13 +2,14 @@
 #   hivectl plan submit --watch -p version=1.4 examples/plans/release.yaml
 #   hivectl plan approve PLAN                       # from another terminal
 name: release
+strict: true
 params:
   version: {required: true, pattern: '[0-9]+\.[0-9]+', description: what to call it}
   with_docs: true
 steps:
   - name: build
     title: Build ${{ params.version }}
-    run: echo app-${{ quote(params.version) }}.tar
+    run: echo app-${{ params.version }}.tar
   - name: docs
     if: params.with_docs                  # false: skipped, and the plan stays green
     run: echo "12 pages"

@@ -2,6 +2,7 @@
 #include <cctype>
 #include <utility>
 
+#include "base/folder_parts.hpp"
 #include "base/hex_text.hpp"
 #include "base/utf8.hpp"
 #include "http_api/requests/extra_routes.hpp"
@@ -78,18 +79,21 @@ class file_copy : public std::enable_shared_from_this<file_copy> {
   std::size_t sent_ = 0;
 };
 
-void answer_file(const std::shared_ptr<channel>& node, api_call call) {
-  const std::string path = take_field(call.query, "path");
-  std::string name = take_field(call.query, "name");
+/// Sends the file at `path` in the tree that the call names.
+void send_file(const std::shared_ptr<channel>& node, api_call call, const std::string& path, const std::string& name) {
   v1::GetTreeRequest request;
-  if (auto read = set_fields(call.query, request); !read) return refuse(call.exchange, read.failure());
   request.set_tree(as_utf8(call.path.front().second));
-  if (name.empty()) name = path.empty() ? request.tree() : path.substr(path.rfind('/') + 1);
+  request.set_accepts_parts(true);
   const auto timeout = call.timeout;
   node->start(
       std::move(request), repeat::always,
       [node, call = std::move(call), path, name](const result<v1::GetTreeResponse>& tree) {
         if (!tree) return refuse(call.exchange, tree.failure());
+        if (!tree->parts().empty()) {
+          api_call in_part = call;
+          in_part.path.front().second = part_with_file(tree->parts(), path).tree();
+          return send_file(node, std::move(in_part), path, name);
+        }
         const auto file = std::find_if(tree->entries().begin(), tree->entries().end(), [&](const v1::TreeEntry& one) {
           return one.path() == path && one.kind() == v1::TreeEntry::FILE;
         });
@@ -98,6 +102,15 @@ void answer_file(const std::shared_ptr<channel>& node, api_call call) {
         std::make_shared<file_copy>(node, call, *file, name)->go_on();
       },
       timeout);
+}
+
+void answer_file(const std::shared_ptr<channel>& node, api_call call) {
+  const std::string path = take_field(call.query, "path");
+  std::string name = take_field(call.query, "name");
+  v1::GetTreeRequest rest;
+  if (auto read = set_fields(call.query, rest); !read) return refuse(call.exchange, read.failure());
+  if (name.empty()) name = path.empty() ? as_utf8(call.path.front().second) : path.substr(path.rfind('/') + 1);
+  send_file(node, std::move(call), path, name);
 }
 
 }  // namespace

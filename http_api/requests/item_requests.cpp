@@ -5,6 +5,7 @@
 #include <google/protobuf/descriptor.h>
 #include <nlohmann/json.hpp>
 
+#include "base/argument_limits.hpp"
 #include "base/file_tree.hpp"
 #include "base/trace_context.hpp"
 #include "hive/v1/status.pb.h"
@@ -166,6 +167,7 @@ result<operation_request> make_request(const schema::operation& what, const api_
   set_defaults(*made.message);
   const bool is_listing = what.request == v1::AddTreeRequest::descriptor();
   options.bytes_max = is_listing ? listing_bytes_max : limits.message_bytes_max;
+  if (takes_arguments(what.request)) options.bytes_max += plan_arguments_bytes_max;
   if (what.request == v1::WantPiecesRequest::descriptor()) options.bytes_max = piece_bytes_max;  // for 36,000 hashes
   const auto* const item = message_item(what);
   if (takes_list(what) && begins_list(call.request.body)) {

@@ -15,63 +15,94 @@ void check_so_far(const field& where, v1::TaskSpec& task) {
     refuse(where, core::without_own_name(checked.failure()).message);
 }
 
-void read_input_files(const field& where, v1::PlanStepSpec& step) {
+v1::FileRef read_fixed_input(const field& where, const local_file_finder& find) {
+  constexpr std::size_t local_path_bytes_max = 4'096;
+  const map_reader map{where, {"local", "$file", "bytes"}};
+  if (const auto local = map.find("local")) {
+    if (map.find("$file") || map.find("bytes")) refuse(*local, "cannot be combined with '$file' or 'bytes'");
+    if (is_template(*local)) refuse(*local, "cannot contain an expression; pass the file with -p NAME=@PATH instead");
+    if (!find) refuse(*local, "applies only to the steps of a plan file");
+    const auto file = find(read_name(*local, local_path_bytes_max));
+    if (!file) refuse(*local, file.failure().message);
+    return *file;
+  }
+  v1::FileRef file;
+  file.set_tree(read_text(map.require("$file")));
+  file.set_bytes(static_cast<std::uint64_t>(read_integer(map.require("bytes"), 0, tree_bytes_max)));
+  return file;
+}
+
+void read_input_files(const field& where, const local_file_finder& find, v1::PlanStepSpec& step) {
   v1::TaskSpec& task = *step.mutable_task();
   for (const auto& [path, source] : read_entries(where)) {
     v1::FileInput& input = *task.add_input_files();
     input.set_path(path);
     if (source.node.is_mapping()) {
-      const map_reader reference{source, {"$file", "bytes"}};
-      input.mutable_file()->set_tree(read_text(reference.require("$file")));
-      input.mutable_file()->set_bytes(
-          static_cast<std::uint64_t>(read_integer(reference.require("bytes"), 0, tree_bytes_max)));
+      *input.mutable_file() = read_fixed_input(source, find);
     } else if (is_template(source)) {
       input.set_source(read_text(source));
       step.set_has_templates(true);
     } else {
       refuse(source,
              "must be an expression that gives a file, such as ${{ steps.build.files.app }}; pass a local file as a "
-             "parameter, with -p NAME=@PATH");
+             "parameter, with -p NAME=@PATH, or write {local: PATH}");
     }
     check_so_far(source, task);
   }
 }
 
-void read_outputs(const field& where, v1::TaskSpec& task) {
+void read_output_path(const field& where, v1::OutputSpec& output) {
+  *(is_template(where) ? output.mutable_path_template() : output.mutable_path()) = read_text(where);
+}
+
+void read_outputs(const field& where, v1::PlanStepSpec& step) {
+  v1::TaskSpec& task = *step.mutable_task();
   for (const auto& [name, value] : read_entries(where)) {
     v1::OutputSpec& output = *task.add_outputs();
     output.set_name(name);
     if (value.node.is_mapping()) {
-      const map_reader map{value, {"path", "optional", "always"}};
-      output.set_path(read_text(map.require("path")));
+      const map_reader map{value, {"path", "glob", "optional", "always"}};
+      const auto glob = map.find("glob");
+      if (glob && map.find("path")) refuse(value, "give either path or glob");
+      output.set_is_glob(glob.has_value());
+      read_output_path(glob ? *glob : map.require("path"), output);
       if (const auto flag = map.find("optional")) output.set_is_optional(read_boolean(*flag));
       if (const auto flag = map.find("always")) output.set_is_always(read_boolean(*flag));
     } else {
-      output.set_path(read_text(value));
+      read_output_path(value, output);
     }
+    if (!output.path_template().empty()) step.set_has_templates(true);
     check_so_far(value, task);
   }
 }
 
 void read_cache(const field& where, v1::TaskSpec& task) {
   if (!where.node.is_mapping()) {
-    if (read_boolean(where)) task.mutable_cache();
+    if (!read_boolean(where)) return task.clear_cache();
+    task.mutable_cache();
     return;
   }
-  const map_reader map{where, {"ttl", "version"}};
+  const map_reader map{where, {"ttl", "version", "vary"}};
   v1::CachePolicy& cache = *task.mutable_cache();
   if (const auto ttl = map.find("ttl")) cache.set_ttl_ms(read_duration_ms(*ttl));
   if (const auto version = map.find("version")) {
     if (is_template(*version)) refuse(*version, "cannot contain an expression; put the value in env instead");
     cache.set_version(read_text(*version));
   }
+  if (const auto vary = map.find("vary")) {
+    cache.clear_vary();
+    for (const field& name : read_items(*vary)) {
+      cache.add_vary(read_text(name));
+      check_so_far(name, task);
+    }
+  }
 }
 
 }  // namespace
 
-void read_file_fields(const map_reader& map, v1::PlanStepSpec& step) {
-  if (const auto files = map.find_filled("files")) read_input_files(*files, step);
-  if (const auto outputs = map.find_filled("outputs")) read_outputs(*outputs, *step.mutable_task());
+void read_file_fields(const map_reader& map, const local_file_finder& find, v1::PlanStepSpec& step) {
+  if (const auto files = map.find_filled("files")) read_input_files(*files, find, step);
+  if (const auto outputs = map.find_filled("outputs")) read_outputs(*outputs, step);
   if (const auto cache = map.find("cache")) read_cache(*cache, *step.mutable_task());
 }
 

@@ -47,13 +47,19 @@ std::string read_combinations(const field& where) {
 
 }  // namespace
 
-const std::vector<std::string> item_keys = {"foreach", "array", "exclude", "include", "max_parallel", "max_failures"};
+const std::vector<std::string> item_keys = {"foreach",      "array",        "exclude", "include",
+                                            "max_parallel", "max_failures", "name_by", "items_of"};
 
 void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
   const auto foreach_key = map.find("foreach");
   const auto array = map.find("array");
   if (foreach_key && array) refuse(*array, "cannot be combined with 'foreach'");
-  if (!foreach_key && !array) {
+  const auto sources = map.find("items_of");
+  for (const char* other : {"foreach", "array", "include", "name_by"}) {
+    if (const auto stray = sources ? map.find(other) : std::nullopt)
+      refuse(*stray, "cannot be combined with 'items_of', which keeps the items and names of the earlier step");
+  }
+  if (!foreach_key && !array && !sources) {
     for (const std::string& key : item_keys) {
       if (const auto stray = map.find(key)) refuse(*stray, "needs 'foreach' or 'array'");
     }
@@ -62,6 +68,12 @@ void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
   v1::FanOut& items = *task.mutable_fan_out();
   if (foreach_key) read_foreach(*foreach_key, items);
   if (array) read_by(*array, core::set_range, items);
+  if (sources) {
+    for (const auto& name : read_texts(*sources, core::item_sources_max, limits.name_bytes_max))
+      items.add_items_of(name);
+    if (items.items_of().empty()) refuse(*sources, "must not be empty");
+  }
+  if (const auto name_by = map.find("name_by")) items.set_name_by(read_name(*name_by, core::name_by_bytes_max));
   if (const auto excluded = map.find("exclude")) {
     const bool has_combinations = foreach_key && !foreach_key->node.is_list();
     if (!has_combinations) refuse(*excluded, "applies only to a 'foreach' with several lists");

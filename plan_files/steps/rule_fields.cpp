@@ -146,6 +146,27 @@ json to_typed_json(const field& where, const v1::PlanParameter& parameter) {
   return value.is_binary() && parameter.type() == v1::PlanParameter::TYPE_STRING ? json(plain_text(value)) : value;
 }
 
+void read_columns(const field& where, v1::PlanParameter& parameter) {
+  using column = v1::ParameterColumn;
+  constexpr words<column::Type, 5> column_types{{{"string", column::TYPE_STRING},
+                                                 {"file", column::TYPE_FILE},
+                                                 {"integer", column::TYPE_INTEGER},
+                                                 {"number", column::TYPE_NUMBER},
+                                                 {"boolean", column::TYPE_BOOLEAN}}};
+  if (!where.node.is_mapping()) refuse(where, "must give each column's type, as in {id: string, reads: file}");
+  for (const auto& [name, value] : read_entries(where)) {
+    column& added = *parameter.add_columns();
+    added.set_name(name);
+    if (!value.node.is_mapping()) {
+      added.set_type(read_word(value, column_types));
+      continue;
+    }
+    const map_reader map{value, {"type", "optional"}};
+    if (const auto type = map.find("type")) added.set_type(read_word(*type, column_types));
+    if (const auto flag = map.find("optional")) added.set_is_optional(read_boolean(*flag));
+  }
+}
+
 void read_long_parameter(const field& where, v1::PlanParameter& parameter, v1::PlanDocument& head) {
   const map_reader map{where, parameter_keys};
   if (const auto type = map.find("type")) parameter.set_type(read_word(*type, types));
@@ -160,6 +181,7 @@ void read_long_parameter(const field& where, v1::PlanParameter& parameter, v1::P
   if (const auto least = map.find("min")) parameter.set_minimum(read_number(*least, -1e300, 1e300));
   if (const auto most = map.find("max")) parameter.set_maximum(read_number(*most, -1e300, 1e300));
   if (const auto pattern = map.find("pattern")) parameter.set_pattern(read_bounded(*pattern, expression_bytes_max));
+  if (const auto columns = map.find("columns")) read_columns(*columns, parameter);
   if (const auto secret = map.find("secret")) parameter.set_is_secret(read_boolean(*secret));
   if (const auto text = map.find_filled("description"))
     parameter.set_description(read_bounded(*text, expression_bytes_max));
@@ -170,8 +192,8 @@ void read_long_parameter(const field& where, v1::PlanParameter& parameter, v1::P
 const std::vector<std::string> rule_keys = {"if",      "when",     "allow_failure", "wait",   "repeat",
                                             "on_exit", "end_plan", "fails_plan",    "message"};
 
-const std::vector<std::string> parameter_keys = {"type", "default", "required",    "enum",  "min",
-                                                 "max",  "pattern", "description", "secret"};
+const std::vector<std::string> parameter_keys = {"type", "default", "required",    "enum",   "min",
+                                                 "max",  "pattern", "description", "secret", "columns"};
 
 bool is_template(const field& where) {
   return where.node.is_text() && where.node.text().find(opening) != std::string::npos;

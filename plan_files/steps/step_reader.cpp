@@ -131,6 +131,8 @@ const key_names renamed_step_fields = {
     {".fairness_", {"fairness"}},
     {".fan_out.exclude", {"exclude"}},
     {".fan_out.include", {"include"}},
+    {".fan_out.name_by", {"name_by"}},
+    {".fan_out.items_of", {"items_of"}},
     {".fan_out", {"foreach", "array"}},
     {".ends_plan", {"end_plan"}},
     {".delay_ms", {"delay", "start_at"}}};
@@ -341,14 +343,18 @@ void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Labe
 }
 
 step_defaults read_defaults(const field& where) {
-  const map_reader map{where, concatenated(shared_keys, process_default_keys)};
+  const map_reader map{where, concatenated(concatenated(shared_keys, process_default_keys), {"cache"})};
   step_defaults defaults;
   read_shared_fields(map, defaults.step);
   read_process_fields(map, defaults.process);
+  v1::PlanStepSpec cached;
+  read_file_fields(map, {}, cached);
+  if (cached.task().has_cache()) defaults.cache = cached.task().cache();
   return defaults;
 }
 
-v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
+v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults, const local_file_finder& find,
+                           bool is_finally) {
   const map_reader map{where, step_keys()};
   const bool has_plan = map.find("plan").has_value();
   v1::PlanStepSpec step = has_plan ? sub_plan_defaults(defaults.step) : defaults.step;
@@ -368,9 +374,16 @@ v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults) {
   if (!is_no_work(step) && !has_plan) read_payload(map, defaults, step);
   if (type_of(step).empty() && !has_plan) step.clear_placement();  // no worker gets it
   read_fan_out(map, *step.mutable_task());
+  for (const std::string& source : step.task().fan_out().items_of()) {
+    if (std::find(step.needs().begin(), step.needs().end(), source) == step.needs().end()) step.add_needs(source);
+  }
   if (step.task().has_fan_out()) check_array(map, *step.mutable_task());
   find_templates(step);
-  read_file_fields(map, step);
+  step.set_is_finally(is_finally);
+  // Polling and cleanup must run every time.
+  if (defaults.cache && !type_of(step).empty() && !has_plan && !step.has_repeat() && (!is_finally || map.find("cache")))
+    *step.mutable_task()->mutable_cache() = *defaults.cache;
+  read_file_fields(map, find, step);
   return step;
 }
 

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <optional>
+
 #include "hive/v1/plan.pb.h"
+#include "plan_files/local_file_finder.hpp"
 #include "plan_files/yaml/yaml_json.hpp"
 
 namespace hive::plan_files {
@@ -8,7 +11,8 @@ namespace hive::plan_files {
 /// What `defaults:` gives to every step that does not say otherwise.
 struct step_defaults {
   v1::PlanStepSpec step;
-  json process = json::object();  // keys of a process payload; used by process steps only
+  json process = json::object();         // keys of a process payload; used by process steps only
+  std::optional<v1::CachePolicy> cache;  // used only by steps that can have one
 };
 
 /// What a step may say.
@@ -28,7 +32,8 @@ std::optional<field> find_step_key(const map_reader& step, const std::string& pa
 step_defaults read_defaults(const field& where);
 
 /// Reads one item of `steps:`. Names of needs are not resolved here.
-v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults);
+v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults, const local_file_finder& find = {},
+                           bool is_finally = false);
 
 /// Labels given later win over those that stand there already.
 void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Label>& labels, bool may_be_template);

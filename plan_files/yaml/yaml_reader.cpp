@@ -5,6 +5,7 @@
 #include <cmath>
 #include <sstream>
 
+#include "base/count_text.hpp"
 #include "base/duration.hpp"
 #include "base/nearest_name.hpp"
 #include "base/text.hpp"
@@ -197,7 +198,7 @@ std::string read_name(const field& where, std::size_t bytes_max) {
 
 std::int64_t read_integer(const field& where, std::int64_t lowest, std::int64_t highest) {
   check_scalar(where);
-  const auto value = parse_number<std::int64_t>(where.node.text());
+  const auto value = parse_number<std::int64_t>(without_zero_fraction(where.node.text()));
   if (!value || *value < lowest || *value > highest) {
     refuse(where, "must be a whole number from " + std::to_string(lowest) + " to " + std::to_string(highest) +
                       ", not " + kind_of(where.node));

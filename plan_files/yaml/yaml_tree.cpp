@@ -212,6 +212,14 @@ const std::vector<std::pair<yaml_node, yaml_node>>& yaml_node::entries() const {
   return (held_ ? *held_ : nothing).entries;
 }
 
+bool has_no_values(std::string_view text, std::string_view file_name) {
+  yaml_events events{text, file_name};
+  for (const yaml_event_t* event = &events.next(); event->type != YAML_STREAM_END_EVENT; event = &events.next()) {
+    if (!says_nothing(*event)) return false;
+  }
+  return true;
+}
+
 yaml_node read_tree(std::string_view text, std::string_view file_name, const tree_visitor& visitor) {
   yaml_events events{text, file_name};
   tree_builder builder{file_name, visitor};

@@ -62,6 +62,9 @@ struct tree_visitor {
   std::function<void(std::size_t index, const yaml_node& step)> on_step;
 };
 
+/// Whether the file has only comments, blank lines and document markers. May throw refusal, as read_tree() does.
+bool has_no_values(std::string_view text, std::string_view file_name);
+
 /// Reads the one document of the file and answers its root, without the items of `steps`. Throws refusal, with file and
 /// line, for what is no YAML, for control characters, and for more than one document. What the visitor throws passes
 /// through.

@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import textwrap
 import urllib.request
 from pathlib import Path
 
@@ -79,11 +80,26 @@ class Rig:
         (self.folder / name).write_bytes(content)
         return self.ctl("file", "put", name).strip()
 
+    def write(self, name, content):
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(content.encode() if isinstance(content, str) else content)
+        return path
+
+    def content(self, reference):
+        return self.ctl("file", "get", reference, "-")
+
+    def state(self, task):
+        return self.json("task", "get", task)["status"]["state"]
+
     def write_plan(self, text):
         self.plans += 1
         path = self.folder / f"plan-{self.plans}.yaml"
-        path.write_text(f"name: test\n{text}")
+        path.write_text(f"name: test\n{textwrap.dedent(text)}")
         return path
+
+    def try_submit(self, text, *arguments):
+        return self.try_ctl("plan", "submit", self.write_plan(text), *arguments)
 
     def submit(self, text, *arguments):
         return self.ctl("plan", "submit", self.write_plan(text), *arguments, seconds=600).split()[0]

@@ -25,6 +25,8 @@ ITEMS = {
     "resource_variants": lambda n: {"resources": {"cpus": str(n + 1)}},
     "resources": lambda _: "1",
     "parameters": lambda n: {"name": f"p{n}"},
+    "columns": lambda n: {"name": f"c{n}"},
+    "vary": lambda _: "HIVE_STEP",
     "keys": lambda n: {"key": f"{n:04}"},
     "workflows": lambda n: {"type": f"n{n}"},
     "cron": lambda n: f"{n} 0 1 1 *",
@@ -74,7 +76,10 @@ def is_accepted(api, method, path, body=None, headers=None):
 
 @pytest.fixture
 def places(api):
-    """For each schema of requests: a valid value, and a function that tells whether the node accepts a value."""
+    """For each schema of requests: a valid value, and a function that tells whether the node accepts a value.
+
+    A field that needs other surroundings than the rest of its schema has an entry of its own.
+    """
 
     def post(path, method="POST"):
         return lambda body: is_accepted(api, method, path, body)
@@ -86,6 +91,12 @@ def places(api):
     def fresh_task(value):
         return is_accepted(api, "PATCH", f"/tasks/{api.ask('CreateTasks', {'type': 't'})['task_id']}", value)
 
+    def after_arrays(fan_out):
+        names = fan_out["items_of"]
+        steps = [{"name": name, "task": {"type": "t", "fan_out": {"items": [1]}}} for name in names]
+        steps.append({"name": "later", "needs": names, "task": {"type": "t", "fan_out": fan_out}})
+        return post("/plans")({"document": {"steps": steps}})
+
     worker = Session(api, "function")
     held = {"task_id": worker.begin(), "attempt": 1}
     session = f"/sessions/{worker.id}"
@@ -96,6 +107,7 @@ def places(api):
         {"name": "a", "task": {"type": "process", "payload": {"argv": ["true"]}}},
         inside(plan, "steps", is_list=True),
     )
+    parameter = ({"name": "p", "type": "list"}, inside(plan, "parameters", is_list=True))
     timed = {"name": "s", "cron": ["0 0 1 1 *"]}
     scheduling = ({"spec": {**timed, "task": {"type": "t"}}}, post("/schedules"))
     limit = ({"name": "l"}, post("/limits"))
@@ -115,6 +127,7 @@ def places(api):
             "RetryPolicy": ({}, inside(task, "retry")),
             "Timeouts": ({}, inside(task, "timeouts")),
             "FanOut": ({"range_first": 1, "range_last": 2}, inside(task, "fan_out")),
+            "FanOut.items_of": ({}, after_arrays),
             "Axis": ({"name": "a", "values": [1]}, inside(({}, inside(task, "fan_out")), "axes", is_list=True)),
             "LimitUse": ({"name": "unset"}, inside(task, "limits", is_list=True)),
             "Fairness": ({"key": "k"}, inside(task, "fairness")),
@@ -127,11 +140,13 @@ def places(api):
             "CreatePlanRequest": submission,
             "PlanDocument": plan,
             "PlanStepSpec": step,
-            "PlanParameter": ({"name": "p"}, inside(plan, "parameters", is_list=True)),
+            "PlanParameter": parameter,
+            "ParameterColumn": ({"name": "c"}, inside(parameter, "columns", is_list=True)),
+            "CachePolicy": ({}, inside((step[0]["task"], inside(step, "task")), "cache")),
             "StepRepeat": ({"until": "true", "max_rounds": 1}, inside(step, "repeat")),
             "StepWait": ({"is_approval": True}, inside(step, "wait", task={})),
             "ExitRule": ({"exit_code": 3, "action": "skip"}, inside(step, "on_exit", is_list=True)),
-            "SubmitPlanFileRequest": files,
+            "DefinePlanRequest": ({"file": file}, post("/definitions")),
             "PlanFile": (file, inside(files, "file")),
             "SetScheduleRequest": scheduling,
             "ScheduleSpec": (scheduling[0]["spec"], inside(scheduling, "spec")),
@@ -188,6 +203,8 @@ def sized(name, schema, size):
         return [item(n) for n in range(size)]
     if schema["type"] == "object":
         return {f"k{n}": item(n) for n in range(size)}
+    if name == "name_by":
+        return "${{ item".ljust(size - 2) + "}}"
     return "x" * size if schema["type"] == "string" else size
 
 
@@ -233,7 +250,7 @@ def test_the_node_accepts_a_field_at_its_bound_and_refuses_it_beyond(api, places
     for name, schema in request_schemas(api).items():
         for field, one in schema.get("properties", {}).items():
             for at, beyond in edges(one):
-                valid, accepts = places[name]
+                valid, accepts = places.get(f"{name}.{field}") or places[name]
                 if [accepts({**valid, field: sized(field, one, size)}) for size in (at, beyond)] != [True, False]:
                     wrong.append(f"{name}.{field} at {at}")
     assert not wrong

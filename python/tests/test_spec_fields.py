@@ -26,6 +26,8 @@ SPELLINGS = ("fan_out.range_digits", "fan_out.number_spellings")
 OF_FILES = ("files.", "input_files.", "outputs.", "cache.")
 # Only a call of a task function sets this: see test_type_modules.py.
 OF_FUNCTIONS = ("type_module",)
+# These need an earlier step, or follow from other fields: see pipelines/test_python_pipelines.py.
+OF_PIPELINES = ("fan_out.items_of", "worker_features")
 # A step shares these with its plan, which takes them when it is submitted.
 OF_THE_PLAN = ("idempotency_key", "unique")
 
@@ -120,6 +122,12 @@ CASES = {
         "--from-json items.json --max-parallel 2 --max-failures 1",
         "foreach: [1, 2], max_parallel: 2, max_failures: 1",
     ),
+    "names": (
+        {"fan_out": {"axes": [{"name": "id", "values": ["a"]}], "name_by": "id"}},
+        {"items": {"id": ["a"]}, "name_by": "id"},
+        '--axis id=["a"] --name-by id',
+        "foreach: {id: [a]}, name_by: id",
+    ),
     "range": (
         {"fan_out": {"range_first": 3, "range_last": 5, "max_failures_percent": 50}},
         {"items": range(3, 6), "max_failures": "50%"},
@@ -164,7 +172,7 @@ def flattened(value, prefix=""):
 
 def test_the_cases_have_every_field_of_the_schema():
     fields = fields_of("TaskSpec", re.sub(r"//.*", "", PROTO.read_text()))
-    left_out = SET_BY_THE_NODE + SPELLINGS + OF_FILES + OF_FUNCTIONS
+    left_out = SET_BY_THE_NODE + SPELLINGS + OF_FILES + OF_FUNCTIONS + OF_PIPELINES
     settable = {field for field in fields if not field.startswith(left_out)}
     assert {"type", *(field for case in CASES.values() for field in flattened(case[0]))} == settable
 

@@ -6,6 +6,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include "base/level_20_fields.hpp"
+#include "base/level_21_fields.hpp"
 #include "client/calls/text_rules.hpp"
 #include "tests/generated_file.hpp"
 
@@ -81,6 +82,7 @@ TEST_CASE("a text of a task that is not UTF-8 is named by its field") {
 
 TEST_CASE("a field of a task that an earlier release would ignore needs a rules level") {
   constexpr int last_number_of_release_1_0 = 31;
+  constexpr int last_number_of_release_1_1 = 44;
   // A node drops type_module below its level, instead of refusing the task.
   const std::set<std::string> harmless{"trace_state", "required_worker_id", "preferred_worker_id", "type_module"};
   const auto& type = *v1::TaskSpec::descriptor();
@@ -96,8 +98,14 @@ TEST_CASE("a field of a task that an earlier release would ignore needs a rules 
       reflection.MutableMessage(&spec, field);
     } else if (field->type() == google::protobuf::FieldDescriptor::TYPE_STRING && !field->is_repeated()) {
       reflection.SetString(&spec, field, "text");
+    } else if (field->type() == google::protobuf::FieldDescriptor::TYPE_STRING) {
+      reflection.AddString(&spec, field, "text");
     }
-    CHECK(uses_level_20(spec));
+    if (field->number() <= last_number_of_release_1_1) {
+      CHECK(uses_level_20(spec));
+    } else {
+      CHECK(find_level_21_field(spec) == field->name());
+    }
   }
 }
 

@@ -81,6 +81,8 @@ def test_the_server_wheel_has_a_licence_for_each_bundled_library(server_wheel):
         (bill,) = (json.loads(wheel.read(name)) for name in names if name.endswith("auditwheel.cdx.json"))
     bundled = {one["name"] for one in bill["components"] if one["purl"].startswith("pkg:deb/")}
     assert any(name.startswith("libssl") for name in bundled)
+    assert "libcsv3" in bundled
+    assert any(name.endswith("/licenses/bundled/LGPL-2.1") for name in names)
     for package in bundled:
         assert f"\n{package}: " in listing
         assert any(name.endswith(f"/licenses/bundled/{package}.txt") for name in names)

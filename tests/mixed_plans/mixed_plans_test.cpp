@@ -51,7 +51,8 @@ void check_coverage(const coverage& seen) {
   };
   check_all({"array", "sub-plan", "array of sub-plans", "nested sub-plan", "definition", "definition as sub-plan",
              "input file", "output file", "outputs of an array", "outputs of a sub-plan", "resources", "limits",
-             "true condition", "finally", "repeat", "wait for a signal", "throttling"});
+             "true condition", "finally", "repeat", "wait for a signal", "throttling", "strict plan"});
+  check_all({"name_by", "items_of", "glob", "output template"});
   check_all({"reason: cached", "reason: same_key_running", "reason: reused", "reason: condition_false",
              "reason: plan_limits", "reason: plan_deadline", "reason: plan_ended_early", "reason: run_timeout",
              "reason: total_timeout", "reason: bad_expression", "reason: parent_canceled"});

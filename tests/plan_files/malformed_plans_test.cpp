@@ -27,7 +27,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {"step: []\n", "p.yaml:1: step: unknown key; did you mean 'steps'?", "step"},
     {"zzzzzz: 1\n",
      "p.yaml:1: zzzzzz: unknown key; valid keys: name, failure_policy, deadline, max_parallel, limits, params, "
-     "defaults, steps, finally, result, finally_timeout, description, labels, outputs",
+     "defaults, steps, finally, result, finally_timeout, description, labels, outputs, strict",
      "zzzzzz"},
     {"name: a\nname: b\nsteps: []\n", "p.yaml:2: name: is given twice", "name"},
     {"name: [a]\nsteps: []\n", "p.yaml:1: name: must be text, not a list", "name"},
@@ -128,7 +128,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {"defaults: {name: a}\nsteps: []\n",
      "p.yaml:1: defaults.name: unknown key; valid keys: type, priority, requires, labels, worker_labels, queue, "
      "limits, fairness, retry, timeouts, resources, prefer, interpreter, env, cwd, time_limit, output_bytes_max, "
-     "retry_exit_codes",
+     "retry_exit_codes, cache",
      "defaults.name"},
     {with("type: t\n  payload: {a: !!binary aGk=}"),
      "p.yaml:4: steps[0].payload.a: the tag tag:yaml.org,2002:binary is not supported; quote it to pass it as "
@@ -162,7 +162,8 @@ const std::vector<malformed_plan> malformed_plans = {
     {"jobs: []\n", "p.yaml:1: jobs: unknown key; did you mean 'steps'?", "jobs"},
     {with("x-mine: 1"),
      "p.yaml:3: steps[0].x-mine: unknown key; valid keys: name, needs, if, when, allow_failure, wait, repeat, on_exit, "
-     "end_plan, fails_plan, message, foreach, array, exclude, include, max_parallel, max_failures, title, description, "
+     "end_plan, fails_plan, message, foreach, array, exclude, include, max_parallel, max_failures, name_by, items_of, "
+     "title, description, "
      "stage, annotations, delay, start_at, payload, content_type, files, outputs, cache, plan, params, same_worker_as, "
      "type, priority, requires, labels, worker_labels, queue, limits, fairness, retry, timeouts, resources, prefer, "
      "run, argv, script, "

@@ -1,7 +1,9 @@
+export type { CacheOptions } from "./client/cache.js";
 export type { PlanFile, PlanFilter, PlanOptions, ScheduleAction, TaskFilter } from "./client/client.js";
 export { Client, getClient, setClient } from "./client/client.js";
 export type { EventOptions, HiveEvent } from "./client/events.js";
 export type { AnswerOptions, Handle, MoveOptions, PlanHandle } from "./client/handle.js";
+export type { EarlierArrays, PlanFields } from "./client/plan.js";
 export { PlanBuilder, type PlanLike, type StepOptions, type StepRef, type WithSteps } from "./client/plan.js";
 export type { LimitOptions, QueueOptions, ScheduleOptions, Throttle } from "./client/specs.js";
 export type { WaitOptions } from "./client/waiter.js";

@@ -1,5 +1,6 @@
 #include "apps/executor/resources/confinement.hpp"
 
+#include <algorithm>
 #include <cctype>
 #include <string_view>
 
@@ -43,9 +44,16 @@ void show_gpus(const v1::ResourceShare& share, confinement& to) {
   if (!nvidia.empty()) to.variables.emplace_back("CUDA_DEVICE_ORDER", "PCI_BUS_ID");
 }
 
+bool mentions_gpus(const v1::TaskSpec& task) {
+  const auto has_gpus = [](const auto& request) {
+    return std::ranges::any_of(request.resources(), [](const v1::Label& amount) { return amount.key() == "gpus"; });
+  };
+  return has_gpus(task) || std::ranges::any_of(task.resource_variants(), has_gpus);
+}
+
 }  // namespace
 
-confinement confinement_of(const v1::ResourceGrant& grant) {
+confinement confinement_of(const v1::ResourceGrant& grant, const v1::TaskSpec& task) {
   confinement made;
   bool has_gpus = false;
   for (const v1::ResourceShare& share : grant.shares()) {
@@ -70,7 +78,7 @@ confinement confinement_of(const v1::ResourceGrant& grant) {
       show_gpus(share, made);
     }
   }
-  if (!has_gpus && !grant.shares().empty()) show_gpus({}, made);
+  if (!has_gpus && (!grant.shares().empty() || mentions_gpus(task))) show_gpus({}, made);
   return made;
 }
 

@@ -16,6 +16,7 @@ struct confinement {
   std::uint64_t memory_bytes = 0;  // 0: no limit
 };
 
-confinement confinement_of(const v1::ResourceGrant& grant);
+/// An amount of 0 has no share in the grant, so `gpus: 0` is read from the task.
+confinement confinement_of(const v1::ResourceGrant& grant, const v1::TaskSpec& task);
 
 }  // namespace hive::executor

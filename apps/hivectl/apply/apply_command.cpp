@@ -6,7 +6,9 @@
 #include <string>
 
 #include "apps/hivectl/apply/change_planner.hpp"
+#include "apps/hivectl/apply/scheduled_files.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "core/validation/apply_set_name.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -14,7 +16,8 @@ namespace {
 struct apply_options {
   std::string path;
   bool is_dry_run = false;
-  bool is_pruning = false;
+  bool follows_links = false;
+  apply_scope scope;
 };
 
 /// Prints each change for people as it is made, and all of them at the end for scripts.
@@ -44,14 +47,20 @@ class change_report {
 };
 
 int apply_files(session& context, const apply_options& options) {
-  const auto state = read_wanted_state(options.path);
+  local_files files{options.follows_links};
+  auto state = read_wanted_state(options.path, files, /*allows_empty_folder=*/!options.scope.set.empty());
   if (!state) return fail(state.failure(), "fix the file; nothing was changed");
+  options.scope.mark(*state);
   context.is_linearizable = true;  // a stale read could hide a change
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  const auto plan = plan_changes(*connection, *state, options.is_pruning);
+  if (const auto resolved = resolve_scheduled_files(*connection, *state, files); !resolved)
+    return fail(context, resolved.failure());
+  const auto plan = plan_changes(*connection, *state, options.scope);
   if (!plan) return fail(context, plan.failure());
   for (const std::string& line : plan->warnings) std::cerr << "warning: " << one_line(line) << "\n";
+  if (const auto sent = options.is_dry_run ? result<void>{} : files.upload(*connection); !sent)
+    return fail(context, sent.failure());
   change_report report{context.out, options.is_dry_run};
   for (const planned_change& change : plan->changes) {
     const auto note = change.make && !options.is_dry_run ? change.make() : result<std::string>{std::string{}};
@@ -75,8 +84,18 @@ void add_apply_command(CLI::App& app, session& context) {
   const auto options = std::make_shared<apply_options>();
   command->add_option("-f,--file", options->path, "Folder with YAML or JSON files, or one file")->required();
   command->add_flag("--dry-run", options->is_dry_run, "Only show what would change");
-  command->add_flag("--prune", options->is_pruning,
-                    "Also delete what the files do not name, of each kind that the files mention");
+  command->add_flag("--prune", options->scope.is_pruning,
+                    "Also delete what the files do not name: in the set, or else outside all sets and of the kinds "
+                    "that they mention");
+  auto* set = command->add_option("--set", options->scope.set,
+                                  "Record this name on each entry, and prune only entries that have it");
+  set->check([](const std::string& name) {
+    const auto checked = core::check_name(name, core::apply_set_bytes_max, "name");
+    return checked ? std::string{} : checked.failure().message;
+  });
+  command->add_flag("--take-over", options->scope.takes_over, "Move the named entries here if another set has them")
+      ->needs(set);
+  add_follow_links_option(*command, options->follows_links);
   command->footer("For the format of the files, see docs/use/definitions.md.");
   on_chosen(*command, context, apply_files, options);
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "apps/hivectl/apply/definition_users.hpp"
@@ -38,6 +37,7 @@ template <class Settings>
 Settings settings_only(Settings settings) {
   settings.clear_changed_unix_ms();
   settings.clear_changed_by();
+  settings.clear_apply_set();
   if constexpr (requires { settings.is_paused(); }) {
     settings.clear_is_paused();
     settings.clear_pause_text();
@@ -47,8 +47,9 @@ Settings settings_only(Settings settings) {
   return settings;
 }
 
-/// A schedule as the node stores it, but without a trace and the defaults of retries and timeouts.
+/// A schedule as the node stores it, but without its set, a trace and the defaults of retries and timeouts.
 v1::ScheduleSpec comparable_spec(v1::ScheduleSpec spec) {
+  spec.clear_apply_set();
   if (!spec.has_task()) return spec;
   v1::TaskSpec& task = *spec.mutable_task();
   const v1::TaskSpec asked = task;
@@ -62,14 +63,18 @@ v1::ScheduleSpec comparable_spec(v1::ScheduleSpec spec) {
 
 class change_planner {
  public:
-  change_planner(client& connection, const wanted_state& state, bool is_pruning)
-      : connection_(connection), state_(state), is_pruning_(is_pruning) {}
+  change_planner(client& connection, const wanted_state& state, const apply_scope& scope)
+      : connection_(connection), state_(state), scope_(scope) {}
 
   result<change_plan> plan() {
     // Queues and limits come first, so that they apply to the first run of a new schedule.
     for (const auto part : {&change_planner::plan_queues, &change_planner::plan_limits, &change_planner::plan_webhooks,
                             &change_planner::plan_definitions, &change_planner::plan_schedules}) {
       if (const auto planned = (this->*part)(); !planned) return planned.failure();
+    }
+    for (const planned_change& change : plan_.changes) {
+      if (const auto checked = scope_.check_claim(change.kind, change.name, change.earlier_set); !checked)
+        return at_place(change.place, checked.failure());
     }
     if (const auto checked = check_removed_definitions(); !checked) return checked.failure();
     // Removals come last and in reverse, so that a schedule goes before its definition.
@@ -80,21 +85,26 @@ class change_planner {
  private:
   using maker = std::function<result<std::string>()>;
 
-  void add(const char* kind, const std::string& name, const std::string& place, bool exists, bool is_same, maker make) {
-    const change_action what = !exists ? change_action::create : is_same ? change_action::keep : change_action::update;
-    plan_.changes.push_back({what, kind, name, place, what == change_action::keep ? maker{} : std::move(make)});
+  /// `known` is the entry on the node, or null. `is_same` need not consider its set.
+  template <class Entry>
+  void add(const char* kind, const std::string& name, const std::string& place, const Entry* known, bool is_same,
+           maker make) {
+    const std::string set = known != nullptr ? known->apply_set() : std::string{};
+    change_action what = change_action::create;
+    if (known != nullptr) what = is_same && !scope_.moves(set) ? change_action::keep : change_action::update;
+    plan_.changes.push_back({what, kind, name, place, what == change_action::keep ? maker{} : std::move(make), set});
   }
 
-  template <class Settings>
-  [[nodiscard]] bool is_pruned(const wanted_kind<Settings>& kind, const std::string& name) const {
-    return is_pruning_ && kind && !kind->contains(name);
+  template <class Settings, class Entry>
+  [[nodiscard]] bool is_pruned(const wanted_kind<Settings>& kind, const Entry& known) const {
+    return scope_.prunes(known.apply_set()) && kind && !kind->contains(known.name());
   }
 
   /// `remove` is the client's call that deletes by name.
   template <class Response>
   void add_removal(const char* kind, const std::string& name, result<Response> (client::*remove)(std::string)) {
     const maker make = [&node = connection_, remove, name] { return without_note((node.*remove)(name)); };
-    removals_.push_back({change_action::remove, kind, name, {}, make});
+    removals_.push_back({change_action::remove, kind, name, {}, make, scope_.set});
   }
 
   template <class Settings>
@@ -104,8 +114,8 @@ class change_planner {
       const Settings& settings = entry.second.settings;
       const auto known = present.find(entry.first);
       const bool exists = known != present.end();
-      add(kind, entry.first, entry.second.place, exists,
-          exists && has_same_bytes(settings_only(known->second), settings),
+      add(kind, entry.first, entry.second.place, exists ? &known->second : nullptr,
+          exists && has_same_bytes(settings_only(known->second), settings_only(settings)),
           [&node = connection_, set, &settings] { return without_note((node.*set)(settings)); });
     }
   }
@@ -123,7 +133,7 @@ class change_planner {
       const v1::Queue& queue = view.queue();
       if (queue.changed_unix_ms() == 0) continue;  // it has tasks or is paused, but has no settings
       present.emplace(queue.name(), queue);
-      if (!is_pruned(state_.queues, queue.name())) continue;
+      if (!is_pruned(state_.queues, queue)) continue;
       if (queue.is_paused())
         return error{errc::failed_precondition, "cannot prune the queue " + queue.name() + " while it is paused", {}};
       add_removal("queue", queue.name(), &client::delete_queue);
@@ -144,8 +154,7 @@ class change_planner {
     for (const v1::LimitView& view : all->limits()) {
       if (!view.is_set()) continue;
       present.emplace(view.limit().name(), view.limit());
-      if (is_pruned(state_.limits, view.limit().name()))
-        add_removal("limit", view.limit().name(), &client::delete_limit);
+      if (is_pruned(state_.limits, view.limit())) add_removal("limit", view.limit().name(), &client::delete_limit);
     }
     plan_settings("limit", *state_.limits, present, &client::set_limit);
     return {};
@@ -157,7 +166,7 @@ class change_planner {
     if (!all) return all.failure();
     const auto& present = all->webhooks();
     for (const v1::Webhook& one : present) {
-      if (is_pruned(state_.webhooks, one.name())) add_removal("webhook", one.name(), &client::delete_webhook);
+      if (is_pruned(state_.webhooks, one)) add_removal("webhook", one.name(), &client::delete_webhook);
     }
     for (const auto& entry : *state_.webhooks) {
       const v1::Webhook& asked = entry.second.settings;
@@ -165,7 +174,7 @@ class change_planner {
           std::find_if(present.begin(), present.end(), [&](const auto& one) { return one.name() == asked.name(); });
       const bool exists = known != present.end();
       const bool is_same = exists && known->url() == asked.url() && has_same_bytes(known->filter(), asked.filter());
-      add("webhook", asked.name(), entry.second.place, exists, is_same,
+      add("webhook", asked.name(), entry.second.place, exists ? &*known : nullptr, is_same,
           [&node = connection_, &asked]() -> result<std::string> {
             const auto made = node.set_webhook(asked);
             if (!made) return made.failure();
@@ -180,10 +189,14 @@ class change_planner {
     if (!state_.definitions) return {};
     const auto all = read_all_definitions(connection_);
     if (!all) return all.failure();
-    std::set<std::string> present;
+    std::map<std::string, const v1::Definition*> present;
     for (const v1::Definition& one : all->definitions()) {
-      present.insert(one.name());
-      if (is_pruned(state_.definitions, one.name())) add_removal("definition", one.name(), &client::delete_definition);
+      present.emplace(one.name(), &one);
+      if (is_pruned(state_.definitions, one)) {
+        add_removal("definition", one.name(), &client::delete_definition);
+      } else if (!state_.definitions->contains(one.name())) {
+        spared_definitions_.emplace(one.name(), one.version());
+      }
     }
     for (const auto& entry : *state_.definitions) {
       const v1::DefinePlanRequest& asked = entry.second.settings;
@@ -192,7 +205,7 @@ class change_planner {
       const auto tried = connection_.define_plan(std::move(trial));
       if (!tried) return at_place(entry.second.place, tried.failure());
       if (!tried->is_unchanged()) note_new_version(entry.second, *tried);
-      add("definition", entry.first, entry.second.place, present.contains(entry.first), tried->is_unchanged(),
+      add("definition", entry.first, entry.second.place, present[entry.first], tried->is_unchanged(),
           [&node = connection_, &asked]() -> result<std::string> {
             const auto made = node.define_plan(asked);
             if (!made) return made.failure();
@@ -234,7 +247,7 @@ class change_planner {
   }
 
   result<void> plan_schedules() {
-    if (!state_.schedules && !(is_pruning_ && state_.definitions)) return {};
+    if (!state_.schedules && !removes_definitions()) return {};
     v1::ListSchedulesRequest request;
     request.set_limit(list_page);
     const auto all = read_all_names(
@@ -242,9 +255,9 @@ class change_planner {
         [](auto& page) { return page.mutable_schedules(); });
     if (!all) return all.failure();
     for (const v1::Schedule& one : all->schedules()) {
-      if (is_pruned(state_.schedules, one.spec().name())) {
+      if (is_pruned(state_.schedules, one.spec())) {
         add_removal("schedule", one.spec().name(), &client::delete_schedule);
-      } else if (!state_.schedules) {
+      } else if (removes_definitions() && !(state_.schedules && state_.schedules->contains(one.spec().name()))) {
         const auto whole = connection_.get_schedule(one.spec().name());  // a list leaves out the plan
         if (!whole) return whole.failure();
         kept_schedules_[one.spec().name()] = whole->schedule().spec();
@@ -262,20 +275,25 @@ class change_planner {
     const v1::ScheduleSpec& spec = asked.settings;
     const auto known = connection_.get_schedule(spec.name());
     if (!known && known.failure().code != errc::not_found) return known.failure();
-    const bool is_same = known && has_same_bytes(comparable_spec(known->schedule().spec()), comparable_spec(spec));
+    const bool is_same = known && !scope_.moves(known->schedule().spec().apply_set()) &&
+                         has_same_bytes(comparable_spec(known->schedule().spec()), comparable_spec(spec));
     if (auto checked = check_schedule(asked, is_same); !checked) return checked;
     kept_schedules_[spec.name()] = spec;
-    add("schedule", spec.name(), asked.place, known.has_value(), is_same, [&node = connection_, &spec] {
-      v1::SetScheduleRequest request;
-      *request.mutable_spec() = spec;
-      return without_note(node.set_schedule(std::move(request)));
-    });
+    add("schedule", spec.name(), asked.place, known ? &known->schedule().spec() : nullptr, is_same,
+        [&node = connection_, &spec] {
+          v1::SetScheduleRequest request;
+          *request.mutable_spec() = spec;
+          return without_note(node.set_schedule(std::move(request)));
+        });
     return {};
   }
 
+  static bool is_definition(const planned_change& one) { return one.kind == "definition"; }
+
+  [[nodiscard]] bool removes_definitions() const { return std::ranges::any_of(removals_, is_definition); }
+
   [[nodiscard]] result<void> check_removed_definitions() const {
-    const auto is_definition = [](const planned_change& one) { return one.kind == "definition"; };
-    if (std::none_of(removals_.begin(), removals_.end(), is_definition)) return {};
+    if (!removes_definitions()) return {};
     definition_users users{connection_};
     for (const auto& [name, spec] : kept_schedules_) {
       const v1::DefinitionCall& call = spec.definition();
@@ -286,6 +304,9 @@ class change_planner {
     for (const auto& [name, asked] : *state_.definitions) {
       if (auto added = users.add_plan("the definition " + name + " includes it", asked.settings.document()); !added)
         return added;
+    }
+    for (const auto& [name, version] : spared_definitions_) {
+      if (auto added = users.add_call("it is outside this set", name, version); !added) return added;
     }
     for (const planned_change& removal : removals_) {
       const auto user = users.by_definition().find(removal.name);
@@ -298,17 +319,18 @@ class change_planner {
 
   client& connection_;
   const wanted_state& state_;
-  bool is_pruning_;
+  const apply_scope& scope_;
   change_plan plan_;
   std::vector<planned_change> removals_;
   std::map<std::string, v1::StoredDefinition> new_versions_;
   std::map<std::string, v1::ScheduleSpec> kept_schedules_;
+  std::map<std::string, std::uint32_t> spared_definitions_;  // the newest versions of those that the files do not name
 };
 
 }  // namespace
 
-result<change_plan> plan_changes(client& connection, const wanted_state& state, bool is_pruning) {
-  return change_planner{connection, state, is_pruning}.plan();
+result<change_plan> plan_changes(client& connection, const wanted_state& state, const apply_scope& scope) {
+  return change_planner{connection, state, scope}.plan();
 }
 
 }  // namespace hive::hivectl

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/hivectl/apply/apply_scope.hpp"
 #include "apps/hivectl/apply/wanted_state.hpp"
 #include "client/client.hpp"
 
@@ -19,6 +20,7 @@ struct planned_change {
   std::string place;  // where it is written; empty if it is removed
   /// Makes the change, and returns a note for the user, if there is one. Not set for `keep`.
   std::function<result<std::string>()> make;
+  std::string earlier_set;  // the set that the entry has on the node, if any
 };
 
 struct change_plan {
@@ -28,6 +30,6 @@ struct change_plan {
 
 /// Compares the files with the node, and checks the changes as far as possible without making any. The changes refer to
 /// `connection` and `state`.
-result<change_plan> plan_changes(client& connection, const wanted_state& state, bool is_pruning);
+result<change_plan> plan_changes(client& connection, const wanted_state& state, const apply_scope& scope);
 
 }  // namespace hive::hivectl

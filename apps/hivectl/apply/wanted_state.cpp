@@ -9,6 +9,7 @@
 #include "apps/hivectl/apply/settings_reader.hpp"
 #include "apps/hivectl/arguments/plan_source.hpp"
 #include "apps/hivectl/definitions/definition_arguments.hpp"
+#include "base/nearest_name.hpp"
 #include "base/text.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "plan_files/file_text.hpp"
@@ -44,7 +45,6 @@ result<std::vector<std::string>> find_applied_files(const std::string& path) {
     files.push_back(entry->path().string());
   }
   if (problem) return error{errc::invalid_argument, path + ": cannot be read: " + problem.message(), {}};
-  if (files.empty()) return error{errc::invalid_argument, path + ": has no .yaml, .yml or .json files", {}};
   std::sort(files.begin(), files.end());
   return files;
 }
@@ -71,8 +71,8 @@ void read_section(const plan_files::map_reader& map, const char* key, wanted_kin
   }
 }
 
-result<void> read_applied_plan(const std::string& file, wanted_state& state) {
-  const auto source = read_plan_source(file, {});
+result<void> read_applied_plan(const std::string& file, local_files& inputs, wanted_state& state) {
+  const auto source = read_plan_source(file, {}, inputs);
   if (!source) return source.failure();
   v1::DefinePlanRequest request = make_define_request(source->plan, file);
   if (const auto fits = core::check_definition_document(request.document(), request.source()); !fits)
@@ -81,19 +81,28 @@ result<void> read_applied_plan(const std::string& file, wanted_state& state) {
   return {};
 }
 
-/// Throws refusal.
-result<void> read_applied_file(const std::string& file, wanted_state& state) {
+/// Throws refusal. With `foreign`, a file that has no known key is listed there instead: a plan may name it as an
+/// input.
+result<void> read_applied_file(const std::string& file, local_files& inputs, std::vector<std::string>* foreign,
+                               wanted_state& state) {
   using plan_files::yaml_node;
   const auto text = plan_files::read_file_text(file);
   if (!text) return text.failure();
   const auto converted = plan_files::json_as_yaml(*text);
+  if (plan_files::has_no_values(converted ? *converted : *text, file)) return {};
   const plan_files::tree_visitor visitor{[](const yaml_node&, const yaml_node&) {},
                                          [](std::size_t, const yaml_node&) {}};
   const yaml_node root = plan_files::read_tree(converted ? *converted : *text, file, visitor);
   const auto& entries = root.entries();
   if (std::any_of(entries.begin(), entries.end(), [](const auto& entry) { return entry.first.text() == "steps"; }))
-    return read_applied_plan(file, state);
-  const plan_files::map_reader map{{file, {}, root}, {"steps", "schedules", "queues", "limits", "webhooks"}, "x-"};
+    return read_applied_plan(file, inputs, state);
+  const std::vector<std::string> keys{"steps", "schedules", "queues", "limits", "webhooks"};
+  const auto is_known = [&](const auto& entry) { return !nearest_name(entry.first.text(), keys).empty(); };
+  if (foreign != nullptr && std::ranges::none_of(entries, is_known)) {
+    foreign->push_back(file);
+    return {};
+  }
+  const plan_files::map_reader map{{file, {}, root}, keys, "x-"};
   read_section(map, "schedules", state.schedules, read_schedule_entry);
   read_section(map, "queues", state.queues, read_queue_entry);
   read_section(map, "limits", state.limits, read_limit_entry);
@@ -103,14 +112,21 @@ result<void> read_applied_file(const std::string& file, wanted_state& state) {
 
 }  // namespace
 
-result<wanted_state> read_wanted_state(const std::string& path) {
+result<wanted_state> read_wanted_state(const std::string& path, local_files& inputs, bool allows_empty_folder) {
   if (path == "-") return error{errc::invalid_argument, "must be a folder or a file, not standard input", "--file"};
   const auto files = find_applied_files(path);
   if (!files) return files.failure();
+  if (files->empty() && !allows_empty_folder)
+    return error{errc::invalid_argument, path + ": has no .yaml, .yml or .json files", {}};
   wanted_state state;
   try {
+    std::vector<std::string> foreign;
     for (const std::string& file : *files) {
-      if (const auto read = read_applied_file(file, state); !read) return read.failure();
+      if (const auto read = read_applied_file(file, inputs, &foreign, state); !read) return read.failure();
+    }
+    for (const std::string& file : foreign) {
+      if (inputs.covers(file)) continue;
+      if (const auto read = read_applied_file(file, inputs, nullptr, state); !read) return read.failure();
     }
   } catch (const plan_files::refusal& refused) {
     return refused.failure;

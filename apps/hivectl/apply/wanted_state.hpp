@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "apps/hivectl/files/local_files.hpp"
 #include "base/result.hpp"
 #include "hive/v1/definition.pb.h"
 #include "hive/v1/limit.pb.h"
@@ -33,6 +34,7 @@ struct wanted_state {
 
 /// Reads a file, or the YAML and JSON files in a folder and its sub-folders. Names that start with '.' or '_' are
 /// skipped. Errors name the file and line. The format is that of docs/use/definitions.md.
-result<wanted_state> read_wanted_state(const std::string& path);
+/// `inputs` gets the local files that plans name; those are skipped too, unless they have a key of this format.
+result<wanted_state> read_wanted_state(const std::string& path, local_files& inputs, bool allows_empty_folder);
 
 }  // namespace hive::hivectl

@@ -82,12 +82,15 @@ result<void> set_items(const item_options& options, v1::TaskSpec& spec) {
     if (!list) return in_option(list.failure(), option);
     if (*list == "[]") return error{errc::invalid_argument, "has no items; an array needs at least one", option};
     items.set_items(*std::move(list));
-  } else if (options.max_parallel != 0 || !options.max_failures.empty()) {
+  } else if (options.max_parallel != 0 || !options.max_failures.empty() || !options.name_by.empty()) {
     return error{errc::invalid_argument, "applies only to arrays: add --array, --each-line or --from-json",
-                 options.max_parallel != 0 ? "--max-parallel" : "--max-failures"};
+                 options.max_parallel != 0 ? "--max-parallel"
+                 : options.name_by.empty() ? "--max-failures"
+                                           : "--name-by"};
   } else {
     return {};
   }
+  items.set_name_by(options.name_by);
   items.set_max_parallel(options.max_parallel);
   if (!options.max_failures.empty()) {
     const auto set = core::set_max_failures(options.max_failures, items);

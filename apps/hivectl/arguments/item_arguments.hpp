@@ -14,6 +14,7 @@ struct item_options {
   std::string json_list;  // --from-json
   std::uint32_t max_parallel = 0;
   std::string max_failures;
+  std::string name_by;
 };
 
 /// Nothing to do if there are none. invalid_argument with the option as field.

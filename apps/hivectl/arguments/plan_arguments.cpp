@@ -38,6 +38,7 @@ result<std::string> read_value(const v1::PlanParameter& parameter, const std::st
   // JSON that the rules do not take, such as an object with a repeated key, is refused by its name.
   expr::budget cost;
   cost.work_left = text.size();
+  cost.widen();
   if (const auto value = expr::read_json(text, cost); !value) {
     return error{errc::invalid_argument, "'" + parameter.name() + "': " + value.failure().message, "--param"};
   }
@@ -52,7 +53,8 @@ void drop_spellings(const std::string& name, v1::PlanDocument& head) {
 
 }  // namespace
 
-result<void> set_parameters(const std::vector<std::string>& given, v1::PlanDocument& head) {
+result<void> set_parameters(const std::vector<std::string>& given, v1::PlanDocument& head,
+                            const std::vector<typed_argument>& typed) {
   std::map<std::string, std::string> values;
   std::vector<std::string> names;
   for (const auto& parameter : head.parameters()) names.push_back(parameter.name());
@@ -73,6 +75,15 @@ result<void> set_parameters(const std::vector<std::string>& given, v1::PlanDocum
         read_value(head.parameters(static_cast<int>(found - names.begin())), text.substr(equals + 1), head);
     if (!value) return value.failure();
     values[name] = *value;
+  }
+  for (const typed_argument& one : typed) {
+    drop_spellings(one.name, head);
+    values[one.name] = one.json;
+    for (const std::string& text : one.number_spellings) {
+      v1::Label& spelling = *head.add_number_spellings();
+      spelling.set_key(one.name);
+      spelling.set_value(text);
+    }
   }
   std::string arguments;
   for (const auto& [name, value] : values)

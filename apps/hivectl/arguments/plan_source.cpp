@@ -36,20 +36,21 @@ void add_source_options(CLI::App& command, source_options& options) {
       ->needs(from);
 }
 
-result<plan_source> read_plan_source(const std::string& path, const source_options& options,
+result<plan_source> read_plan_source(const std::string& path, const source_options& options, local_files& files,
                                      v1::ScheduleSpec* schedule) {
   std::vector<v1::Limit> locks;
   auto plan = options.from == "argo"       ? read_argo_source(path, options, locks, schedule)
               : options.from == "wfformat" ? plan_files::read_wfformat_file(path, {options.time_scale})
-                                           : plan_files::read_plan_file(path);
+                                           : plan_files::read_plan_file(path, files.finder());
   if (!plan) return plan.failure();
   return plan_source{*std::move(plan), std::move(locks)};
 }
 
-void print_plan_warnings(const packed_plan& plan, const source_options& options) {
-  if (options.from == "wfformat") return;
-  const auto lines = options.from == "hive" ? plan_files::find_warnings(plan) : plan_files::find_code_warnings(plan);
+std::vector<std::string> print_plan_warnings(const packed_plan& plan, const source_options& options) {
+  if (options.from == "wfformat") return {};
+  auto lines = options.from == "hive" ? plan_files::find_warnings(plan) : plan_files::find_result_warnings(plan);
   for (const std::string& line : lines) std::cerr << "warning: " << one_line(line) << "\n";
+  return lines;
 }
 
 result<void> provide_locks(client& connection, const std::vector<v1::Limit>& locks) {

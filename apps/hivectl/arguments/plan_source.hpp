@@ -5,6 +5,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "apps/hivectl/files/local_files.hpp"
 #include "base/packed_plan.hpp"
 #include "base/result.hpp"
 #include "client/client.hpp"
@@ -29,11 +30,13 @@ struct plan_source {
 };
 
 /// Reads a plan file, and prints what an import has changed or left out. `schedule` gets the times of a CronWorkflow.
-result<plan_source> read_plan_source(const std::string& path, const source_options& options,
+/// `files` gets the local files that the plan names.
+result<plan_source> read_plan_source(const std::string& path, const source_options& options, local_files& files,
                                      v1::ScheduleSpec* schedule = nullptr);
 
 /// Prints the likely mistakes of a plan that is about to be submitted.
-void print_plan_warnings(const packed_plan& plan, const source_options& options);
+/// Returns the lines that it has printed.
+std::vector<std::string> print_plan_warnings(const packed_plan& plan, const source_options& options);
 
 /// A limit that is not set restricts nothing. So this sets the limit for mutexes, and fails if a semaphore has no
 /// limit.

@@ -64,6 +64,7 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"plan submit", "--target test release.yaml"},
     {"plan submit", "--from wfformat --time-scale 0.001 montage.json"},
     {"plan status", "--steps task-0000000000001"},
+    {"plan outputs", "task-0000000000001 --output-dir results"},
     {"plan list", "--state running,paused"},
     {"plan graph", "plan.yaml -o mermaid"},
     {"plan graph", "task-0000000000001 -o dot | dot -Tsvg > plan.svg"},

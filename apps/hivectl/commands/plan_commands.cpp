@@ -8,7 +8,6 @@
 #include "apps/hivectl/arguments/limit_arguments.hpp"
 #include "apps/hivectl/arguments/list_options.hpp"
 #include "apps/hivectl/arguments/own_trace.hpp"
-#include "apps/hivectl/arguments/plan_arguments.hpp"
 #include "apps/hivectl/arguments/plan_source.hpp"
 #include "apps/hivectl/commands/plan_answers.hpp"
 #include "apps/hivectl/commands/plan_explanation.hpp"
@@ -16,7 +15,10 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/questions.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "apps/hivectl/parameters/parameter_options.hpp"
+#include "apps/hivectl/rerun/forecast_output.hpp"
 #include "apps/hivectl/rerun/rerun_command.hpp"
+#include "apps/hivectl/results/plan_outputs.hpp"
 #include "base/duration.hpp"
 #include "base/normal_word.hpp"
 #include "base/released_words.hpp"
@@ -36,19 +38,16 @@ struct submit_options {
   std::string parent;
   std::string title;
   std::string key;
+  std::string output_dir;
   unique_options unique;
   std::vector<std::string> limits;
-  std::vector<std::string> parameters;
+  parameter_options parameters;
   std::vector<std::string> no_cache;
   std::vector<std::string> targets;
   bool is_dry_run = false;
   bool is_waiting = false;
   bool is_watching = false;
 };
-
-int status_of(const v1::Plan& plan) {
-  return plan.status().state() == v1::PLAN_STATE_COMPLETED ? 0 : exit_not_completed;
-}
 
 /// Where there is no such plan but a task of that id, what was meant.
 error explain_plan(client& connection, plan_id id, const error& failure) {
@@ -76,7 +75,7 @@ int with_plan(session& context, const std::string& text, Body body) {
 
 /// What a node with the default limits would say, as far as that can be told without one. Needs and expressions were
 /// looked at when the file was read.
-int check_document(const session& context, const packed_plan& plan) {
+int check_document(session& context, const packed_plan& plan, const local_files& files) {
   const core::core_limits limits;
   const std::string& name = plan.head().name();
   const std::size_t steps = plan.size();
@@ -96,16 +95,11 @@ int check_document(const session& context, const packed_plan& plan) {
       return fail(context, {checked.failure().code, checked.failure().message, path + checked.failure().field});
     }
   }
-  return print_outcome(context, {{"name", name}, {"step_count", steps}, {"need_count", needs}, {"is_dry_run", true}},
-                       one_line(name) + "  " + std::to_string(steps) + " steps, " + std::to_string(needs) +
-                           " needs: valid; nothing was submitted");
-}
-
-result<int> watch_and_print(const session& context, client& connection, plan_id id, bool is_shown) {
-  const auto plan = watch_plan(connection, id, 0, is_shown);
-  if (!plan) return plan.failure();
-  print_plan(context.out, *plan);
-  return status_of(*plan);
+  return print_with_forecast(context,
+                             {{"name", name}, {"step_count", steps}, {"need_count", needs}, {"is_dry_run", true}},
+                             one_line(name) + "  " + std::to_string(steps) + " steps, " + std::to_string(needs) +
+                                 " needs: valid; nothing was submitted",
+                             ask_for_forecast(context, plan, files));
 }
 
 result<v1::CreatePlanResponse> send_plan(client& connection, packed_plan plan, task_id parent,
@@ -135,43 +129,47 @@ result<v1::CreatePlanResponse> create_plan(client& connection, packed_plan plan,
 }
 
 int submit(session& context, const submit_options& options) {
-  auto source = read_plan_source(options.file, options.source);
+  local_files files{options.parameters.follows_links};
+  auto source = read_plan_source(options.file, options.source, files);
   if (!source) return fail(context, source.failure());
   packed_plan* const document = &source->plan;
-  print_plan_warnings(*document, options.source);
+  const std::vector<std::string> warned = print_plan_warnings(*document, options.source);
   const bool has_values = !options.is_dry_run || !options.parameters.empty();
   if (const auto set = set_no_cache(options.no_cache, *document); !set) return fail(context, set.failure());
-  std::vector<std::string> values = options.parameters;
-  if (const auto sent = upload_file_parameters(context, values, *document, options.is_dry_run); !sent)
-    return fail(sent.failure(), {});
-  if (const auto set = has_values ? set_parameters(values, document->head()) : result<void>{}; !set) {
+  if (const auto set = has_values ? set_plan_arguments(options.parameters, files, *document) : result<void>{}; !set) {
     return fail(context, set.failure());
   }
+  if (const auto checked = files.check_output_dir(options.output_dir); !checked) return fail(checked.failure(), {});
+  const auto waiter = plan_waiter::prepare(options.output_dir, &document->head());
+  if (!waiter) return fail(waiter.failure(), {});
   for (const std::string& target : options.targets) document->head().add_targets(target);
   for (const std::string& text : options.limits) {
     const auto use = parse_limit_option(text);
     if (!use) return fail(context, use.failure());
     *document->head().add_limits() = *use;
   }
+  if (const auto checked = files.check_links(*document, options.is_dry_run); !checked)
+    return fail(context, checked.failure());
   result<task_id> parent{task_id{}};
   if (!options.parent.empty()) parent = read_task_id(options.parent, "--parent");
   if (!parent) return fail(context, parent.failure());
-  if (options.is_dry_run) return check_document(context, *document);
+  if (options.is_dry_run) return check_document(context, *document, files);
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
+  if (const auto sent = files.upload(*connection); !sent) return fail(sent.failure(), {});
   if (const auto provided = provide_locks(*connection, source->locks); !provided)
     return fail(context, provided.failure());
   const auto created = create_plan(*connection, std::move(*document), *parent, options);
   if (!created) return fail(context, created.failure());
-  for (int i = 0; const std::string& line : created->warnings()) {  // print_plan_warnings() has found the others
-    if (warning_code_of(*created, i++, line).kind() == v1::WarningCode::KIND_RESOURCES)
-      std::cerr << "warning: " << line << "\n";
+  for (int i = 0; const std::string& line : created->warnings()) {
+    const auto kind = warning_code_of(*created, i++, line).kind();
+    // A node of another release can find other mistakes in the file, such as a value that it would run as code.
+    const bool is_new = options.source.from == "hive" && std::ranges::find(warned, line) == warned.end();
+    if (is_new || kind == v1::WarningCode::KIND_RESOURCES || kind == v1::WarningCode::KIND_SKIPPED_LINKS)
+      std::cerr << "warning: " << one_line(line) << "\n";
   }
   const plan_id id{created->plan_id()};
-  if (options.is_watching || options.is_waiting) {
-    const auto status = watch_and_print(context, *connection, id, options.is_watching);
-    return status ? *status : fail(context, status.failure());
-  }
+  if (options.is_watching || options.is_waiting) return waiter->wait(context, *connection, id, options.is_watching);
   if (context.out.is_table()) {
     context.out.print_line(to_string(id) + "  " + std::to_string(created->step_count()) + " steps" +
                            (created->is_replay() ? "  (already submitted with this idempotency key)" : ""));
@@ -201,6 +199,10 @@ std::string describe_reason(const v1::StepView& step) {
   if (step.reason() == v1::REASON_SUB_PLAN && step.sub_plan_id() != 0)
     return "sub-plan " + to_string(plan_id{step.sub_plan_id()});
   if (step.has_items() && !is_final(step.state())) return describe_items(step.items());
+  if (const std::uint32_t cached = step.items().cached(); cached != 0 && step.state() != v1::TASK_STATE_CANCELED) {
+    return step.reason_text().empty() ? describe_items(step.items())
+                                      : step.reason_text() + "; " + std::to_string(cached) + " cached";
+  }
   // These texts, a condition and the counts of items, do not say why it has ended.
   const bool is_stopped_array =
       step.has_items() && step.state() == v1::TASK_STATE_CANCELED && !step.reason_text().empty();
@@ -211,7 +213,12 @@ std::string describe_reason(const v1::StepView& step) {
 
 int show_status(session& context, const std::string& text, bool with_steps, bool is_watching) {
   return with_plan(context, text, [&](client& connection, plan_id id) -> result<int> {
-    if (is_watching) return watch_and_print(context, connection, id, true);
+    if (is_watching) {
+      const auto plan = watch_plan(connection, id, 0, true);
+      if (!plan) return plan.failure();
+      print_plan(context.out, *plan);
+      return plan->status().state() == v1::PLAN_STATE_COMPLETED ? 0 : exit_not_completed;
+    }
     auto status = connection.get_execution_plan_status(id, false);
     if (!status) return status.failure();
     if (!with_steps) {
@@ -306,7 +313,8 @@ int print_graph(const session& context, const std::string& format, const std::st
 /// Of a plan that the node has (with the steps' states), or of a plan file.
 int show_graph(session& context, const std::string& plan, const std::string& format, const source_options& source) {
   if (std::filesystem::exists(plan) || plan == "-") {
-    const auto read = read_plan_source(plan, source);
+    local_files files;
+    const auto read = read_plan_source(plan, source, files);
     if (!read) return fail(context, read.failure());
     return print_graph(context, format, read->plan.head().name(), plan_files::graph_of(read->plan));
   }
@@ -382,10 +390,7 @@ void add_submit(CLI::App& plans, session& context) {
   add_source_options(*command, options->source);
   auto* parent = command->add_option("--parent", options->parent, "Use this existing task as the plan's parent task");
   command->add_option("--title", options->title, "Title of the new parent task")->excludes(parent);
-  command
-      ->add_option("-p,--param", options->parameters,
-                   "Set a plan parameter, as NAME=VALUE, or NAME=@PATH for a file; repeatable")
-      ->allow_extra_args(false);
+  add_parameter_options(*command, options->parameters);
   add_no_cache_option(*command, options->no_cache);
   command
       ->add_option("--target", options->targets,
@@ -405,10 +410,13 @@ void add_submit(CLI::App& plans, session& context) {
       ->needs(unique);
   command->add_option("--key", options->key,
                       "Idempotency key: a repeat returns the original plan; a different plan is rejected");
-  auto* dry_run = command->add_flag("--dry-run", options->is_dry_run, "Only validate the file; needs no node");
+  auto* dry_run = command->add_flag(
+      "--dry-run", options->is_dry_run,
+      "Only validate the file, which needs no node; with a node, also list the steps that would hit the cache");
   command->add_flag("--wait", options->is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
       ->excludes(dry_run);
   command->add_flag("--watch", options->is_watching, "Like --wait, with live progress")->excludes(dry_run);
+  add_output_dir_option(*command, options->output_dir, options->is_waiting)->excludes(dry_run);
   on_chosen(*command, context, submit, options);
 }
 
@@ -480,6 +488,7 @@ void add_plan_commands(CLI::App& app, session& context) {
              "Retry the failed steps of a failed or canceled plan. Completed steps keep their results.",
              &client::retry_plan);
   add_plan_rerun(*plans, context);
+  add_plan_outputs(*plans, context);
 }
 
 }  // namespace hive::hivectl

@@ -4,7 +4,6 @@
 #include <system_error>
 #include <utility>
 
-#include "apps/hivectl/arguments/plan_arguments.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "core/plan_validation/definition_check.hpp"
@@ -30,16 +29,18 @@ std::string versioned_name(const std::string& name, std::uint32_t version) {
 }
 
 result<v1::DefinitionCall> read_definition_call(client& connection, const std::string& text,
-                                                std::vector<std::string> parameters, const file_uploader& upload) {
+                                                const parameter_options& parameters, local_files& files,
+                                                bool warns_of_links) {
   auto call = parse_definition_name(text);
   if (!call || parameters.empty()) return call;
   const auto stored = connection.get_definition(call->name(), call->version());
   if (!stored) return stored.failure();
   packed_plan plan{stored->document()};
-  if (const auto sent = upload_file_parameters(upload, parameters, plan); !sent) return sent.failure();
-  v1::PlanDocument head;
-  *head.mutable_parameters() = plan.head().parameters();
-  if (const auto set = set_parameters(parameters, head); !set) return set.failure();
+  v1::PlanDocument& head = plan.head();
+  head.clear_number_spellings();  // those of the defaults stay with the definition
+  if (const auto set = set_plan_arguments(parameters, files, plan); !set) return set.failure();
+  if (const auto checked = warns_of_links ? files.check_links(plan, /*warns=*/true) : result<void>{}; !checked)
+    return checked.failure();
   call->set_arguments(head.arguments());
   *call->mutable_number_spellings() = head.number_spellings();
   return call;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "apps/hivectl/files/file_arguments.hpp"
+#include "apps/hivectl/parameters/parameter_options.hpp"
 #include "base/packed_plan.hpp"
 #include "base/result.hpp"
 #include "client/client.hpp"
@@ -19,7 +20,8 @@ std::string versioned_name(const std::string& name, std::uint32_t version);
 
 /// Reads NAME[@VERSION] and the options -p, whose types it takes from the node's definition.
 result<v1::DefinitionCall> read_definition_call(client& connection, const std::string& text,
-                                                std::vector<std::string> parameters, const file_uploader& upload);
+                                                const parameter_options& parameters, local_files& files,
+                                                bool warns_of_links);
 
 /// The request that stores a plan which was read from `path`. It has the file's text too, unless that is too large or
 /// came from standard input.

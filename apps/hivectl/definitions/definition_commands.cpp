@@ -1,6 +1,7 @@
 #include "apps/hivectl/definitions/definition_commands.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <iostream>
 #include <memory>
 #include <string>
@@ -17,6 +18,8 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
+#include "apps/hivectl/rerun/forecast_output.hpp"
+#include "apps/hivectl/results/plan_outputs.hpp"
 #include "base/text.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "wire/schema/message_json.hpp"
@@ -28,11 +31,12 @@ struct definition_options {
   std::string name;  // NAME[@VERSION], or the file of `define`
   std::string other;
   source_options source;
-  std::vector<std::string> parameters;
+  parameter_options parameters;
   std::vector<std::string> targets;
   std::vector<std::string> no_cache;
   std::string title;
   std::string key;
+  std::string output_dir;
   std::uint32_t limit = 100;
   bool is_dry_run = false;
   bool is_waiting = false;
@@ -41,7 +45,7 @@ struct definition_options {
 };
 
 /// Returns the exit status, or the failure to print.
-using definition_action = result<int> (*)(const session&, client&, const definition_options&);
+using definition_action = std::function<result<int>(session&, client&, const definition_options&)>;
 
 std::string versioned_name_of(const v1::Definition& definition) {
   return versioned_name(definition.name(), definition.version());
@@ -63,13 +67,15 @@ std::string document_text(const v1::GetDefinitionResponse& stored) {
 }
 
 result<int> define_file(const session& context, client& connection, const definition_options& options) {
-  const auto source = read_plan_source(options.name, options.source);
+  local_files files{options.parameters.follows_links};
+  const auto source = read_plan_source(options.name, options.source, files);
   if (!source) return source.failure();
   v1::DefinePlanRequest request = make_define_request(source->plan, options.name);
   if (auto fits = core::check_definition_document(request.document(), request.source()); !fits) return fits.failure();
   request.set_name(options.other);
   request.set_is_dry_run(options.is_dry_run);
   if (!options.is_dry_run) {
+    if (const auto sent = files.upload(connection); !sent) return sent.failure();
     if (const auto provided = provide_locks(connection, source->locks); !provided) return provided.failure();
   }
   const auto defined = connection.define_plan(std::move(request));
@@ -81,10 +87,29 @@ result<int> define_file(const session& context, client& connection, const defini
   return print_outcome(context, *defined, one_line(versioned_name_of(defined->definition()) + "  " + outcome));
 }
 
-result<int> start_definition(const session& context, client& connection, const definition_options& options) {
+/// The plan that the node makes of this version of the definition.
+result<packed_plan> plan_of_call(client& connection, const v1::DefinitionCall& call, std::uint32_t version,
+                                 const definition_options& options) {
+  auto stored = connection.get_definition(call.name(), version);
+  if (!stored) return stored.failure();
+  v1::PlanDocument& document = *stored->mutable_document();
+  core::set_call_arguments(call, document);
+  document.mutable_targets()->Assign(options.targets.begin(), options.targets.end());
+  document.mutable_no_cache()->Add(options.no_cache.begin(), options.no_cache.end());
+  return packed_plan{document};
+}
+
+result<int> start_definition(session& context, client& connection, const definition_options& options) {
+  local_files files{options.parameters.follows_links};
   const auto call =
-      read_definition_call(connection, options.name, options.parameters, uploader_of(connection, options.is_dry_run));
+      read_definition_call(connection, options.name, options.parameters, files, /*warns_of_links=*/options.is_dry_run);
   if (!call) return call.failure();
+  if (const auto checked = files.check_output_dir(options.output_dir); !checked) return fail(checked.failure(), {});
+  if (!options.is_dry_run) {
+    if (const auto sent = files.upload(connection); !sent) return sent.failure();
+  }
+  const auto waiter = plan_waiter::prepare(options.output_dir);
+  if (!waiter) return fail(waiter.failure(), {});
   v1::RunDefinitionRequest request;
   request.set_name(call->name());
   request.set_version(call->version());
@@ -102,16 +127,18 @@ result<int> start_definition(const session& context, client& connection, const d
   print_warnings_of(*started);
   const std::string what =
       versioned_name(call->name(), started->version()) + "  " + std::to_string(started->step_count()) + " steps";
-  if (options.is_dry_run) return print_outcome(context, *started, one_line(what + ": valid; nothing was started"));
+  if (options.is_dry_run) {
+    const auto plan = plan_of_call(connection, *call, started->version(), options);
+    if (!plan) return plan.failure();
+    return print_with_forecast(context, schema::to_json(*started), one_line(what + ": valid; nothing was started"),
+                               ask_for_forecast(context, *plan, files));
+  }
   const plan_id id{started->plan_id()};
   if (!options.is_waiting && !options.is_watching) {
     const char* const replay = started->is_replay() ? "  (already started with this idempotency key)" : "";
     return print_outcome(context, *started, one_line(to_string(id) + "  " + what + replay));
   }
-  const auto plan = watch_plan(connection, id, 0, options.is_watching);
-  if (!plan) return plan.failure();
-  print_plan(context.out, *plan);
-  return plan->status().state() == v1::PLAN_STATE_COMPLETED ? 0 : exit_not_completed;
+  return waiter->wait(context, connection, id, options.is_watching);
 }
 
 result<int> show_definition(const session& context, client& connection, const definition_options& options) {
@@ -223,7 +250,7 @@ struct definition_command {
 };
 
 definition_command add_definition_command(CLI::App& plans, session& context, const char* name, const char* about,
-                                          definition_action action) {
+                                          const definition_action& action) {
   auto* command = plans.add_subcommand(name, about);
   const auto options = std::make_shared<definition_options>();
   command->callback([&context, options, action] {
@@ -243,6 +270,7 @@ void add_define(CLI::App& plans, session& context) {
   command.add_option("file", options.name, "Plan file in YAML or JSON, or - for standard input")->required();
   command.add_option("--name", options.other, "Name of the definition (default: the plan's name)");
   add_source_options(command, options.source);
+  add_follow_links_option(command, options.parameters.follows_links);
   command.add_flag("--dry-run", options.is_dry_run, "Only validate the file, and show whether it has changed");
 }
 
@@ -250,10 +278,7 @@ void add_run(CLI::App& plans, session& context) {
   const auto [command, options] = add_definition_command(
       plans, context, "run", "Start a plan from a definition and print the plan's id.", start_definition);
   command.add_option("name", options.name, "Definition, as NAME or NAME@VERSION")->required();
-  command
-      .add_option("-p,--param", options.parameters,
-                  "Set a plan parameter, as NAME=VALUE, or NAME=@PATH for a file; repeatable")
-      ->allow_extra_args(false);
+  add_parameter_options(command, options.parameters);
   command
       .add_option("--target", options.targets,
                   "Run only this step, its dependencies and the `finally` steps; repeatable")
@@ -261,10 +286,12 @@ void add_run(CLI::App& plans, session& context) {
   add_no_cache_option(command, options.no_cache);
   command.add_option("--title", options.title, "Title of the plan's task");
   command.add_option("--key", options.key, "Idempotency key: a repeat returns the original plan");
-  auto* dry_run = command.add_flag("--dry-run", options.is_dry_run, "Only validate the parameters");
+  auto* dry_run =
+      command.add_flag("--dry-run", options.is_dry_run, "Only validate the parameters, and predict cache hits");
   command.add_flag("--wait", options.is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
       ->excludes(dry_run);
   command.add_flag("--watch", options.is_watching, "Like --wait, with live progress")->excludes(dry_run);
+  add_output_dir_option(command, options.output_dir, options.is_waiting)->excludes(dry_run);
 }
 
 }  // namespace

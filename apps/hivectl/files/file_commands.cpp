@@ -4,8 +4,10 @@
 
 #include <iostream>
 #include <set>
+#include <utility>
 
 #include "apps/hivectl/files/file_arguments.hpp"
+#include "apps/hivectl/files/local_files.hpp"
 #include "base/file_tree.hpp"
 
 namespace hive::hivectl {
@@ -15,11 +17,14 @@ struct file_options {
   std::string subject;
   std::string destination;
   std::string part;
+  bool follows_links = false;
 };
 
-result<int> put_file(const session& context, client& connection, const std::string& path) {
-  const auto file = file_client{connection}.put(path, shown_transfer());
+result<int> put_file(const session& context, client& connection, const file_options& told) {
+  local_files files{told.follows_links};
+  const auto file = files.add(told.subject);
   if (!file) return file.failure();
+  if (const auto sent = files.upload(connection); !sent) return sent.failure();
   return print_outcome(context, {{"$file", file->tree()}, {"bytes", file->bytes()}}, file->tree());
 }
 
@@ -33,20 +38,32 @@ result<int> get_file(client& connection, const file_options& told) {
   return done ? result<int>{0} : done.failure();
 }
 
-result<int> list_paths(const session& context, client& connection, const std::string& tree) {
-  const auto listed = file_client{connection}.list(tree);
-  if (!listed) return listed.failure();
-  if (!context.out.is_table()) return print_data(context, *listed);
+table path_table(const v1::TreeListing& listing) {
   table rows{{"PATH", "KIND", "SIZE"}, {}};
-  for (const v1::TreeEntry& entry : listed->entries()) {
+  for (const v1::TreeEntry& entry : listing.entries()) {
     const bool is_file = entry.kind() == v1::TreeEntry::FILE;
     const std::string kind = is_file                               ? entry.is_executable() ? "executable" : "file"
                              : entry.kind() == v1::TreeEntry::LINK ? "link to " + entry.target()
                                                                    : "folder";
     rows.rows.push_back({entry.path().empty() ? "." : entry.path(), kind, is_file ? byte_count(entry.bytes()) : "-"});
   }
-  context.out.print(rows);
-  return 0;
+  return rows;
+}
+
+result<int> list_paths(const session& context, client& connection, const std::string& tree) {
+  const file_client files{connection};
+  if (!context.out.is_table()) {
+    const auto listed = files.list(tree);
+    return listed ? result<int>{print_data(context, *listed)} : listed.failure();
+  }
+  bool has_printed = false;
+  const auto done = files.for_each_part(tree, [&](const std::string&, const v1::TreeListing& listing) {
+    table rows = path_table(listing);
+    rows.is_continued = std::exchange(has_printed, true);
+    context.out.print(rows);
+    return result<void>{};
+  });
+  return done ? result<int>{0} : done.failure();
 }
 
 void add_task_files(const v1::Task& task, nlohmann::ordered_json& to) {
@@ -164,7 +181,8 @@ void add_file_commands(CLI::App& app, session& context) {
 
   auto* put = files->add_subcommand("put", "Upload a file or folder and print its hash. Repeat it to resume.");
   put->add_option("path", told->subject, "File or folder")->required();
-  on_connected(*put, context, [&context, told](client& node) { return put_file(context, node, told->subject); });
+  add_follow_links_option(*put, told->follows_links);
+  on_connected(*put, context, [&context, told](client& node) { return put_file(context, node, *told); });
 
   auto* get = files->add_subcommand("get", "Download a file or folder. Repeat it to resume.");
   get->add_option("file", told->subject, "A hash, TASK/OUTPUT or PLAN/STEP/OUTPUT")->required();

@@ -134,7 +134,7 @@ void output::print(const table& rows) const {
     }
     std::cout << (is_header && is_colored_ ? "\x1b[1m" + line + "\x1b[0m" : line) << "\n";
   };
-  print_row(rows.headers, true);
+  if (!rows.is_continued) print_row(rows.headers, true);
   for (const auto& row : rows.rows) print_row(row, false);
   std::cout << std::flush;
 }

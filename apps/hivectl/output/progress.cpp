@@ -146,6 +146,17 @@ std::string task_headline(const v1::Task& task) {
   return line;
 }
 
+/// "2 steps, 1 item"; empty if nothing came from the cache.
+std::string describe_cached(const v1::PlanStatus& status) {
+  std::string text;
+  const auto add = [&text](std::uint64_t count, const char* noun) {
+    if (count != 0) text += (text.empty() ? "" : ", ") + std::to_string(count) + noun + (count == 1 ? "" : "s");
+  };
+  add(status.steps_cached(), " step");
+  add(status.items_cached(), " item");
+  return text;
+}
+
 /// The chain that took longest so far, with a mark for what is left out between its first and its latest steps.
 std::string describe_path(const v1::Plan& plan) {
   constexpr int first_max = 3;
@@ -182,6 +193,7 @@ void print_plan(const output& out, const v1::Plan& plan) {
        {"state", name_of(status.state())},
        {"reason", status.reason_text()},
        {"steps", describe_counts(plan)},
+       {"cached", describe_cached(status)},
        {"policy", plan.spec().failure_policy() == v1::FAILURE_POLICY_CONTINUE ? "continue" : "fail_fast"},
        {"created", short_time(status.created_unix_ms())},
        {"by", status.created_by()},
@@ -202,6 +214,7 @@ std::string describe_items(const v1::ItemCounts& items) {
   const auto add = [&text](std::uint32_t count, const char* what) {
     if (count > 0) text += ", " + std::to_string(count) + " " + what;
   };
+  add(items.cached(), "cached");
   add(items.failed(), "failed");
   add(items.canceled(), "canceled");
   add(items.skipped(), "skipped");

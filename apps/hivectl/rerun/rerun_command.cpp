@@ -7,10 +7,12 @@
 #include <vector>
 
 #include "apps/hivectl/arguments/id_arguments.hpp"
-#include "apps/hivectl/arguments/plan_arguments.hpp"
 #include "apps/hivectl/files/file_arguments.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "apps/hivectl/parameters/parameter_options.hpp"
+#include "apps/hivectl/rerun/forecast_output.hpp"
+#include "apps/hivectl/results/plan_outputs.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "plan_files/plan_files.hpp"
@@ -26,25 +28,40 @@ struct plan_rerun_options {
   std::vector<std::string> only;
   bool is_for_failed = false;
   bool is_for_all = false;
-  std::vector<std::string> parameters;
+  bool keeps_approvals = false;
+  parameter_options parameters;
   std::string file;
   std::string key;
+  std::string output_dir;
   bool is_dry_run = false;
   bool is_waiting = false;
   bool is_watching = false;
 };
 
-/// The parameters of the plan that will run, which say how to read the values of -p. A stored plan tells only its
-/// arguments, so the types are those of the earlier values.
+/// The parameters of the plan that will run, which say how to read the values of -p. Where a stored plan
+/// declares no type, that of the earlier value counts.
 result<v1::PlanDocument> parameters_of(client& connection, const v1::RerunPlanRequest& request) {
   v1::PlanDocument head;
   if (request.has_document()) {
     *head.mutable_parameters() = request.document().parameters();
+    head.set_is_strict(request.document().is_strict());
     return core::without_required_parameters(std::move(head));  // the others keep their values
   }
-  const auto status = connection.get_execution_plan_status(plan_id{request.plan_id()}, false);
+  v1::GetPlanStatusRequest query;
+  query.set_plan_id(request.plan_id());
+  query.set_with_parameters(true);
+  const auto status = connection.get_execution_plan_status(std::move(query));
   if (!status) return status.failure();
   core::infer_parameters(status->plan().spec().arguments(), head);
+  head.set_is_strict(status->plan().spec().is_strict());
+  for (v1::PlanParameter& parameter : *head.mutable_parameters()) {
+    for (const v1::PlanParameter& declared : status->parameters()) {
+      if (declared.name() != parameter.name() || core::stated_type(declared) == v1::PlanParameter::TYPE_UNSPECIFIED)
+        continue;
+      parameter = declared;
+      parameter.set_is_required(false);
+    }
+  }
   return head;
 }
 
@@ -63,54 +80,72 @@ bool learn_type(const error& refusal, const std::vector<std::string>& given, v1:
   return false;
 }
 
-result<v1::RerunPlanRequest> make_rerun_request(plan_id id, const plan_rerun_options& options) {
+result<v1::RerunPlanRequest> make_rerun_request(plan_id id, const plan_rerun_options& options, local_files& files) {
   v1::RerunPlanRequest request;
   request.set_plan_id(id.value);
   request.mutable_from_steps()->Assign(options.from.begin(), options.from.end());
   request.mutable_only_steps()->Assign(options.only.begin(), options.only.end());
   request.set_failed(options.is_for_failed);
   request.set_all(options.is_for_all);
+  request.set_keep_approvals(options.keeps_approvals);
   request.set_dry_run(options.is_dry_run);
   request.set_idempotency_key(options.key);
   if (!options.file.empty()) {
-    const auto read = plan_files::read_plan_file(options.file);
+    const auto read = plan_files::read_plan_file(options.file, files.finder());
     if (!read) return read.failure();
     *request.mutable_document() = read->document();
   }
   return request;
 }
 
-result<v1::RerunPlanResponse> send_rerun(session& context, client& connection, v1::RerunPlanRequest request,
-                                         std::vector<std::string> parameters) {
-  if (parameters.empty()) return connection.rerun_plan(std::move(request));
+/// Prepares `waiter` once the local files are known, and before the plan starts.
+result<v1::RerunPlanResponse> send_rerun(client& connection, v1::RerunPlanRequest request,
+                                         const plan_rerun_options& options, local_files& files, plan_waiter& waiter) {
+  const parameter_options& parameters = options.parameters;
+  const auto send = [&]() -> result<v1::RerunPlanResponse> {
+    if (const auto checked = files.check_output_dir(options.output_dir); !checked) return checked.failure();
+    auto prepared = plan_waiter::prepare(options.output_dir);
+    if (!prepared) return prepared.failure();
+    if (!request.dry_run()) {
+      if (const auto sent = files.upload(connection); !sent) return sent.failure();
+    }
+    if (request.dry_run()) *request.mutable_local_trees() = listings_for_forecast(files, request.document());
+    auto response = connection.rerun_plan(request);
+    if (response) waiter = std::move(*prepared);
+    return response;
+  };
+  if (parameters.empty()) return send();
   auto head = parameters_of(connection, request);
   if (!head) return head.failure();
   packed_plan plan{request.document()};
-  plan.head() = *head;
-  if (const auto sent = upload_file_parameters(context, parameters, plan, request.dry_run()); !sent)
-    return sent.failure();
-  *head = plan.head();
+  plan.head() = *std::move(head);
   for (;;) {
-    if (const auto set = set_parameters(parameters, *head); !set) return set.failure();
-    request.set_arguments(head->arguments());
-    *request.mutable_number_spellings() = head->number_spellings();
-    auto response = connection.rerun_plan(request);
-    if (response || !learn_type(response.failure(), parameters, *head)) return response;
+    if (const auto set = set_plan_arguments(parameters, files, plan); !set) return set.failure();
+    request.set_arguments(plan.head().arguments());
+    *request.mutable_number_spellings() = plan.head().number_spellings();
+    auto response = send();
+    if (response || !learn_type(response.failure(), parameters.values, plan.head())) return response;
   }
 }
 
 std::string describe_choice(const v1::RerunPlanResponse& response) {
-  return std::to_string(response.reused_count()) + " reused, " + std::to_string(response.run_count()) + " to run" +
-         (response.left_out_count() == 0 ? "" : ", " + std::to_string(response.left_out_count()) + " left out");
+  const auto if_any = [](std::uint32_t count, const char* word) {
+    return count == 0 ? std::string{} : ", " + std::to_string(count) + word;
+  };
+  const std::uint32_t running = response.run_count() - response.cached_count() - response.unknown_count();
+  return std::to_string(response.reused_count()) + " reused" + if_any(response.cached_count(), " cached") + ", " +
+         std::to_string(running) + " to run" + if_any(response.unknown_count(), " unknown") +
+         if_any(response.left_out_count(), " left out");
 }
 
 void print_dry_rerun(const output& out, const v1::RerunPlanResponse& response) {
   table rows{{"STEP", "ACTION", "REASON"}, {}};
   for (const rerun_step& step : response.steps()) {
-    const char* const action = step.action() == rerun_step::ACTION_REUSE ? "reuse"
-                               : step.action() == rerun_step::ACTION_RUN ? "run"
+    const std::string action = step.action() == rerun_step::ACTION_REUSE ? "reuse"
+                               : step.action() == rerun_step::ACTION_RUN ? forecast_action(step.forecast())
                                                                          : "leave out";
-    rows.rows.push_back({step.name(), action, step.reason()});
+    rows.rows.push_back(
+        {step.name(), action, step.reason() + (step.has_forecast() ? "; " + step.forecast().reason() : "")});
   }
   out.print(rows);
   if (response.steps_omitted() != 0) out.print_line("and " + std::to_string(response.steps_omitted()) + " more steps");
@@ -124,18 +159,15 @@ int rerun_plan(session& context, const plan_rerun_options& options) {
   if (!id) return fail(context, id.failure());
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  const auto request = make_rerun_request(*id, options);
+  local_files files{options.parameters.follows_links};
+  const auto request = make_rerun_request(*id, options, files);
   if (!request) return fail(context, request.failure());
-  const auto response = send_rerun(context, *connection, *request, options.parameters);
+  plan_waiter waiter;
+  const auto response = send_rerun(*connection, *request, options, files, waiter);
   if (!response) return fail(context, response.failure());
   for (const std::string& line : response->warnings()) std::cerr << "warning: " << one_line(line) << "\n";
   const plan_id created{response->plan_id()};
-  if (options.is_waiting || options.is_watching) {
-    const auto plan = watch_plan(*connection, created, 0, options.is_watching);
-    if (!plan) return fail(context, plan.failure());
-    print_plan(context.out, *plan);
-    return plan->status().state() == v1::PLAN_STATE_COMPLETED ? 0 : exit_not_completed;
-  }
+  if (options.is_waiting || options.is_watching) return waiter.wait(context, *connection, created, options.is_watching);
   if (!context.out.is_table()) {
     context.out.print(*response);
   } else if (options.is_dry_run) {
@@ -163,14 +195,16 @@ void add_plan_rerun(CLI::App& plans, session& context) {
                    ->allow_extra_args(false)
                    ->excludes(from, failed);
   command->add_flag("--all", options->is_for_all, "Run every step")->excludes(from, failed, only);
-  command->add_option("-p,--param", options->parameters, "Change a plan parameter, as NAME=VALUE; repeatable")
-      ->allow_extra_args(false);
+  add_parameter_options(*command, options->parameters);
   command->add_option("--file", options->file, "Use this new version of the plan file");
+  command->add_flag("--keep-approvals", options->keeps_approvals,
+                    "Keep given approvals even if what they guard has changed; you must be allowed to answer them");
   command->add_option("--key", options->key, "Idempotency key: a repeat returns the same new plan");
   auto* dry_run = command->add_flag("--dry-run", options->is_dry_run, "Only list which steps would be reused, and why");
   command->add_flag("--wait", options->is_waiting, "Wait for the plan to finish; exit with 3 if it did not complete")
       ->excludes(dry_run);
   command->add_flag("--watch", options->is_watching, "Like --wait, with live progress")->excludes(dry_run);
+  add_output_dir_option(*command, options->output_dir, options->is_waiting)->excludes(dry_run, only);
   on_chosen(*command, context, rerun_plan, options);
 }
 

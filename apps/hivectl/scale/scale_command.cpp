@@ -99,6 +99,8 @@ int show_demand(session& context, const kind_options& kind) {
                     std::to_string(demand->due_soon()) + " due soon"},
       {"workers",
        std::to_string(demand->workers()) + " needed, " + std::to_string(demand->workers_registered()) + " registered"}};
+  if (demand->waits_ending_soon() != 0)
+    fields.emplace_back("waits", std::to_string(demand->waits_ending_soon()) + " ending soon");
   for (const v1::UnmatchedTasks& group : demand->unmatched()) {
     fields.emplace_back("no worker", "for " + describe_unmatched(group));
   }
@@ -165,7 +167,8 @@ void add_scale_commands(CLI::App& app, session& context) {
       ->add_option("--pause", options->pause,
                    "Length of the first pause; each further failure doubles it, up to 32 times")
       ->capture_default_str();
-  scale->add_flag("--until-idle", options->is_until_idle, "Exit once no task waits and its workers have left");
+  scale->add_flag("--until-idle", options->is_until_idle,
+                  "Exit once its workers have left, no task waits, and no plan's wait ends within --due-within");
   scale->footer(
       "The command must start one worker, and pass HIVE_WORKER_NAME on to it. scale never stops a worker, so give "
       "them\n--idle-exit.");

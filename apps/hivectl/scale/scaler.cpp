@@ -188,7 +188,8 @@ result<bool> scaler::step() {
   if (failures_ >= settings_.failures_max) missing = std::min<std::int64_t>(missing, 1 - starting);  // one probe
   for (; missing > 0 && launches_.size() < settings_.workers_max && clock::now() >= paused_until_; --missing)
     start_worker();
-  const bool is_idle = launches_.empty() && demand->startable() + demand->due_soon() == 0;
+  const bool is_idle =
+      launches_.empty() && demand->startable() + demand->due_soon() == 0 && demand->waits_ending_soon() == 0;
   if (is_idle) tell_unmatched(*demand);
   return is_idle;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iostream>
 
-#include "apps/hivectl/arguments/plan_arguments.hpp"
 #include "apps/hivectl/arguments/word_argument.hpp"
 #include "apps/hivectl/definitions/definition_arguments.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
@@ -76,17 +75,16 @@ result<void> set_policies(const set_schedule_options& options, v1::ScheduleSpec&
 }
 
 /// A CronWorkflow also gives times and policies, which the options then override.
-result<void> set_plan(const set_schedule_options& options, const file_uploader& upload, v1::ScheduleSpec& spec,
+result<void> set_plan(const set_schedule_options& options, local_files& files, v1::ScheduleSpec& spec,
                       std::vector<v1::Limit>& locks) {
   if (options.has_task_options)
     return error{errc::invalid_argument, "cannot be combined with a command or task options", "--plan"};
   v1::ScheduleSpec imported;
-  auto source = read_plan_source(options.plan_file, options.source, &imported);
+  auto source = read_plan_source(options.plan_file, options.source, files, &imported);
   if (!source) return source.failure();
   print_plan_warnings(source->plan, options.source);
-  std::vector<std::string> values = options.parameters;
-  if (auto sent = upload_file_parameters(upload, values, source->plan); !sent) return sent;
-  if (const auto set = set_parameters(values, source->plan.head()); !set) return set.failure();
+  if (auto set = set_plan_arguments(options.parameters, files, source->plan); !set) return set;
+  if (auto checked = files.check_links(source->plan, /*warns=*/true); !checked) return checked;
   if (!imported.cron().empty()) {
     spec.clear_cron();
     spec.clear_time_zone();
@@ -113,12 +111,12 @@ result<void> set_task(const set_schedule_options& options, v1::ScheduleSpec& spe
   return {};
 }
 
-result<void> set_definition(client& connection, const set_schedule_options& options, const file_uploader& upload,
+result<void> set_definition(client& connection, const set_schedule_options& options, local_files& files,
                             v1::ScheduleSpec& spec) {
   if (options.definition.empty()) return {};
   if (options.has_task_options || !options.plan_file.empty())
     return error{errc::invalid_argument, "cannot be combined with --plan, a command or task options", "--definition"};
-  auto call = read_definition_call(connection, options.definition, options.parameters, upload);
+  auto call = read_definition_call(connection, options.definition, options.parameters, files, /*warns_of_links=*/true);
   if (!call) return call.failure();
   *spec.mutable_definition() = *std::move(call);
   spec.clear_task();
@@ -126,11 +124,11 @@ result<void> set_definition(client& connection, const set_schedule_options& opti
   return {};
 }
 
-result<void> set_all(const set_schedule_options& options, const file_uploader& upload, v1::ScheduleSpec& spec,
+result<void> set_all(const set_schedule_options& options, local_files& files, v1::ScheduleSpec& spec,
                      std::vector<v1::Limit>& locks) {
   spec.set_name(options.name);
   if (options.definition.empty()) {
-    if (auto set = options.plan_file.empty() ? set_task(options, spec) : set_plan(options, upload, spec, locks); !set)
+    if (auto set = options.plan_file.empty() ? set_task(options, spec) : set_plan(options, files, spec, locks); !set)
       return set;
   }
   if (auto set = set_times(options.times, spec); !set) return set;
@@ -243,9 +241,9 @@ int set_schedule(session& context, const set_schedule_options& options) {
   v1::SetScheduleRequest request;
   request.set_is_new(options.is_new);
   request.set_is_dry_run(options.is_dry_run);
-  const file_uploader upload = uploader_of(context, options.is_dry_run);
+  local_files files{options.parameters.follows_links};
   if (options.is_new) {  // what is wrong here needs no node
-    if (const auto set = set_all(options, upload, *request.mutable_spec(), locks); !set)
+    if (const auto set = set_all(options, files, *request.mutable_spec(), locks); !set)
       return fail(context, set.failure());
   }
   const auto connection = context.connection();
@@ -255,11 +253,13 @@ int set_schedule(session& context, const set_schedule_options& options) {
     if (!known) return fail(context, known.failure());
     request.mutable_spec()->Swap(known->mutable_schedule()->mutable_spec());
     request.set_expected_revision(known->schedule().revision());
-    if (const auto set = set_all(options, upload, *request.mutable_spec(), locks); !set)
+    if (const auto set = set_all(options, files, *request.mutable_spec(), locks); !set)
       return fail(context, set.failure());
   }
-  if (const auto set = set_definition(*connection, options, upload, *request.mutable_spec()); !set)
+  if (const auto set = set_definition(*connection, options, files, *request.mutable_spec()); !set)
     return fail(context, set.failure());
+  if (const auto sent = options.is_dry_run ? result<void>{} : files.upload(*connection); !sent)
+    return fail(context, sent.failure());
   if (options.is_dry_run) locks.clear();
   if (const auto provided = provide_locks(*connection, locks); !provided) return fail(context, provided.failure());
   auto made = connection->set_schedule(std::move(request));

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "apps/hivectl/arguments/plan_source.hpp"
+#include "apps/hivectl/parameters/parameter_options.hpp"
 #include "apps/hivectl/tasks/task_actions.hpp"
 
 namespace hive::hivectl {
@@ -33,7 +34,7 @@ struct set_schedule_options {
   std::string plan_file;
   std::string definition;  // NAME[@VERSION]
   source_options source;
-  std::vector<std::string> parameters;
+  parameter_options parameters;
   bool is_new = false;
   bool is_dry_run = false;
   bool has_task_options = false;  // any of `task` was given

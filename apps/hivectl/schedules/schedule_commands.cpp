@@ -39,8 +39,8 @@ void add_set(CLI::App& schedules, session& context, const char* name, const char
   command->add_option("--definition", options->definition,
                       "Run this definition instead of a task: NAME for its newest version, or NAME@VERSION");
   add_source_options(*command, options->source);
-  command->add_option("-p,--param", options->parameters, "Set a plan parameter, as NAME=VALUE; repeatable")
-      ->allow_extra_args(false);
+  options->parameters.is_for_schedule = true;
+  add_parameter_options(*command, options->parameters);
   command->add_flag("--dry-run", options->is_dry_run,
                     "Validate the schedule and show when it would fire; change nothing");
   const std::size_t own = command->get_options().size();

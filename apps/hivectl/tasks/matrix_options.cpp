@@ -24,6 +24,7 @@ result<void> set_matrix(const create_task_options& options, v1::TaskSpec& spec) 
   }
   matrix.set_exclude(options.excluded);
   matrix.set_include(options.included);
+  matrix.set_name_by(options.items.name_by);
   matrix.set_max_parallel(options.items.max_parallel);
   if (options.items.max_failures.empty()) return {};
   const auto set = core::set_max_failures(options.items.max_failures, matrix);

@@ -140,6 +140,8 @@ void add_array_options(CLI::App& to, create_task_options& options) {
       ->excludes(lines);
   lines->excludes(range);
   add_matrix_options(to, options);
+  to.add_option("--name-by", options.items.name_by,
+                "Name the array items by this field, or by a template such as '${{ item }}'");
   to.add_option("--max-parallel", options.items.max_parallel, "Maximum number of array items that run at once")
       ->check(CLI::Range(1U, 1'000'000U));
   to.add_option("--max-failures", options.items.max_failures,

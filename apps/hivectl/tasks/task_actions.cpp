@@ -16,6 +16,7 @@
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/normal_word.hpp"
 #include "base/text.hpp"
+#include "core/plan_validation/result_warnings.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -80,6 +81,7 @@ void print_task(const session& context, const v1::Task& task) {
       {"item", task.array_task_id() > 0 ? std::to_string(task.item_index()) + " of " +
                                               to_string(task_id{task.array_task_id()}) + ": " + task.item()
                                         : ""},
+      {"item name", task.item_name()},
       {"parent", parent_text(status)},
       {"journal", journal_text(task)},
       {"rerun of",
@@ -128,7 +130,8 @@ table task_table(const google::protobuf::RepeatedPtrField<v1::Task>& tasks) {
   table rows{{"ID", "STATE", "TYPE", "TITLE", "TRY", "PRIORITY", "AGE", "REASON"}, {}};
   for (const v1::Task& task : tasks) {
     std::string title = task.step_name().empty() ? task.spec().title() : task.step_name();
-    if (task.array_task_id() > 0) title += " " + one_line(task.item());
+    if (task.array_task_id() > 0 && task.item_name().empty()) title += " " + one_line(task.item());
+    if (task.step_name().empty() && !task.item_name().empty()) title += " " + one_line(task.item_name());
     rows.rows.push_back({to_string(task_id{task.id()}), name_of(task.status().state()), task.spec().type(), title,
                          std::to_string(task.status().attempt()), std::to_string(task.spec().priority()),
                          elapsed(task.status().created_unix_ms()), name_of(task.status().reason())});
@@ -229,6 +232,7 @@ int create_task(session& context, const create_task_options& options) {
     if (auto replayed = connection->create_task(*spec)) created = std::move(replayed);
   }
   if (!created) return fail(context, created.failure());
+  if (const auto slip = core::find_memory_without_unit(*spec)) std::cerr << "warning: " << slip->message << "\n";
   if (!created->warning.empty()) std::cerr << "warning: " << created->warning << "\n";
   if (!options.is_waiting && !options.is_watching) {
     v1::TaskResultItem item;

@@ -57,6 +57,7 @@ class log_stream {
 
 /// "[build] ", "[test[3]] " or, for an item of an array outside a plan, "[3] ".
 std::string prefix_of(const v1::Task& part) {
+  if (part.step_name().empty() && !part.item_name().empty()) return "[" + one_line(part.item_name()) + "] ";
   return "[" + (part.step_name().empty() ? std::to_string(part.item_index()) : one_line(part.step_name())) + "] ";
 }
 

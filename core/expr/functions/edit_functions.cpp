@@ -67,7 +67,7 @@ result<value> evaluate_replace(const function_call& call) {
     if (old.empty() && count > 0) next_code_point(text, found);
     if (!call.cost.spend(1)) return out_of_work(call.cost);
     out.append(text, copied, found - copied) += call[2].as_string();
-    if (!call.cost.has_room(out.size())) return out_of_room();
+    if (!call.cost.has_room(out.size())) return out_of_room(call.cost);
     copied = found + old.size();
   }
   return produced(std::move(out.append(text, copied)), call.cost);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/wording.hpp"
+#include "core/expr/counts.hpp"
 #include "core/expr/functions/operators.hpp"
 #include "core/expr/notation/characters.hpp"
 #include "core/expr/notation/number_text.hpp"
@@ -108,11 +109,12 @@ result<value> evaluate_flatten(const function_call& call) {
 }
 
 result<value> evaluate_range(const function_call& call) {
-  if (!call[0].is_int()) return refuse_arguments(call);
-  const std::int64_t end = std::max<std::int64_t>(0, call[0].as_int());
+  const value asked = as_count(call[0]);
+  if (!asked.is_int()) return refuse_arguments(call);
+  const std::int64_t end = std::max<std::int64_t>(0, asked.as_int());
   const auto count = static_cast<std::uint64_t>(end);
   if (!call.cost.spend(count)) return out_of_work(call.cost);
-  if (!call.cost.has_room(count * value::bytes_of_one)) return out_of_room();
+  if (!call.cost.has_room(count * value::bytes_of_one)) return out_of_room(call.cost);
   list numbers;
   numbers.reserve(count);
   for (std::int64_t i = 0; i < end; ++i) numbers.emplace_back(i);
@@ -173,7 +175,7 @@ bool pay_for_text(const value& what, budget& cost) { return what.is_string() || 
 
 result<value> produced(std::string text, budget& cost) {
   if (!cost.spend_bytes(text.size())) return out_of_work(cost);
-  if (!cost.has_room(text.size())) return out_of_room();
+  if (!cost.has_room(text.size())) return out_of_room(cost);
   return value{std::move(text)};
 }
 

@@ -163,7 +163,7 @@ result<value> calculate(binary_operator which, double left, double right) {
 }
 
 result<value> join(const value& left, const value& right, budget& cost) {
-  if (!cost.has_room(left.bytes() + right.bytes())) return out_of_room();
+  if (!cost.has_room(left.bytes() + right.bytes())) return out_of_room(cost);
   if (left.is_string()) {
     if (!cost.spend_bytes(left.as_string().size() + right.as_string().size())) return out_of_work(cost);
     return value{left.as_string() + right.as_string()};

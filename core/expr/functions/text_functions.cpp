@@ -123,7 +123,7 @@ result<value> evaluate_split(const function_call& call) {
     if (!part) return value{std::move(parts)};
     bytes += value::bytes_of_one + part->size();
     if (!call.cost.spend(1)) return out_of_work(call.cost);
-    if (!call.cost.has_room(bytes)) return out_of_room();
+    if (!call.cost.has_room(bytes)) return out_of_room(call.cost);
     parts.emplace_back(*part);
   }
 }
@@ -137,7 +137,7 @@ result<value> evaluate_join(const function_call& call) {
     if (&element != &call[0].as_list().front()) text += separator;
     if (!call.cost.spend(1) || !pay_for_text(element, call.cost)) return out_of_work(call.cost);
     text += to_text(element);
-    if (!call.cost.has_room(text.size())) return out_of_room();
+    if (!call.cost.has_room(text.size())) return out_of_room(call.cost);
   }
   return produced(std::move(text), call.cost);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "base/syntax_scope.hpp"
 #include "base/text.hpp"
 #include "core/expr/notation/characters.hpp"
 
@@ -15,10 +16,6 @@ using word_span = std::span<const std::string>;
 constexpr std::size_t searched_words_max = 256;
 
 std::string_view program_of(std::string_view word) { return word.substr(word.rfind('/') + 1); }
-
-bool is_shell_name(std::string_view name) {
-  return is_among(name, {"sh", "bash", "dash", "ash", "ksh", "ksh93", "mksh", "zsh", "posh", "yash", "rbash"});
-}
 
 bool is_interpreter_name(std::string_view name) {
   name = name.substr(0, name.find_last_not_of("0123456789.") + 1);  // python3.12
@@ -33,10 +30,15 @@ bool is_wrapper_name(std::string_view name) {
              "exec", "command", "busybox", "chrt",   "taskset", "tini", "dumb-init", "unshare", "nsenter", "srun"});
 }
 
+bool is_environment_manager(std::string_view name) {
+  return is_among(name, {"conda", "mamba", "micromamba", "pixi"}) && has_newer_syntax();
+}
+
 /// Runs a command that follows operands of its own, such as an image or a lock file.
 bool is_launcher_name(std::string_view name) {
   return is_among(name, {"docker", "podman", "kubectl", "apptainer", "singularity", "chroot", "flock", "gosu",
-                         "su-exec", "conda", "uv", "poetry", "xargs"});
+                         "su-exec", "conda", "uv", "poetry", "xargs"}) ||
+         is_environment_manager(name);
 }
 
 bool is_option(std::string_view word) { return word.size() > 1 && word.front() == '-'; }
@@ -64,7 +66,7 @@ code_source code_of_shell(word_span words, std::size_t shell) {
   }
   const bool is_input = reads_input || names_standard_input(words, at);
   const code_place from = has_command ? code_place::word : is_input ? code_place::standard_input : code_place::file;
-  return {from, at, true, std::string{program_of(words[shell])}};
+  return {from, at, true, std::string{program_of(words[shell])}, shell};
 }
 
 code_source code_of_interpreter(word_span words, std::size_t interpreter) {
@@ -94,6 +96,8 @@ code_source code_of_program(word_span words, std::size_t at) {
   const std::string name{program_of(words[at])};
   if (is_shell_name(name)) return code_of_shell(words, at);
   if (is_interpreter_name(name)) return code_of_interpreter(words, at);
+  if (name == "builtin" && at == 0 && words.size() > 1 && words[1] == "eval" && has_newer_syntax())
+    return {code_place::remaining, 2, false, "eval"};
   if (is_among(name, {"eval", "trap", "let", "alias", "watch", "parallel", "ssh"}))
     return {code_place::remaining, at + 1, false, name};
   if (at == 0 && is_among(name, {".", "source"}))
@@ -120,26 +124,67 @@ code_source code_of_program(word_span words, std::size_t at) {
   return name == "su" ? code_source{code_place::standard_input, code, true, name} : code_source{};
 }
 
+/// Behind a wrapper that is not listed above, only `SHELL -c` is unmistakable.
+code_source find_shell_command(word_span words, std::size_t from) {
+  for (std::size_t at = from; at < std::min(words.size(), searched_words_max); ++at) {
+    if (!is_shell_name(program_of(words[at]))) continue;
+    if (code_source found = code_of_shell(words, at); found.from == code_place::word) return found;
+  }
+  return {};
+}
+
 }  // namespace
 
 code_source find_code(std::span<const std::string> words) {
   const std::size_t searched = std::min(words.size(), searched_words_max);
   bool is_launched = false;
+  bool has_manager = false;
   for (std::size_t at = 0; at < searched; ++at) {
-    if (code_source found = code_of_program(words, at); found.from != code_place::none) return found;
+    // An environment or an image can have the name of a program, such as R or python.
+    if (has_manager && is_among(words[at - 1], {"-n", "--name", "-p", "--prefix"})) {
+      has_manager = false;
+      continue;
+    }
+    code_source found = code_of_program(words, at);
+    if (is_launched && found.from == code_place::file && has_newer_syntax()) {
+      if (code_source shell = find_shell_command(words, at + 1); shell.is_shell) return shell;
+    }
+    if (found.from != code_place::none) return found;
     const std::string& word = words[at];
+    has_manager = has_manager || is_environment_manager(program_of(word));
     is_launched = is_launched || is_launcher_name(program_of(word));
     const bool is_setting =
         at > 0 && (is_option(word) || is_option(words[at - 1]) || word.find('=') != std::string::npos ||
                    (!word.empty() && is_digit(word.front())));
     if (!is_launched && !is_setting && !is_wrapper_name(program_of(word))) break;
   }
-  // Behind a wrapper that is not listed above, only `SHELL -c` is unmistakable.
-  for (std::size_t at = 1; at < searched; ++at) {
-    if (!is_shell_name(program_of(words[at]))) continue;
-    if (code_source found = code_of_shell(words, at); found.from == code_place::word) return found;
+  return find_shell_command(words, 1);
+}
+
+code_source find_script_code(std::vector<std::string> interpreter) {
+  const std::size_t script = interpreter.size();
+  interpreter.emplace_back("script");
+  // A shell that is followed only by its options runs the script, whatever starts that shell.
+  const std::size_t searched = has_newer_syntax() ? std::min(script, searched_words_max) : 0;
+  for (std::size_t at = script; at > script - searched; --at) {
+    if (!is_shell_name(program_of(interpreter[at - 1]))) continue;
+    code_source found = code_of_shell(interpreter, at - 1);
+    // In `sh -c CODE sh SCRIPT`, the second sh is only a name.
+    if (found.index == script && !find_shell_command(word_span{interpreter}.first(at - 1), 0).is_shell) return found;
+    break;
   }
-  return {};
+  return find_code(interpreter);
+}
+
+bool is_shell_name(std::string_view name) {
+  return is_among(name, {"sh", "bash", "dash", "ash", "ksh", "ksh93", "mksh", "zsh", "posh", "yash", "rbash"});
+}
+
+bool takes_shell_code(std::string_view program) {
+  return is_shell_name(program) ||
+         is_among(program, {"eval",    "trap",   "let",   "alias",   "watch", "parallel", "ssh",    ".",
+                            "source",  "at",     "batch", "crontab", "qsub",  "sbatch",   "env -S", "su",
+                            "runuser", "script", "flock", "fish",    "csh",   "tcsh"});
 }
 
 std::vector<std::string> interpreter_words(std::string_view script) {

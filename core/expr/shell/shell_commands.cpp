@@ -112,6 +112,7 @@ void shell_scanner::separator(command_list& list) {
   const bool ends_branch = take(";;&") || take(";;") || take(";&");
   if (ends_branch && list.is_in(opened::case_body)) list.open.back() = opened::pattern_start;
   const char letter = ends_branch || take("||") || take("&&") ? ';' : take();
+  if (letter == '|' && fill_.has_literal_values) take("&");
   if (letter != '\n' && sees("\\\n") && is_one_of(peek(2), ";&")) fill_.is_uncertain = true;
   const bool is_empty = list.current.words.empty() && !list.current.has_prefix;
   if (letter != '\n' || !is_empty) end_command(list, letter == '|');
@@ -123,7 +124,8 @@ void shell_scanner::open_parenthesis(command_list& list) {
   if (list.is_in(opened::pattern_start)) {
     take();
     list.open.back() = opened::pattern;
-  } else if ((words.empty() || words.front() == "for") && take("((")) {
+  } else if ((words.empty() || words.front() == "for" || (fill_.has_literal_values && list.test == operand::none)) &&
+             take("((")) {
     arithmetic('(', ')', shell_context::restricted);
   } else {
     list.open.push_back(out_.ends_with('=') && list.test == operand::none ? opened::array : opened::parenthesis);
@@ -214,9 +216,12 @@ void shell_scanner::end_word(command_list& list) {
   const std::string_view keyword = is_literal ? std::string_view{text} : std::string_view{};
   const bool is_in_array = list.is_in(opened::array);
   if (!is_in_array && follow_keyword(list, keyword)) return;
+  if (fill_.has_literal_values && in.words.empty() && is_among(keyword, {"time", "-p"})) return;
   const evaluated_words::place place{list.test != operand::none, is_in_array,
                                      rest_.empty() && after_end_ == shell_hole};
   if (in.evaluation.runs_code(text + defaults, place) && in.suspect != nullptr) {
+    if (fill_.has_literal_values)
+      return refuse_literal(*in.suspect, "where bash reads a number or a variable's name; convert a number with int()");
     fill_.failure = error{
         errc::invalid_argument,
         "${{ " + in.suspect->source + " }}: the value contains shell code, which bash would run here even in quotes",
@@ -287,6 +292,7 @@ void shell_scanner::open_document(command_list& list) {
   while (!is_done() && (quote != 0 || !is_one_of(peek(), word_ends))) {
     if (peek() == shell_hole) {
       const shell_value& value = fill_.values[fill_.next_value];
+      if (fill_.has_literal_values) return refuse_literal(value, "in the end marker of a here-document");
       if (!std::all_of(value.text.begin(), value.text.end(), is_name_part))
         return refuse_value(value, shell_context::restricted);
       place_value(list.current, shell_context::restricted);
@@ -368,6 +374,9 @@ std::string shell_scanner::fill_body(const std::string& body, const here_documen
   shell_scanner lines{body, fill_, rest_.empty() ? after_end_ : '\n'};
   command in;
   in.reader = document.reader.value_or(code_source{});
+  if (fill_.has_literal_values) lines.restrictions_ = restrictions_;
+  const bool strips_outer_tabs = std::exchange(fill_.strips_tabs, document.strips_tabs);
+  ++fill_.open_documents;
   if (!document.is_literal) lines.expanded_text(in, shell_context::here_document);
   while (!lines.is_done()) {
     if (lines.peek() == shell_hole) {
@@ -376,6 +385,8 @@ std::string shell_scanner::fill_body(const std::string& body, const here_documen
       in.word += lines.take();
     }
   }
+  --fill_.open_documents;
+  fill_.strips_tabs = strips_outer_tabs;
   return std::move(lines.out_);
 }
 

@@ -156,6 +156,16 @@ std::string as_shell_text(std::string_view value, shell_context context) {
   }
 }
 
+std::string with_quoted_apostrophes(std::string_view quoted) {
+  constexpr std::string_view escaped = R"('\'')";
+  std::string out;
+  for (std::size_t at = quoted.find(escaped); at != std::string_view::npos; at = quoted.find(escaped)) {
+    out.append(quoted.substr(0, at)).append(R"('"'"')");
+    quoted.remove_prefix(at + escaped.size());
+  }
+  return out.append(quoted);
+}
+
 std::string with_backslashes(std::string_view text, std::string_view special) {
   std::string out;
   for (const char letter : text) {

@@ -44,6 +44,10 @@ constexpr bool has_quoting(shell_context context) {
 /// Shell code that stands for exactly `value` in this context.
 std::string as_shell_text(std::string_view value, shell_context context);
 
+/// Rewrites one single-quoted text, so that its apostrophes stand in double quotes and need no backslash. bash 5.2
+/// misreads an unquoted backslash in `$(list=(...))`.
+std::string with_quoted_apostrophes(std::string_view quoted);
+
 /// Puts a backslash before each character of `text` that is in `special`.
 std::string with_backslashes(std::string_view text, std::string_view special);
 

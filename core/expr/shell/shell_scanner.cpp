@@ -131,6 +131,10 @@ void shell_scanner::backslash(command& in, shell_context context) {
 /// character is escaped.
 bool shell_scanner::separate_from_value() {
   if (peek(1) != shell_hole) return false;
+  if (fill_.has_literal_values) {
+    refuse_literal(fill_.values[fill_.next_value], "directly after $ or a backslash; escape that character");
+    return true;
+  }
   const std::string& text = fill_.values[fill_.next_value].text;
   const char sign = drop();
   if (is_simple_word(text)) {
@@ -146,6 +150,7 @@ bool shell_scanner::separate_from_value() {
 void shell_scanner::dollar(command& in, shell_context context) {
   take();
   in.word += 'x';  // for whatever it expands to
+  if (fill_.has_literal_values) end_name_before_value();
   if (sees("\\\n")) fill_.is_uncertain = true;
   if (take("$")) {
     if (peek() == shell_hole || is_one_of(peek(), "({['")) fill_.is_uncertain = true;  // bash may look at the second $
@@ -181,7 +186,8 @@ void shell_scanner::braces(command& in, shell_context outside) {
   // Subscripts and offsets are arithmetic; only defaults and patterns are ordinary words.
   const bool is_word = has_name && (is_one_of(peek(), "-=+?#%/") || (peek() == ':' && is_one_of(peek(1), "-=+?")));
   const bool is_quoted = is_quoted_context(outside);
-  const bool is_restricted = !is_word || (is_quoted && outside != shell_context::double_quotes);
+  const bool is_restricted =
+      fill_.has_literal_values || !is_word || (is_quoted && outside != shell_context::double_quotes);
   restrictions_ += is_restricted ? 1 : 0;
   command inside;
   while (!is_done() && peek() != '}') {

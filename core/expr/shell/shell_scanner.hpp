@@ -29,6 +29,9 @@ struct shell_fill {
   /// them and the shell is known to be bash.
   bool differs_in_dash = false;
   bool is_bash = false;
+  bool has_literal_values = false;  // the plan is strict
+  std::size_t open_documents = 0;   // here-documents around the text that is being read
+  bool strips_tabs = false;         // the innermost of them began with <<-
   std::optional<error> failure = {};
 };
 
@@ -144,6 +147,12 @@ class shell_scanner {
   void note_evaluator(const command& in, std::size_t first_value, bool is_file);
   std::optional<std::string> nested_form(const std::string& code, shell_value& value, bool is_bash);
   void refuse_value(const shell_value& value, shell_context context);
+
+  // literal_values.cpp: values of strict plans.
+  void place_literal(command& in, shell_value& value, shell_context context);
+  [[nodiscard]] bool is_in_range(const command& in, shell_context context) const;
+  void end_name_before_value();
+  void refuse_literal(const shell_value& value, std::string_view why);
 
   std::string rest_;  // reversed, so that a value can be put in front
   std::string out_;

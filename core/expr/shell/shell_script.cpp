@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/syntax_scope.hpp"
 #include "core/expr/shell/shell_scanner.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
 
 namespace hive::expr {
 namespace {
@@ -125,6 +125,9 @@ std::optional<std::string> shell_scanner::nested_form(const std::string& code, s
 void shell_scanner::place_value(command& in, shell_context context) {
   drop();
   shell_value& value = fill_.values[fill_.next_value++];
+  if (fill_.has_literal_values) return place_literal(in, value, context);
+  value.may_expand = context != shell_context::single_quotes && context != shell_context::dollar_quotes &&
+                     context != shell_context::literal_lines && context != shell_context::comment;
   const char next = rest_.empty() ? after_end_ : peek();
   if (value.text.find_first_of("[$`<>") != std::string::npos) in.suspect = &value;
   // A simple word needs none of the quotes that quote() has added, and they would end the script's own.
@@ -145,7 +148,7 @@ void shell_scanner::place_value(command& in, shell_context context) {
 /// The form of quote()'s result where not every value can be protected. None if this value cannot be.
 std::optional<std::string> shell_scanner::restricted_quote(command& in, shell_value& value, shell_context context,
                                                            char next) {
-  if (!value.has_quote || strict_quote_scope::is_strict()) return std::nullopt;
+  if (!value.has_quote || !has_newer_syntax()) return std::nullopt;
   // In arithmetic, quotes are an error except around the key of an associative array.
   if (!has_quoting(context) && !out_.ends_with('[')) return std::nullopt;
   const bool is_uncertain = fill_.is_uncertain || (fill_.differs_in_dash && !fill_.is_bash);
@@ -190,6 +193,10 @@ std::optional<std::string> shell_scanner::ordinary_form(command& in, shell_value
     form = is_split_setting(value, context, in.words) ? as_shell_text(value.text, context)
                                                       : form_of(value, context, next, !reader.program.empty());
   }
+  const bool is_in_inner_array = in.position == operand::array_element && fill_.depth > 1 && reader.program.empty();
+  if (is_in_inner_array && context <= shell_context::single_quotes && form.find('\\') != std::string::npos &&
+      (value.is_quote || !value.has_quote) && has_newer_syntax())
+    form = with_quoted_apostrophes(value.is_quote ? form : as_shell_text(value.text, context));
   value.was_escaped = value.was_escaped || (form != value.text && !value.is_trusted);
   if (!fill_.cost.spend_bytes(form.size())) fill_.failure = out_of_work(fill_.cost);
   return form;

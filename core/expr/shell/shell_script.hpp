@@ -12,7 +12,7 @@ namespace hive::expr {
 /// A value on its way into a shell script.
 struct shell_value {
   std::string source;       // the expression, for messages
-  std::string text;         // not empty, and without NUL
+  std::string text;         // without NUL; empty only for fill_literal_script()
   bool has_quote = false;   // the expression calls quote()
   bool is_quote = false;    // the expression is one call of quote()
   bool is_trusted = false;  // all of `text` was written by the plan's author, or is a result of quote()
@@ -20,6 +20,7 @@ struct shell_value {
   // Set by fill_shell_script():
   bool was_escaped = false;  // pasting it unchanged was not safe
   bool is_command = false;   // it is part of a command's name
+  bool may_expand = false;   // the shell would expand a `$NAME` in it
   std::string evaluator;     // a program that runs it as code, and that hive cannot protect it from; or empty
 };
 
@@ -28,12 +29,23 @@ struct shell_value {
 /// marker gets another marker. Code for a nested shell (`sh -c "..."`, `sh <<END`) is escaped for both shells.
 ///
 /// In subscripts, after `>&`, in a command inside arithmetic, and where shells read the script in different ways, the
-/// result of quote() is accepted if its content cannot become code there. strict_quote_scope refuses it instead.
+/// result of quote() is accepted if its content cannot become code there. Rules level 20 refuses it instead.
 /// `shell` names the program that runs the script, if that is known.
 ///
 /// invalid_argument: a value has shell syntax where no quoting works, or code that bash would run from quotes.
 /// resource_exhausted: `cost` is used up.
 result<std::string> fill_shell_script(std::string_view script, std::span<shell_value> values, budget& cost,
                                       std::string_view shell = {});
+
+/// The same for a strict plan: each value is exactly one word, or literal text inside quotes or a here-document.
+/// invalid_argument if a value stands where that cannot be guaranteed, unless it is a plain integer.
+result<std::string> fill_literal_script(std::string_view script, std::span<shell_value> values, budget& cost,
+                                        std::string_view shell);
+
+/// Whether the text is a decimal integer without leading zeros, which a shell would read as octal.
+bool is_plain_integer(std::string_view text);
+
+/// The error for the expression `source` in code that `program` hands to a shell.
+error not_literal_for(const std::string& program, const std::string& source);
 
 }  // namespace hive::expr

@@ -17,7 +17,7 @@ import { Failures } from "../plan/failures";
 import { GraphView } from "../plan/graph_view";
 import { readOutline, stateOf, stepTask, type Outline } from "../plan/outline";
 import { StepPanel } from "../plan/panel";
-import { Parameters } from "../plan/parameters";
+import { LargeParameters, Parameters } from "../plan/parameters";
 import { SelectionContext, StepLink, useSelection } from "../plan/selection";
 import { Steps } from "../plan/steps";
 import { useSubPlans } from "../plan/sub_plans";
@@ -109,6 +109,7 @@ export function PlanPage({ id }: { id: string }) {
         <PlanRelatives plan={plan} schedule={madeFor?.schedule} />
       </p>
       <Parameters values={plan.spec.arguments} />
+      <LargeParameters plan={plan} />
       {plan.status.reason_text && <p class={state === "failed" ? "problem" : ""}>{plan.status.reason_text}</p>}
       {outline && <Approvals outline={outline} onDone={query.reload} />}
       <StepCounts plan={plan} />

@@ -3,7 +3,7 @@ import { Journal } from "../journal/journal";
 import { Log } from "../logs/log";
 import { Items } from "../parts/items";
 import { Json, Missing, Page } from "../parts/page";
-import { TaskLink } from "../parts/links";
+import { TaskLink, taskTitle } from "../parts/links";
 import { TaskRelatives } from "../parts/relatives";
 import { State } from "../parts/state";
 import { StepRerunButton } from "../runs/rerun";
@@ -21,7 +21,7 @@ export function TaskPage({ id }: { id: string }) {
       </Page>
     );
   const { spec, status } = task;
-  const name = spec.title || task.step_name || id;
+  const name = taskTitle(task);
   const actions = (
     <TaskActions task={task} onChange={query.reload}>
       {isFinal(status.state) && <StepRerunButton task={task} />}

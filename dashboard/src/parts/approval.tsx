@@ -3,6 +3,7 @@ import { caller, may } from "../api/caller";
 import { useQuery } from "../api/query";
 import type { GetPlanStatusResponse } from "../api/schema_types";
 import type { Plan, Task } from "../api/types";
+import { LargeParameters } from "../plan/parameters";
 import { Action } from "./actions";
 import { TaskLink } from "./links";
 import { Json } from "./page";
@@ -44,7 +45,7 @@ export function Question({ name, subject, approvers, question, answer, effects, 
 
 /** The question of a step or item that waits for approval. */
 export function Approval({ task, plan, onDone }: { task: Task; plan: Plan; onDone: () => void }) {
-  const name = task.item === undefined ? task.step_name : `${task.step_name} (${task.item})`;
+  const name = task.item === undefined || task.item_name ? task.step_name : `${task.step_name} (${task.item})`;
   const parameters = plan.spec.arguments;
   const question = (
     <>
@@ -55,6 +56,7 @@ export function Approval({ task, plan, onDone }: { task: Task; plan: Plan; onDon
           <Json text={parameters} />
         </figure>
       )}
+      <LargeParameters plan={plan} />
     </>
   );
   const answer = { operation: "AnswerStep", path: `/plans/${plan.id}/steps/${task.id}/answer` };

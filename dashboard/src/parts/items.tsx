@@ -15,7 +15,7 @@ function FailedItems({ array, failed }: { array: string; failed: number }) {
     <ul class="trouble" aria-label="Failed items">
       {items.map((one) => (
         <li key={one.id}>
-          <StepLink id={one.id}>{one.spec.title || `item ${one.item}`}</StepLink>: {one.status.reason_text || words(one.status.reason)}
+          <StepLink id={one.id}>{one.item_name || one.spec.title || `item ${one.item}`}</StepLink>: {one.status.reason_text || words(one.status.reason)}
         </li>
       ))}
       {failed > failuresMax && (
@@ -36,6 +36,7 @@ export function Items({ array, items }: { array: Task; items: ItemCounts }) {
         <a href={`tasks?array_id=${array.id}`}>{plural(total, "item")}</a>
       </h2>
       <StateCounts label="Items" total={total} counts={itemStateCounts(items)} />
+      {items.cached > 0 && <p class="quiet">{plural(items.cached, "item")} came from the cache.</p>}
       {array.item_states && <Cells states={array.item_states} nameOf={(at) => `item ${at}`} />}
       {items.failed > 0 && <FailedItems array={array.id} failed={items.failed} />}
     </section>

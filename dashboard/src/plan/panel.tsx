@@ -21,7 +21,7 @@ import { SubPlanFailures } from "./failures";
 import { type Selection, StepLink } from "./selection";
 
 const itemColumns: Column<Task>[] = [
-  { name: "Item", width: "minmax(6rem, 1fr)", cell: (one) => <StepLink id={one.id}>{one.item}</StepLink> },
+  { name: "Item", width: "minmax(6rem, 1fr)", cell: (one) => <StepLink id={one.id}>{one.item_name || one.item}</StepLink> },
   { name: "State", width: "6.5rem", cell: (one) => <State state={shownState(one)} /> },
   { name: "Duration", width: "5rem", cell: ({ status }) => <Span from={status.started_at} to={status.finished_at} />, isNumber: true },
 ];

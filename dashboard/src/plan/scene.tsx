@@ -80,7 +80,8 @@ function describe(outline: Outline, { steps }: Node, nodeTime: number) {
   const countsText = counts.toSorted(([a], [b]) => Number(b === "failed") - Number(a === "failed")).map(([one, value]) => `${count(value)} ${one}`).join(", ");
   const isReused = steps.every((step) => outline.reused?.has(step));
   const ownText = !isStep || array?.items?.total ? countsText : `${isSubPlan ? "sub-plan, " : ""}${state}${time ? `, ${duration(time)}` : ""}`;
-  const text = isReused ? `reused, ${ownText}` : ownText;
+  const cached = array?.items?.cached;
+  const text = isReused ? `reused, ${ownText}` : cached ? `${ownText}, ${count(cached)} cached` : ownText;
   const badge = array ? (array.items ? `×${short(array.items.total)}` : "array") : isStep ? "" : short(total);
   return { counts, total, state, text, badge, isReused, isArray: array !== undefined, canExpand: isSubPlan && progress.started[steps[0]] >= 0 };
 }

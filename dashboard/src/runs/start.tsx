@@ -54,7 +54,7 @@ export function StartForm({ name, version, given, close }: { name: string; versi
 
 /** The form, filled in with the version and the arguments of an earlier run. */
 export function RunAgainForm({ name, planId, close }: { name: string; planId: string; close: () => void }) {
-  const { data, problem } = useQuery<{ plan: Plan }>(`/plans/${planId}`, false);
+  const { data, problem } = useQuery<{ plan: Plan }>(`/plans/${planId}?with_parameters=true`, false);
   if (!data) return <Missing problem={problem} />;
   return <StartForm name={name} version={data.plan.spec.definition_version ?? 0} given={data.plan.spec.arguments} close={close} />;
 }

@@ -126,6 +126,7 @@ export function Details({ task: { spec, status } }: { task: Task }) {
         ["Annotations", pairs(status.annotations)],
         ["Attempts", !status.is_array && spec.retry && attemptsText(status, spec.retry.max_attempts)],
         ["Resumed", status.journal && status.journal.wakings > 0 && plural(status.journal.wakings, "time")],
+        ["Not stored in the cache", status.cache?.has_other_source ? "The worker's function has other source code" : status.cache?.has_changed_needs ? "A dependency was retried meanwhile" : undefined],
         ["Changed since the cached run", status.cache?.changed?.join(", ")],
       ]}
     />

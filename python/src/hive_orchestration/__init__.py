@@ -79,6 +79,7 @@ from .messages.answers import (
     WorkerVersion,
 )
 from .messages.event_models import AgentEvent, Event, TaskEvent, WorkflowEvent
+from .messages.forecasts import CacheForecast
 from .messages.records import Id, Items, Record
 from .messages.statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
 from .operations import get_execution_plan_status_cached, mark_plan_execution_started
@@ -119,6 +120,7 @@ __all__ = [
     "AgentEvent",
     "AlreadyExistsError",
     "Approval",
+    "CacheForecast",
     "Client",
     "Context",
     "DataLossError",

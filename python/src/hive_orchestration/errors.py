@@ -6,6 +6,7 @@ Catch :class:`HiveError` for all of them, or the one that you can do something a
 
 from __future__ import annotations
 
+import re
 from typing import Any, ClassVar, Dict, Mapping, Optional, Type
 
 
@@ -156,17 +157,38 @@ _CODE_BY_STATUS = {
 }
 
 
+_NEWER_FIELD = re.compile(
+    r"(^|\.)(cache\.(vary|source_hash)|fan_out\.(name_by|items_of)|outputs\[\d+\]\.(is_glob|path_template)"
+    r"|(document|plan)\.is_strict|parameters\[\d+\]\.columns|keep_approvals|with_forecast)$"
+)
+
+
+def is_newer_field(failure: HiveError) -> bool:
+    """Whether an older node has refused a field of release 1.2.0. Only its words tell that from an invalid value."""
+    return "unknown field" in failure.message and _NEWER_FIELD.search(failure.field) is not None
+
+
+def cache_remedy(message: str) -> str:
+    """What to do if the node's message refuses a cache outside a plan; otherwise empty."""
+    if not message.endswith("only the steps of a plan can have a cache"):
+        return ""
+    return "add the function to a PlanBuilder with plan.call, or run it uncached with .with_options(cache=False)"
+
+
 def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: float = 0.0) -> HiveError:
     """The error that a problem body (``detail``) or a status within an answer (``message``) tells of."""
     code = problem.get("code") or _CODE_BY_STATUS.get(http_status, "internal")
     kind = _BY_CODE.get(str(code), InternalError)
     field = str(problem.get("field") or "")
     message: Optional[str] = problem.get("detail") or problem.get("message") or problem.get("title")
-    return kind(
+    failure = kind(
         message or f"the node answered with HTTP status {http_status}",
         field=field[len("spec.") :]
         if field.startswith("spec.")
         else field,  # what it stands in is the call's own business
-        next_step=problem.get("next") or "",
+        next_step=cache_remedy(str(message)) or problem.get("next") or "",
         retry_after=retry_after,
     )
+    if is_newer_field(failure):
+        failure.next_step = "this option needs release 1.2.0 or later on all nodes"
+    return failure

@@ -12,13 +12,14 @@ from subjects import ROOT
 PYTHON_LACKS = {"commands", "cpu_slots", "failure_results"}
 WORKFLOWS = {"branches", "step_arguments", "workflows"}
 JOURNALS = {"digests", "journal", *WORKFLOWS}
+PROCESSES = {"hidden_gpus", "memory_limits"}
 LACKS = {
-    "cpp": {"commands", "cpu_slots", "default_name", "http", "memory_limits", "tokens"} | WORKFLOWS,
+    "cpp": {"commands", "cpu_slots", "default_name", "http", "output_globs", "tokens"} | PROCESSES | WORKFLOWS,
     "hive-worker": {"client", "file_values", "functions", "http", "progress", "retry_hints", "tokens"} | JOURNALS,
-    "python-threads": PYTHON_LACKS | {"branches", "memory_limits"},
-    "python-async": PYTHON_LACKS | {"memory_limits"},
+    "python-threads": PYTHON_LACKS | PROCESSES | {"branches"},
+    "python-async": PYTHON_LACKS | PROCESSES,
     "python-processes": PYTHON_LACKS | {"branches"},
-    "typescript": PYTHON_LACKS | {"memory_limits", "nohup", "step_arguments"},
+    "typescript": PYTHON_LACKS | PROCESSES | {"nohup", "step_arguments"},
 }
 HTTP_HAS = {"cluster", "default_name", "drain", "functions", "http", "tokens"}
 

@@ -1,10 +1,12 @@
 """Today's workers with the node of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by scripts/dev/test-upgrade."""
 
 import os
+from pathlib import Path
 
 import pytest
+from release_packages import TODAY
 from release_scene import LANGUAGES, Scene, check_finishes, leave_journals
-from waiting_for import eventually
+from waiting_for import SECONDS, eventually
 
 
 @pytest.fixture(params=LANGUAGES)
@@ -42,3 +44,14 @@ def test_a_new_worker_runs_plain_tasks_at_once_and_workflows_after_an_upgrade(sc
         assert scene.result(task) == "done"
         (key,) = scene.keys(task)
         assert (key == f"{task}/0/pay#1") == (task != later)  # the release's node has given its tasks no seed
+
+
+@pytest.mark.parametrize("scene", ["plain", "typescript"], indirect=True)
+def test_cached_functions_run_and_newer_options_are_refused(scene, tmp_path):
+    program, log = Path(__file__).with_name("old_node_pipelines"), tmp_path / "pipelines.log"
+    with TODAY.start(program, scene.language, [], scene.node.url, log) as process:
+        try:
+            assert process.wait(SECONDS) == 0, log.read_text()
+        finally:
+            process.kill()
+    assert "the cache ignores" in log.read_text()

@@ -80,6 +80,21 @@ TEST_CASE("a listing that is too large for members of release 1.1.0 stays out of
   CHECK_FALSE(fit_to_level(command, core::level_21).has_value());
 }
 
+TEST_CASE("below rules level 21 a task's newer fields are refused by name, but a worker may declare features") {
+  for (const auto& [fields, name] : {std::pair{"outputs { is_glob: true }", "is_glob"},
+                                     std::pair{"outputs {} outputs { path_template: 'a' }", "path_template"},
+                                     std::pair{"worker_features: 'a'", "worker_features"}}) {
+    v1::Command command;
+    REQUIRE(google::protobuf::TextFormat::ParseFromString(fields,
+                                                          command.mutable_create_plan()->add_steps()->mutable_task()));
+    CHECK(fit_to_level(command, core::level_20).value_or(error{}).field == name);
+    CHECK_FALSE(fit_to_level(command, core::level_21).has_value());
+  }
+  v1::Command registration;
+  registration.mutable_register_worker()->mutable_spec()->add_features("output_globs");
+  CHECK_FALSE(fit_to_level(registration, core::level_20).has_value());
+}
+
 TEST_CASE("below rules level 20 an event's metadata is refused by name") {
   v1::Command command;
   command.mutable_publish_event()->mutable_task()->set_metadata("{}");

@@ -11,7 +11,7 @@ import time
 
 FEATURES = [
     *("certificates", "cluster", "commands", "cpu_slots", "default_name", "drain", "failure_results", "files", "logs"),
-    *("memory_limits", "nohup", "resources"),
+    *("hidden_gpus", "memory_limits", "nohup", "output_globs", "resources"),
 ]
 POLL_SECONDS = 0.02
 EXIT_RETRYABLE, EXIT_FINAL = 1, 65
@@ -38,6 +38,7 @@ def perform(values: list, folder: str, actions: list[dict]) -> None:
             return file.read()
 
     def write(what: dict) -> None:
+        os.makedirs(os.path.dirname(what["path"]) or ".", exist_ok=True)
         with open(what["path"], "w") as file:
             file.write(what["text"] * what.get("times", 1))
 
@@ -51,6 +52,7 @@ def perform(values: list, folder: str, actions: list[dict]) -> None:
         # The log mixes both streams, so this text can follow an unfinished line of stdout.
         "log": lambda line: print(f"\n{line}\n", end="", file=sys.stderr, flush=True),
         "items": lambda pool: os.environ[f"HIVE_RESOURCE_{pool.upper()}_ITEMS"].split(","),
+        "variable": lambda name: os.environ.get(name, "unset"),
         "read": read,
         "write": write,
     }

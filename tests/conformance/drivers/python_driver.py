@@ -6,6 +6,7 @@ Usage: python_driver.py threads|async|processes describe|run|rehearse [SETTINGS]
 import asyncio
 import inspect
 import json
+import os
 import sys
 import time
 from collections.abc import Coroutine
@@ -32,7 +33,8 @@ FEATURES = [
     *("certificates", "client", "cluster", "default_name", "drain", "file_values", "files", "http", "journal", "logs"),
     *("nohup", "progress", "resources", "retry_hints", "tokens", "digests", "step_arguments", "workflows"),
     *(["branches"] if MODE == "async" else []),
-    *(["memory_limits"] if MODE == "processes" else []),
+    "output_globs",
+    *(["hidden_gpus", "memory_limits"] if MODE == "processes" else []),
 ]
 POLL_SECONDS = 0.02
 
@@ -108,11 +110,16 @@ class Task:
     def do_items(self, pool: str) -> list[str]:
         return list(self.context.resources[pool].items)
 
+    def do_variable(self, name: str) -> str:
+        return os.environ.get(name, "unset")
+
     def do_read(self, path: str) -> str:
         return (self.context.folder / path).read_text()
 
     def do_write(self, what: dict[str, Any]) -> None:
-        (self.context.folder / what["path"]).write_text(what["text"] * what.get("times", 1))
+        path = self.context.folder / what["path"]
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(what["text"] * what.get("times", 1))
 
     def do_upload(self, text: str) -> Any:
         path = self.context.folder / f"upload-{time.monotonic_ns()}"

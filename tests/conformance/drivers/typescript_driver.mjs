@@ -1,5 +1,6 @@
 // The conformance driver of the TypeScript worker. Usage: typescript_driver.mjs describe|run|rehearse [SETTINGS]
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { getClient, TaskError, task, Worker, workflow } from "../../../typescript/dist/index.js";
 import { basicActions, perform } from "./basic_actions.mjs";
 import { workflowActions } from "./workflow_actions.mjs";
@@ -7,7 +8,7 @@ import { workflowActions } from "./workflow_actions.mjs";
 const TASK_TYPE = "typescript";
 // Not nohup: Node.js resets ignored signals when it starts.
 const FEATURES = `certificates client cluster default_name drain file_values files http journal logs progress resources
-retry_hints tokens branches digests workflows`.split(/\s/);
+retry_hints tokens branches digests workflows output_globs`.split(/\s/);
 
 function scenario({ folder, actions, code }, ctx) {
   const handlers = {
@@ -23,7 +24,10 @@ function scenario({ folder, actions, code }, ctx) {
     progress: ({ ppm, message }) => ctx.progress(ppm / 1e6, message),
     items: (pool) => ctx.resources[pool].items,
     read: (path) => readFileSync(`${ctx.folder}/${path}`, "utf8"),
-    write: ({ path, text, times = 1 }) => writeFileSync(`${ctx.folder}/${path}`, text.repeat(times)),
+    write({ path, text, times = 1 }) {
+      mkdirSync(dirname(`${ctx.folder}/${path}`), { recursive: true });
+      writeFileSync(`${ctx.folder}/${path}`, text.repeat(times));
+    },
     upload: (text) => ctx.files.put(Buffer.from(text)),
     publish: (name) => getClient().publish(name, { subject: ctx.taskId }),
     step({ name, actions: body, timeout_ms, max_attempts }) {

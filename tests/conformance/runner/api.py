@@ -56,8 +56,15 @@ class Api:
 
     def upload(self, content: bytes) -> dict[str, Any]:
         """Stores a file of one piece, up to 4 MiB, and returns its FileRef."""
+        return self.call("POST", "/files", {"entries": [self._store_piece(content)]})["file"]
+
+    def upload_folder(self, texts: dict[str, str]) -> dict[str, Any]:
+        """Stores a folder with a text for each path, and returns its FileRef."""
+        entries = [{"path": path, **self._store_piece(text.encode())} for path, text in sorted(texts.items())]
+        return self.call("POST", "/files", {"entries": entries})["file"]
+
+    def _store_piece(self, content: bytes) -> dict[str, Any]:
         piece = hashlib.sha256(content).hexdigest()
         if self.call("POST", "/pieces", {"pieces": [{"hash": piece, "bytes": len(content)}]})["missing"]:
             self.raw("PUT", f"/pieces/{piece}", content)
-        entry = {"kind": "file", "bytes": len(content), "pieces": [piece]}
-        return self.call("POST", "/files", {"entries": [entry]})["file"]
+        return {"kind": "file", "bytes": len(content), "pieces": [piece]}

@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable
 from datetime import datetime
 from typing import Any
+from urllib.parse import quote
 
 from .subject import Subject
 
@@ -81,8 +82,14 @@ class Facts:
     def _payload(self) -> Any:
         return self._task.get("result", {}).get("payload")
 
-    def _content(self, tree: str) -> str:
-        return _shorten(self._api.raw("GET", f"/files/{tree}/content").decode(errors="replace"))
+    def _content(self, tree: str, path: str = "") -> str:
+        query = f"?path={quote(path)}" if path else ""
+        return _shorten(self._api.raw("GET", f"/files/{tree}/content{query}").decode(errors="replace"))
+
+    def _output(self, tree: str) -> str | dict[str, str]:
+        """A file's text, or the texts of a folder's files by path."""
+        paths = [entry.get("path", "") for entry in self._api.get(f"/files/{tree}")["entries"]]
+        return self._content(tree) if paths == [""] else {path: self._content(tree, path) for path in paths}
 
     def _readable(self, value: Any) -> Any:
         if isinstance(value, list):
@@ -126,9 +133,9 @@ class Facts:
         except (KeyError, ValueError):
             return self._payload
 
-    def read_outputs(self) -> dict[str, str]:
+    def read_outputs(self) -> dict[str, str | dict[str, str]]:
         files = self._task.get("result", {}).get("files", [])
-        return {one["name"]: self._content(one["file"]["tree"]) for one in files if one.get("name")}
+        return {one["name"]: self._output(one["file"]["tree"]) for one in files if one.get("name")}
 
     def read_retry_delay_ms(self) -> int | None:
         if self.read_state() != "scheduled":

@@ -25,6 +25,7 @@ ACTIONS = {
     "log": "logs",
     "progress": "progress",
     "items": "resources",
+    "variable": "hidden_gpus",
     "upload": "file_values",
     "publish": "client",
 }
@@ -33,7 +34,7 @@ _STEP_FEATURES = {"deploy": "digests", "old_worker": "digests", "rehearse": "wor
 TYPE_SUFFIXES = {"fail": "digests", "workflow": "workflows"}
 FEATURES = {*filter(None, ACTIONS.values())} | {
     *("certificates", "cluster", "commands", "cpu_slots", "default_name", "drain", "failure_results", "functions"),
-    *("http", "memory_limits", "nohup", "retry_hints", "step_arguments", "tokens"),
+    *("http", "memory_limits", "nohup", "output_globs", "retry_hints", "step_arguments", "tokens"),
 }
 
 

@@ -31,16 +31,17 @@ def submit(subject: Subject, task: dict[str, Any], _deadline: float) -> None:
 
 
 def _spec(subject: Subject, name: str, task: dict[str, Any]) -> dict[str, Any]:
-    upload = subject.nodes.api.upload
-    inputs = [{"path": path, "file": upload(_content(what))} for path, what in task.get("inputs", {}).items()]
+    inputs = [{"path": path, "file": _upload(subject, what)} for path, what in task.get("inputs", {}).items()]
     spec = subject.new_spec(name, task["actions"], task.get("process", {}))
     if "as" in task:
         spec["type"] += f".{task['as']}"
     return {**spec, **task.get("spec", {}), **({"input_files": inputs} if inputs else {})}
 
 
-def _content(what: str | dict[str, Any]) -> bytes:
-    return (what if isinstance(what, str) else what["text"] * what["times"]).encode()
+def _upload(subject: Subject, what: str | dict[str, Any]) -> dict[str, Any]:
+    if isinstance(what, dict) and "folder" in what:
+        return subject.nodes.api.upload_folder(what["folder"])
+    return subject.nodes.api.upload((what if isinstance(what, str) else what["text"] * what["times"]).encode())
 
 
 def open_gate(subject: Subject, gate: str, _deadline: float) -> None:

@@ -41,6 +41,84 @@ scenarios:
       - request: [POST, "/tasks/${main}/cancel", {grace_ms: 3600000}]
       - expect: {state: canceled, outputs: {}}
 
+  - name: a plain path is literal
+    steps:
+      - submit:
+          actions: [{write: {path: "a[1]*", text: literal}}, {write: {path: a1, text: other}}]
+          spec: {outputs: [{name: out, path: "a[1]*"}]}
+      - expect: {state: completed, outputs: {out: literal}}
+
+  - name: a glob gives a folder of its matches, without inputs and hidden files
+    needs: [output_globs]
+    steps:
+      - submit:
+          inputs: {in.txt: "${id}", out/in.txt: "${id}"}
+          actions:
+            - write: {path: a.txt, text: a}
+            - write: {path: é.txt, text: e}
+            - write: {path: B.TXT, text: b}
+            - write: {path: .hidden.txt, text: h}
+            - write: {path: .cache/x.txt, text: x}
+            - write: {path: out/c.txt, text: c}
+            - write: {path: out/deep/d.txt, text: d}
+            - write: {path: "s[1]/*.log", text: star}
+            - write: {path: "s[1]/f.log", text: f}
+          spec:
+            outputs:
+              - {name: star, path: "*.txt", is_glob: true}
+              - {name: one, path: "?.txt", is_glob: true}
+              - {name: set, path: "[!b-zé].*", is_glob: true}
+              - {name: hidden, path: ".*.txt", is_glob: true}
+              - {name: base, path: "out/*", is_glob: true}
+              - {name: middle, path: "*/c.txt", is_glob: true}
+              - {name: deep, path: "**/*.txt", is_glob: true}
+              - {name: escaped, path: "s[[]1]/[*].log", is_glob: true}
+              - {name: none, path: "absent/*", is_glob: true, is_optional: true}
+      - expect:
+          state: completed
+          outputs:
+            star: {a.txt: a, é.txt: e}
+            one: {a.txt: a, é.txt: e}
+            set: {a.txt: a, B.TXT: b}
+            hidden: {.hidden.txt: h}
+            base: {c.txt: c, deep/d.txt: d}
+            middle: {out/c.txt: c}
+            deep: {a.txt: a, é.txt: e, out/c.txt: c, out/deep/d.txt: d}
+            escaped: {"*.log": star}
+
+  - name: a glob matches new files in an input folder, but not the input's own
+    needs: [output_globs]
+    steps:
+      - submit:
+          inputs: {ref: {folder: {old.fai: "${id}", sub/old.fai: "${id}"}}}
+          actions:
+            - write: {path: a.fai, text: a}
+            - write: {path: ref/b.fai, text: b}
+            - write: {path: ref/sub/c.fai, text: c}
+          spec:
+            outputs:
+              - {name: deep, path: "**/*.fai", is_glob: true}
+              - {name: base, path: "ref/*.fai", is_glob: true}
+              - {name: folder, path: "r*", is_glob: true}
+              - {name: none, path: "ref/sub/old*", is_glob: true, is_optional: true}
+      - expect:
+          state: completed
+          outputs:
+            deep: {a.fai: a, ref/b.fai: b, ref/sub/c.fai: c}
+            base: {b.fai: b}
+            folder: {ref/b.fai: b, ref/sub/c.fai: c}
+
+  - name: a glob without a match fails the task for good, which keeps a glob that is marked always
+    needs: [output_globs]
+    steps:
+      - submit:
+          actions: [{write: {path: a.log, text: "${id}"}}]
+          spec:
+            outputs:
+              - {name: bams, path: "*.bam", is_glob: true}
+              - {name: logs, path: "*.log", is_glob: true, is_always: true}
+      - expect: {state: failed, attempt: 1, message: {contains: "no file matches *.bam"}, outputs: {logs: {a.log: "${id}"}}}
+
   - name: a result can name a file
     steps:
       - submit: {actions: [{upload: "${id}"}]}

@@ -23,6 +23,13 @@ scenarios:
       - request: [PATCH, "/tasks/${main}", {state: failed, force: true}]
       - expect: {task: next, state: completed, failures: 0, result: [[a, b]], notes: [began, stopped, next]}
 
+  - name: a request for no GPUs hides them all
+    steps:
+      - submit:
+          actions: [{variable: CUDA_VISIBLE_DEVICES}, {variable: ROCR_VISIBLE_DEVICES}]
+          spec: {resources: {gpus: "0"}}
+      - expect: {state: completed, result: ["", ""]}
+
   - name: a task whose child was killed for memory fails, although it ends well
     needs: [resources, memory_limits]
     steps:

@@ -184,6 +184,51 @@ TEST_CASE("when the newer one that waits is canceled, the key is again with the 
   hive.check_tables();
 }
 
+TEST_CASE("retrying a replaced task does not strand the task that took its place") {
+  const std::uint32_t level = GENERATE(range(level_20, level_21 + 1));
+  const std::uint32_t retry_level = GENERATE_COPY(range(level_20, level + 1));
+  const bool ends_first = GENERATE(false, true);
+  CAPTURE(retry_level, level, ends_first);
+  limit_fixture hive{retry_level};
+  const v1::TaskSpec restart = unique(v1::Unique::ACTIVE, v1::Unique::RESTART, 1000);
+  const auto stopping = hive.created(restart);
+  REQUIRE(hive.lease_count() == 1);
+  const auto replaced = hive.created(restart);
+  const auto waiting = hive.created(restart);
+  hive.now += 1000;  // the key expires
+  REQUIRE(is_ok(hive.retry(replaced).status()));
+  if (level != retry_level) REQUIRE(is_ok(hive.raise_rules(level).status()));
+  if (ends_first) REQUIRE(is_ok(hive.cancel(replaced).status()));
+  const auto newest = hive.created(restart);
+  REQUIRE(is_ok(hive.confirm_cancel(hive.worker, stopping).status()));
+  CHECK(hive.status(newest).state() == v1::TASK_STATE_QUEUED);
+  if (level == level_20) {  // as in release 1.1.0, where only a cancel ends the wait
+    CHECK(hive.status(waiting).state() == v1::TASK_STATE_BLOCKED);
+    REQUIRE(is_ok(hive.cancel(waiting).status()));
+  } else {
+    CHECK(hive.status(waiting).state() == v1::TASK_STATE_QUEUED);
+  }
+  hive.check_tables();
+}
+
+TEST_CASE("a restart waits for a retried task, and not for the task that it once waited for") {
+  limit_fixture hive;
+  const v1::TaskSpec restart = unique(v1::Unique::ACTIVE, v1::Unique::RESTART, 1000);
+  const auto stopping = hive.created(restart);
+  REQUIRE(hive.lease_count() == 1);
+  const auto retried = hive.created(restart);
+  REQUIRE(is_ok(hive.cancel(retried).status()));
+  hive.now += 1000;  // the key expires
+  REQUIRE(is_ok(hive.retry(retried).status()));
+  REQUIRE(hive.lease_count() == 1);
+  const auto newest = hive.created(restart);
+  REQUIRE(is_ok(hive.confirm_cancel(hive.worker, stopping).status()));
+  CHECK(hive.status(newest).state() == v1::TASK_STATE_BLOCKED);
+  REQUIRE(is_ok(hive.confirm_cancel(hive.worker, retried).status()));
+  CHECK(hive.status(newest).state() == v1::TASK_STATE_QUEUED);
+  hive.check_tables();
+}
+
 TEST_CASE("a task that waits for the end of another one cannot get a plan") {
   limit_fixture hive;
   hive.created(unique(v1::Unique::ACTIVE, v1::Unique::RESTART));

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/syntax_scope.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/resource_figures.hpp"
 #include "tests/core/resources/resource_fixture.hpp"
@@ -18,8 +19,32 @@ TEST_CASE("amounts are exact, and nonsense is refused") {
   CHECK(*parse_amount("0.0001") == 1);
   CHECK(amount_text(*parse_amount("1.5GiB")) == "1610612736");
   CHECK(amount_text(*parse_amount("2.50")) == "2.5");
-  for (const char* text : {"", "-1", "1e3", "0.00001", "4G", "1.2.3", "101TB", "99999999999999999999"})
+  for (const char* text :
+       {"", "-1", "1e3", "0.00001", "4g", "4i", "4KB", "m", "0.01m", "101T", "1.2.3", "101TB", "99999999999999999999"})
     CHECK_FALSE(parse_amount(text).has_value());
+}
+
+TEST_CASE("the units of Slurm and Kubernetes, and a maximum, are read from rules level 21") {
+  const auto [text, first, fifth] = GENERATE(Catch::Generators::table<std::string, std::string, std::string>(
+      {{"1K + 1Ki", "2048", "2048"},
+       {"1M + 1Mi", "2097152", "2097152"},
+       {"0.5G + 0.5Gi", "1073741824", "1073741824"},
+       {"0.5T + 0.5 Ti", "1099511627776", "1099511627776"},
+       {"500m * attempt", "0.5", "2.5"},
+       {"min(1 + 2 * attempt, 8)", "3", "8"},
+       {"min(1kB,100 * 2 ^ attempt)", "200", "1000"}}));
+  const v1::TaskSpec spec = resource_fixture::asking({{"disk", text}});
+  REQUIRE(parse_requests(spec));
+  CHECK(amount_text(parse_requests(spec)->front().front().amount) == first);
+  CHECK(amount_text(parse_requests(spec, 4)->front().front().amount) == fifth);
+  const level_20_syntax_scope older{true};
+  CHECK_FALSE(parse_requests(spec));
+}
+
+TEST_CASE("a malformed maximum, and thousandths of memory, are refused") {
+  for (const char* text : {"min(", "min(1)", "min(1,)", "min(1, 2, 3)", "max(1, 2)", "min(all, 2)", "min(1G, 500m)"})
+    CHECK_FALSE(parse_requests(resource_fixture::asking({{"memory", text}})));
+  CHECK_FALSE(parse_pools(resource_fixture::asking({{"memory", "500m"}}).resources()));
 }
 
 TEST_CASE("an amount can grow with each failed attempt") {

@@ -1,6 +1,6 @@
 // Approvals and other gates that must hold back the steps behind them, and a plan's result.
 #include "core/machine/commands.hpp"
-#include "core/steps/gate_warnings.hpp"
+#include "core/plan_validation/gate_warnings.hpp"
 #include "tests/core/plans/current_plan_fixture.hpp"
 
 using namespace hive;

@@ -8,6 +8,7 @@ namespace {
 void count_completed_plan(const world& on, std::uint64_t id, const v1::TaskStatus& status) {
   const v1::PlanSpec plan = core::views::read_plan(on.node.tables(), id).value();
   on.log.count("plan");
+  if (plan.is_strict()) on.log.count("strict plan");
   if (plan.depth() > 1) on.log.count("nested sub-plan");
   if (!plan.definition().empty()) on.log.count(status.is_sub_plan() ? "definition as sub-plan" : "definition");
   if (status.is_sub_plan() && status.has_result_files()) on.log.count("outputs of a sub-plan");
@@ -21,7 +22,13 @@ void count_completed_step(const world& on, const v1::TaskStatus& status, const v
   if (status.round() > 0) on.log.count("repeat");
   if (status.has_sub_plan()) on.log.count(core::views::is_item(status) ? "array of sub-plans" : "sub-plan");
   if (status.is_array()) on.log.count(status.has_result_files() ? "outputs of an array" : "array");
+  if (!spec.fan_out().name_by().empty()) on.log.count("name_by");
+  if (!spec.fan_out().items_of().empty()) on.log.count("items_of");
   if (status.worker_id() == 0) return;
+  for (const v1::OutputSpec& output : spec.outputs()) {
+    if (output.is_glob()) on.log.count("glob");
+    if (!output.path_template().empty()) on.log.count("output template");
+  }
   if (status.has_grant()) on.log.count("resources");
   if (!spec.limits().empty()) on.log.count("limits");
   if (!spec.input_files().empty() && spec.input_files(0).has_file()) on.log.count("input file");

@@ -42,6 +42,10 @@ class plan_writer {
     if (random_.wants("finally", 4)) add_finally(plan, steps);
     if (random_.wants("result", 3)) plan["result"] = random_expression(random_, {steps}, shape::any);
     if (random_.wants("plan outputs", 3)) plan["outputs"]["out"] = random_expression(random_, {steps}, shape::file);
+    // A strict plan is refused if a step can run past an approval or a poll.
+    const std::string text = plan.dump();
+    const bool has_gate = text.find("approval") != std::string::npos || text.find("on_max") != std::string::npos;
+    if (!has_gate && steps.size() % 2 == 1) plan["strict"] = true;
     return plan;
   }
 
@@ -79,7 +83,8 @@ class plan_writer {
       step.fields["end_plan"] = random_.text({"completed", "failed"});
       return step;
     }
-    if (random_.wants("array", 4)) add_items(step);
+    add_item_sources(step);
+    if (!step.known.is_array && random_.wants("array", 4)) add_items(step);
     const int copies = copies_ * (step.known.is_array ? 3 : 1);
     if (depth_ < plan_depth_max && copies <= plan_copies_max && random_.wants("sub-plan", 5)) {
       add_sub_plan(step, copies);
@@ -100,6 +105,18 @@ class plan_writer {
     if (step.fields.contains("needs") && random_.wants("when", 4)) {
       step.fields["when"] =
           random_.text({"completed", "all_completed", "none_failed", "any_completed", "failed", "ended", "always"});
+    }
+  }
+
+  void add_item_sources(step_draft& step) {
+    if (step.scope.is_finally || !materials_.has_level_21()) return;
+    for (known_step& need : step.scope.steps) {
+      if (!need.is_array || !random_.wants("items_of", 2)) continue;
+      step.fields["items_of"].push_back(need.name);
+      // From here on, the step's expressions read the earlier item.
+      need.name += ".item";
+      need.is_array = false;
+      step.known.is_array = step.scope.has_item = true;
     }
   }
 
@@ -126,6 +143,7 @@ class plan_writer {
       default:
         fields["foreach"] = {1, 2, 1};
     }
+    if (materials_.has_level_21() && random_.wants("name_by", 2)) fields["name_by"] = "n${{ 9 - item_index }}";
     if (random_.is_one_in(4)) fields["max_parallel"] = random_.between(1, 2);
     if (random_.is_one_in(4)) fields["max_failures"] = random_.between(0, 2);
     step.known.is_array = step.scope.has_item = true;
@@ -193,7 +211,10 @@ class plan_writer {
 
   void add_output(step_draft& step) {
     json& output = step.fields["outputs"]["out"];
-    output["path"] = "out";
+    const bool is_glob = materials_.has_level_21() && random_.wants("glob", 3);
+    const bool is_template = materials_.has_level_21() && random_.wants("output template", 3);
+    const char* const path_template = step.scope.has_item ? "out${{ item_index }}" : "out${{ 1 + 1 }}";
+    output[is_glob ? "glob" : "path"] = is_template ? path_template : "out";
     if (random_.is_one_in(3)) output["optional"] = true;
     if (random_.is_one_in(4)) output["always"] = true;
     step.known.has_output = true;

@@ -71,7 +71,7 @@ TEST_CASE("a CronWorkflow gives a schedule its times and policies, or runs once"
 
 TEST_CASE("a parameter in an Argo script for another interpreter is warned of") {
   const auto warnings_for = [](const std::string& command) {
-    return plan_files::find_code_warnings(
+    return plan_files::find_result_warnings(
         read(workflow("  - {name: main, script: {command: [" + command + "], source: 'f {{workflow.parameters.p}}'}}\n",
                       "  arguments: {parameters: [{name: p}]}\n")));
   };

@@ -3,6 +3,7 @@
 import argparse
 import pathlib
 import re
+import socket
 import sys
 
 import sources
@@ -53,10 +54,13 @@ def find_breaks(folder: pathlib.Path, current: set[str], release: pathlib.Path) 
             for item in settings:
                 if programs.accepts_setting(folder, item.removeprefix("setting "), f"127.0.0.1:{ports['clients']}"):
                     missing.remove(item)
-    for plan in release.glob("*.yaml"):
-        checked = programs.run(folder / "hivectl", "plan", "submit", "--dry-run", plan)
-        if checked.returncode != 0:
-            missing.append(f"plan {checked.stderr.strip()}")
+    with socket.socket() as closed:  # a dry run must work without a node
+        closed.bind(("127.0.0.1", 0))
+        endpoint = f"127.0.0.1:{closed.getsockname()[1]}"
+        for plan in release.glob("*.yaml"):
+            checked = programs.run(folder / "hivectl", "plan", "submit", "--dry-run", plan, HIVE_ENDPOINT=endpoint)
+            if checked.returncode != 0:
+                missing.append(f"plan {checked.stderr.strip()}")
     return missing
 
 

@@ -104,17 +104,25 @@ def test_the_outputs_of_a_finished_plan_are_read(scene, work):
     assert scene.run("file", "get", f"{work['shout']['plan']}/join/all", "-") == b"ONE\nTWO\n"
 
 
-def test_each_version_of_a_definition_runs_from_the_cache(scene, work):
-    source = json.dumps(work["shout"]["source"])
-    first = scene.ask("plan", "run", "shout@1", "-p", f"source={source}")["plan_id"]
-    (newest,) = scene.ask("schedule", "trigger", "daily")["task_ids"]
-    for plan, greeting in ((first, "hello"), (newest, "welcome")):
+def test_each_version_of_a_definition_runs_and_cached_steps_run_once_more(scene, work):
+    def reasons_of(plan, greeting):
         assert scene.result(plan) == f"{greeting} ONE TWO"
         steps = {step["name"]: step for step in scene.ask("plan", "status", plan, "--steps")["steps"]}
         items = scene.ask("task", "list", "--array", steps["each"]["task_id"])["tasks"]
-        assert [steps["join"]["reason"], *(item["status"]["reason"] for item in items)] == ["cached"] * 3
-    # A key that had changed would have added entries.
-    assert [entry["key"] for entry in scene.ask("cache", "list")] == work["shout"]["cache_keys"]
+        return [steps["join"].get("reason"), *(item["status"].get("reason") for item in items)]
+
+    def cache_keys():
+        return [entry["key"] for entry in scene.ask("cache", "list")]
+
+    old_keys = work["shout"]["cache_keys"]
+    assert cache_keys() == old_keys
+    source = json.dumps(work["shout"]["source"])
+    first = scene.ask("plan", "run", "shout@1", "-p", f"source={source}")["plan_id"]
+    assert reasons_of(first, "hello") == [None] * 3  # new plans do not use the keys of rules level 20
+    (newest,) = scene.ask("schedule", "trigger", "daily")["task_ids"]
+    assert reasons_of(newest, "welcome") == ["cached"] * 3
+    assert set(old_keys) < set(cache_keys())
+    assert len(cache_keys()) == len(old_keys) + 3
 
 
 @pytest.mark.parametrize("release", WITH_JOURNALS)

@@ -126,6 +126,19 @@ export interface Refusal {
   next?: string;
 }
 
+const NEWER_FIELDS = [
+  /\bcache\.(vary|source_hash)$/,
+  /\bfan_out\.(name_by|items_of)$/,
+  /\boutputs\[\d+\]\.(is_glob|path_template)$/,
+  /\b(document|plan)\.(is_strict|parameters\[\d+\]\.columns)$/,
+  /^(keep_approvals|with_forecast)$/,
+];
+
+/** Whether an older node has refused a field of release 1.2.0. Only its words tell that from an invalid value. */
+export function isNewerField({ field = "", message }: { field?: string; message: string }): boolean {
+  return message.includes("unknown field") && NEWER_FIELDS.some((pattern) => pattern.test(field));
+}
+
 /** The error that a refusal stands for. */
 export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError {
   const code = (refusal.code as ErrorCode | undefined) ?? CODE_OF_STATUS[status] ?? "internal";
@@ -135,7 +148,7 @@ export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError
   const lacksField = field && code === "invalid_argument" && !message.startsWith(`${field}: `);
   return new HiveError(code, lacksField ? `${field}: ${message}` : message, {
     field,
-    nextStep: refusal.next,
+    nextStep: isNewerField({ field, message }) ? "this option needs release 1.2.0 or later on all nodes" : refusal.next,
     retryAfter,
   });
 }

@@ -21,6 +21,12 @@ export interface RetryOptions {
 /** Amounts by name, such as `{ cpus: 0.5, memory: "4GiB" }`. */
 export type Amounts = Record<string, number | string>;
 
+/** A file or folder that a task leaves in `ctx.folder`. With `always`, it is also stored after a failure. */
+type Output = ({ path: string; glob?: never } | { glob: string; path?: never }) & {
+  optional?: boolean;
+  always?: boolean;
+};
+
 export interface TaskOptions extends RetryOptions {
   title?: string;
   description?: string;
@@ -58,8 +64,8 @@ export interface TaskOptions extends RetryOptions {
   resourceVariants?: readonly Amounts[];
   /** What to put into `ctx.folder`, by path. In a plan, a string is a template that gives the file. */
   files?: Record<string, FileRef | string>;
-  /** Paths in `ctx.folder` to store after the task, by name. */
-  outputs?: Record<string, string | { path: string; optional?: boolean; always?: boolean }>;
+  /** Paths in `ctx.folder` to store after the task, by name. A `glob` gives a folder of its matches. */
+  outputs?: Record<string, string | Output>;
   /** The content type of a payload that is not JSON. */
   contentType?: string;
   /** A W3C trace context, such as `ctx.traceParent`. */
@@ -71,6 +77,8 @@ export interface ArrayOptions extends TaskOptions {
   maxParallel?: number;
   /** How many items may fail without failing the array. Default: none. */
   maxFailures?: number | `${number}%`;
+  /** Names the items: a field of each item, or a template that reads `item`. */
+  nameBy?: string;
 }
 
 /** A list of items, the integers of a range with both ends, or every combination of some lists. */
@@ -93,6 +101,8 @@ const OTHER_NAMES = new Map([
 /** Throws for leftover options, because a misspelled one would otherwise be ignored. */
 export function refuseUnknown(rest: object): void {
   for (const name in rest) {
+    if (name === "cache")
+      throw invalid(name, "is not an option here", "pass it to a plan's step: plan.call(task, input, { cache: true })");
     const ours = OTHER_NAMES.get(name);
     throw invalid(name, "is not an option here", ours && `hive calls it ${ours}`);
   }
@@ -147,16 +157,17 @@ function inputFiles(files: NonNullable<TaskOptions["files"]>): Api.FileInput[] {
 }
 
 function outputSpecs(outputs: NonNullable<TaskOptions["outputs"]>): Api.OutputSpec[] {
-  return Object.entries(outputs).map(([name, output]) =>
-    typeof output === "string"
-      ? { name, path: output }
-      : { name, path: output.path, is_optional: output.optional, is_always: output.always },
-  );
+  return Object.entries(outputs).map(([name, output]) => {
+    if (typeof output === "string") return { name, path: output };
+    if (output.path && output.glob) throw invalid(`outputs.${name}`, "cannot have both path and glob");
+    const place = output.glob === undefined ? { path: output.path } : { path: output.glob, is_glob: true };
+    return { name, ...place, is_optional: output.optional, is_always: output.always };
+  });
 }
 
 type SetByTheNode = "plan_id" | "step_index" | "made_for" | "required_worker_id" | "preferred_worker_id";
 type SetByCallers = "type" | "payload" | "files" | "fan_out" | "cache";
-type WithoutOption = "stage" | "annotations" | "trace_state" | "type_module";
+type WithoutOption = "stage" | "annotations" | "trace_state" | "type_module" | "worker_features";
 /** Every other field is required, so the compiler reports a new field of the schema that has no option. */
 type OptionFields = {
   [Field in Exclude<keyof Api.TaskSpec, SetByTheNode | SetByCallers | WithoutOption>]: Api.TaskSpec[Field];
@@ -210,18 +221,20 @@ export function taskSpec(type: string, payload: unknown, options: TaskOptions): 
   return spec;
 }
 
-/** The same for an array. In a plan, `items` can be a template that gives the list. */
+/** The same for an array. In a plan, `items` can be a template that gives the list, or `{ itemsOf }`. */
 export function arraySpec(type: string, payload: unknown, items: unknown, options: ArrayOptions): Api.TaskSpec {
-  const { maxParallel, maxFailures, ...others } = options;
+  const { maxParallel, maxFailures, nameBy, ...others } = options;
   const spec = taskSpec(type, payload, others);
   const snapshot = (list: unknown) => {
     const { value, files = [] } = encode(list, "items");
     if (files.length > 0) spec.files = [...(spec.files ?? []), ...files];
     return value;
   };
-  const fanOut: Api.FanOut = { max_parallel: maxParallel };
+  const fanOut: Api.FanOut = { max_parallel: maxParallel, name_by: nameBy };
   const { axes, first, last } = Object(items) as { axes?: object; first?: number; last?: number };
+  const { itemsOf } = Object(items) as { itemsOf?: string[] };
   if (Array.isArray(items) || typeof items === "string") fanOut.items = snapshot(items);
+  else if (itemsOf) fanOut.items_of = itemsOf;
   else if (axes) fanOut.axes = Object.entries(axes).map(([name, values]) => ({ name, values: snapshot(values) }));
   else if (first !== undefined && last !== undefined) Object.assign(fanOut, { range_first: first, range_last: last });
   else throw invalid("items", "must be an array, { first, last } or { axes }");

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { hasCode, invalid } from "../base/errors.js";
+import { hasCode, invalid, isNewerField } from "../base/errors.js";
 import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
@@ -19,6 +19,7 @@ import {
 } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { encodeJson, roundTrip, validate } from "../base/values.js";
+import { IGNORED_SOURCE, withoutSourceHashes } from "./cache.js";
 import { Creator } from "./creator.js";
 import { type EventOptions, followEvents, type HiveEvent } from "./events.js";
 import { Handle, PlanHandle } from "./handle.js";
@@ -81,6 +82,11 @@ function planFields({ params, targets, noCache, title, unique, idempotencyKey, .
   };
 }
 
+function documentWith(plan: PlanLike, choices: object): Api.PlanDocument {
+  const given = Object.entries(choices).filter(([, value]) => value !== undefined);
+  return { ...documentOf(plan), ...Object.fromEntries(given) };
+}
+
 /** Calls the nodes of one cluster. It retries a call on all of them when that is safe, and needs no closing. */
 export class Client {
   /** Uploads and downloads files and folders. */
@@ -112,7 +118,12 @@ export class Client {
 
   /** Calls any route below `/api/v1`, and logs the response's warnings. The type `Api` has the bodies. */
   async request<Body = unknown>(method: string, path: string, options?: RequestOptions): Promise<Body> {
-    const body = await this.#connection.json<Body>(method, path, options);
+    const body = await this.#connection.json<Body>(method, path, options).catch((error) => {
+      const isHash = hasCode(error, "invalid_argument") && error.field.endsWith("cache.source_hash");
+      if (!isHash || !isNewerField(error)) throw error;
+      this.#connection.logger.warn(IGNORED_SOURCE);
+      return this.#connection.json<Body>(method, path, { ...options, body: withoutSourceHashes(options?.body) });
+    });
     if (method === "GET") return body;
     const { plan_id, task_id, warning, warnings, notes } = (body ?? {}) as Warned;
     const subject = plan_id ? `plan ${plan_id}` : (task_id ?? `${method} ${path}`);
@@ -216,13 +227,26 @@ export class Client {
 
   async submitPlan(plan: PlanLike, options: PlanOptions = {}): Promise<PlanHandle> {
     const { parent_spec, idempotency_key, ...choices } = planFields(options);
-    const given = Object.entries(choices).filter(([, value]) => value !== undefined);
-    const document = { ...documentOf(plan), ...Object.fromEntries(given) };
-    return this.#startPlan("/plans", { document, parent_spec, idempotency_key });
+    return this.#startPlan("/plans", { document: documentWith(plan, choices), parent_spec, idempotency_key });
   }
 
   async submitPlanFile(file: PlanFile, options: PlanOptions = {}): Promise<PlanHandle> {
     return this.#startPlan("/plan_files", { ...planFields(options), file: await planFileOf(file) });
+  }
+
+  /** Says which steps would hit the cache if the plan were submitted now. Starts nothing. */
+  async forecastPlan(
+    plan: PlanLike | { file: PlanFile },
+    options: Pick<PlanOptions, "params" | "targets" | "noCache"> = {},
+  ): Promise<Api.CacheForecast> {
+    const { arguments: values, targets, no_cache } = planFields(options);
+    const choices = { arguments: values, targets, no_cache };
+    const source =
+      "file" in plan ? { file: await planFileOf(plan.file), ...choices } : { document: documentWith(plan, choices) };
+    // Another try would start the node's simulation again, so the first one gets more time.
+    const request = { body: { with_forecast: true, is_dry_run: true, ...source }, isRepeatable: true, waitMs: 50_000 };
+    const { forecast } = await this.request<Api.SubmitPlanFileResponse>("POST", "/plan_files", request);
+    return forecast as Api.CacheForecast;
   }
 
   /** The handle of a plan that exists. */

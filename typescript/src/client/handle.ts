@@ -268,10 +268,15 @@ export class PlanHandle extends Handle {
     await this.client.request("POST", `${this.#planPath}/retry`, { body: {} });
   }
 
-  /** Runs a finished plan again as a new one: from a step, or else its failed steps. Other results are reused. */
-  override async rerun({ from, params }: { from?: string; params?: object } = {}): Promise<PlanHandle> {
-    const choice = from ? { from_steps: [from] } : { failed: params === undefined };
-    const request = { body: { ...choice, arguments: params, idempotency_key: newKey() }, isRepeatable: true };
+  /**
+   * Runs a finished plan again as a new one: from a step, or else its failed steps. Other results are reused. An
+   * approval is asked again if anything that it guards has changed, unless one of its approvers sets `keepApprovals`.
+   */
+  override async rerun(options: { from?: string; params?: object; keepApprovals?: boolean } = {}): Promise<PlanHandle> {
+    const { from, params, keepApprovals } = options;
+    const choice = from ? { from_steps: [from] } : { failed: true };
+    const body = { ...choice, arguments: params, keep_approvals: keepApprovals || undefined, idempotency_key: newKey() };
+    const request = { body, isRepeatable: true };
     const created = await this.client.request<Api.RerunPlanResponse>("POST", `${this.#planPath}/reruns`, request);
     return new PlanHandle(this.client, created.plan_id as string);
   }

@@ -1,4 +1,3 @@
-import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { isRecord, stringify } from "../base/json.js";
@@ -6,6 +5,8 @@ import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../base/markers.js";
 import { type ArrayOptions, arraySpec, type Items, type TaskOptions, taskSpec } from "../base/options.js";
 import { refOf, type Target } from "../base/target.js";
 import { roundTrip, type Schema } from "../base/values.js";
+import { type CacheOptions, cachePolicy, sourceHashOf } from "./cache.js";
+import { type StepSource, withNeedSources } from "./need_sources.js";
 
 declare const resultType: unique symbol;
 
@@ -23,6 +24,17 @@ export class StepRef<Result = unknown> {
   ) {
     this.#isArray = isArray;
     this.#path = path;
+  }
+
+  /** For a step that takes the items of `array`: the result of the matching item. */
+  static earlierItemOf(array: unknown): StepRef {
+    if (array instanceof StepRef && array.#isArray && array.#path.length === 0) return new StepRef(array.name);
+    throw invalid("arrays", "must be a whole array step, or an object of such steps");
+  }
+
+  /** The name of the step whose whole result `value` stands for. */
+  static wholeStepOf(value: unknown): string | undefined {
+    return value instanceof StepRef && value.#path.length === 0 ? value.name : undefined;
   }
 
   /** A part of the result. */
@@ -51,6 +63,14 @@ export class StepRef<Result = unknown> {
 export type WithSteps<Value> =
   Value | StepRef<Value> | (Value extends object ? { [Key in keyof Value]: WithSteps<Value[Key]> } : never);
 
+/** An array step whose items each return `Input`, or an object with an array step for each field of `Input`. */
+export type EarlierArrays<Input> = StepRef<readonly Input[]> | { [Key in keyof Input]: StepRef<readonly Input[Key][]> };
+
+export interface PlanFields extends Omit<Api.PlanDocument, "name" | "steps"> {
+  /** Shell code stops at its first failure, values in it are literal, and warnings about wrong results are errors. */
+  strict?: boolean;
+}
+
 export interface StepOptions {
   /** Default: the task's type, with a number if it repeats. */
   name?: string;
@@ -64,12 +84,12 @@ export interface StepOptions {
   allowFailure?: boolean;
   /** The step runs after all others, however they have ended. */
   isFinally?: boolean;
-  /** The node evaluates `${{ ... }}` in the title and the input. Default: only if `files` has a template. */
+  /** The node evaluates `${{ ... }}` in the title, input and paths. Default: only if `files` or `outputs` has one. */
   hasTemplates?: boolean;
   /** Runs on the worker that ran this step, and so needs it. With `soft`, another will do if that one is busy. */
   sameWorkerAs?: StepRef | string | { step: StepRef | string; soft?: boolean };
   /** Reuses the result of an earlier step that did the same work. */
-  cache?: boolean | { ttl?: Duration; version?: string };
+  cache?: boolean | CacheOptions;
 }
 
 /** Items whose strings the node leaves as they are. It would otherwise evaluate templates in them. */
@@ -84,10 +104,12 @@ export class PlanBuilder {
   readonly #head: Omit<Api.PlanDocument, "steps">;
   readonly #steps = new Map<string, Api.PlanStepSpec>();
   readonly #counts = new Map<string, number>();
+  readonly #sources = new Map<string, StepSource>();
 
   /** `fields` are those of the API's plan document, such as `parameters`, `result` and `failure_policy`. */
-  constructor(name: string, fields: Omit<Api.PlanDocument, "name" | "steps"> = {}) {
-    this.#head = { name, ...fields };
+  constructor(name: string, fields: PlanFields = {}) {
+    const { strict, ...others } = fields;
+    this.#head = { name, ...others, ...(strict && { is_strict: true }) };
   }
 
   /** Adds a step that runs a task. */
@@ -97,7 +119,7 @@ export class PlanBuilder {
     options: StepOptions & TaskOptions = {},
   ): StepRef<Result> {
     const { type, options: defaults, config } = refOf(target);
-    const name = this.#addTask(type, stepsIn(input), options, (rest) =>
+    const name = this.#addTask(target, stepsIn(input), options, (rest) =>
       taskSpec(type, input, { ...defaults, ...rest }),
     );
     return new StepRef(name, config.output);
@@ -115,8 +137,30 @@ export class PlanBuilder {
     if (!isStep && needs.length > 0)
       throw invalid("items", "cannot contain steps", "pass one step that returns the list");
     const list = isStep ? items.template : options.hasTemplates ? items : asData(roundTrip(items, "items"));
-    const name = this.#addTask(type, needs, options, (rest) =>
+    const name = this.#addTask(target, needs, options, (rest) =>
       arraySpec(type, ITEM_MARKER, list, { ...defaults, ...rest }),
+    );
+    this.#sources.set(name, { ...this.#sources.get(name), lister: StepRef.wholeStepOf(items) });
+    return new StepRef(name, config.output, true);
+  }
+
+  /**
+   * Adds an array with the items and names of earlier arrays. Each item's input is the result of its earlier item, and
+   * `ctx.item` is still the original item. Templates reach the earlier item as `steps.NAME.item`.
+   */
+  mapItemsOf<Input = unknown, Result = unknown>(
+    target: Target<Input, Result>,
+    arrays: NoInfer<EarlierArrays<Input>>,
+    options: StepOptions & ArrayOptions = {},
+  ): StepRef<Result[]> {
+    const { type, options: defaults, config } = refOf(target);
+    const input =
+      arrays instanceof StepRef || !isRecord(arrays)
+        ? StepRef.earlierItemOf(arrays)
+        : Object.fromEntries(Object.entries(arrays).map(([key, array]) => [key, StepRef.earlierItemOf(array)]));
+    const itemsOf = [...new Set(stepsIn(input))];
+    const name = this.#addTask(target, [...itemsOf], options, (rest) =>
+      arraySpec(type, input, { itemsOf }, { ...defaults, ...rest }),
     );
     return new StepRef(name, config.output, true);
   }
@@ -132,19 +176,25 @@ export class PlanBuilder {
 
   /** The plan as the API takes it. */
   document(): Api.PlanDocument {
-    return { ...this.#head, steps: [...this.#steps.values()] };
+    return { ...this.#head, steps: withNeedSources(this.#steps, this.#sources) };
   }
 
-  #addTask(type: string, used: string[], options: StepOptions, specOf: (rest: object) => Api.TaskSpec): string {
+  #addTask(
+    target: Target<never, unknown>,
+    used: string[],
+    options: StepOptions,
+    specOf: (rest: object) => Api.TaskSpec,
+  ): string {
     const { name, needs = [], condition, trigger, allowFailure, isFinally, hasTemplates, ...more } = options;
     const { cache, sameWorkerAs, ...rest } = more;
     const placement = sameWorkerAs === undefined ? undefined : placementOf(sameWorkerAs);
     if (placement) used.push(placement.same_worker_as);
     const task = specOf(rest);
-    if (cache)
-      task.cache = cache === true ? {} : { ttl_ms: milliseconds(cache.ttl, "cache.ttl"), version: cache.version };
-    return this.add({
-      name: name ?? this.#nextName(type),
+    if (cache) task.cache = cachePolicy(target, cache);
+    const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
+    for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });
+    const step = this.add({
+      name: name ?? this.#nextName(refOf(target).type),
       needs: [...new Set([...used, ...needs.map(nameOf)])],
       task,
       placement,
@@ -152,8 +202,10 @@ export class PlanBuilder {
       trigger,
       allow_failure: allowFailure,
       is_finally: isFinally,
-      has_templates: hasTemplates ?? task.input_files?.some((file) => file.source),
-    }).name;
+      has_templates: hasTemplates ?? (templated.length > 0 || task.input_files?.some((file) => file.source)),
+    });
+    if (!cache) this.#sources.set(step.name, { hash: sourceHashOf(refOf(target)) });
+    return step.name;
   }
 
   #nextName(type: string): string {

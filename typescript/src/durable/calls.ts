@@ -3,10 +3,12 @@ import { HiveError, invalid, TaskStoppedError } from "../base/errors.js";
 import * as options from "../base/options.js";
 import { isWorkflow, type Target, type TaskRef } from "../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
+import { IGNORED_SOURCE, withoutSourceHashes } from "../client/cache.js";
 import type { Caller, Request } from "./caller.js";
 import { type ArrayCounts, type ChildArray, type ChildOptions, type ChildPlan, childOf } from "./children.js";
 import * as entries from "./entries.js";
 import { Pending, Started, startBranch, startPromise } from "./handles.js";
+import { JOURNAL_LEVEL } from "./link.js";
 import { Restarting } from "./restart.js";
 import { type Activity, Scope, type StepTry } from "./scope.js";
 import { Step } from "./step.js";
@@ -282,6 +284,14 @@ export class DurableCalls {
 
   #call(given: Parameters<typeof childOf>): Promise<unknown> {
     const { name, call, args, outcome } = childOf(...given);
+    const { link } = this.#source.caller.journal;
+    if (call.plan && !(link.assignment.journal_level >= JOURNAL_LEVEL)) {
+      let hadHash = false;
+      call.plan = withoutSourceHashes(call.plan, () => {
+        hadHash = true;
+      });
+      if (hadHash) link.warn(IGNORED_SOURCE);
+    }
     return this.#open({ kind: "call", name, args, outcome }, { call });
   }
 

@@ -1,4 +1,5 @@
 // The children of a durable function, and their form in the journal.
+import { withoutSourceHashes } from "../client/cache.js";
 import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
 import type * as Api from "../generated/api.js";
 import { isRecord } from "../base/json.js";
@@ -55,7 +56,8 @@ function planChild(plan: ChildPlan, { detach, name, ...others }: ChildOptions = 
   if (!("definition" in plan)) {
     const document = documentOf(plan);
     const call = { plan: document, is_detached: detach };
-    return { name: name ?? (document.name || "plan"), call, args: document, outcome: callOutcome };
+    const args = withoutSourceHashes(document); // editing a step's handler does not change the caller
+    return { name: name ?? (document.name || "plan"), call, args, outcome: callOutcome };
   }
   const { definition, params, ...unknown } = plan;
   refuseUnknown(unknown);

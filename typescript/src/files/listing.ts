@@ -26,12 +26,31 @@ export async function listLocal(root: string): Promise<Api.TreeEntry[]> {
     } else {
       throw invalid("path", `${place} is not a file, a folder or a link`);
     }
-    if (entries.length > PATHS_MAX || bytes > BYTES_MAX)
-      throw invalid("path", `${root} has more than 10000 paths or 100 GiB`);
+    checkSize(root, entries.length, bytes);
   };
   await visit("", await stat(root));
   checkListing(entries);
   return entries;
+}
+
+/** The same for a folder with only these paths below `root`. A link among them counts as its target. */
+export async function listChosen(root: string, paths: AsyncIterable<string>): Promise<Api.TreeEntry[]> {
+  const entries: Api.TreeEntry[] = [];
+  let bytes = 0;
+  for await (const path of paths) {
+    const inner = await listLocal(join(root, path));
+    if (inner.length === 0) entries.push({ path, kind: "folder" });
+    for (const entry of inner) {
+      entries.push({ ...entry, path: entry.path ? `${path}/${entry.path}` : path });
+      bytes += entry.bytes ?? 0;
+    }
+    checkSize(root, entries.length, bytes);
+  }
+  return entries;
+}
+
+function checkSize(root: string, paths: number, bytes: number): void {
+  if (paths > PATHS_MAX || bytes > BYTES_MAX) throw invalid("path", `${root} has more than 10000 paths or 100 GiB`);
 }
 
 /** Whether the tree is one file, and not a folder. */

@@ -3,7 +3,7 @@ import { lstat, mkdir, open, rename, rm, symlink, writeFile } from "node:fs/prom
 import { dirname, join, resolve } from "node:path";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import { type Connection, jsonOf, pause, type Request } from "../http/connection.js";
+import { type Connection, jsonOf, pause, type Query, type Request } from "../http/connection.js";
 import { type FileRef, isFileRef } from "../base/values.js";
 import { checkListing, isSingleFile, listLocal } from "./listing.js";
 import { isDue, remember, type Upload } from "./renewal.js";
@@ -49,6 +49,16 @@ async function inParallel<Item>(items: Item[], move: (item: Item) => Promise<unk
   };
   await Promise.all(Array.from({ length: PARALLEL }, work));
   if (failures.length > 0) throw failures[0];
+}
+
+/** A tree with some entries of a large folder. Only the files of earlier parts sort before `firstPath`. */
+interface Part {
+  readonly file: FileRef;
+  readonly firstPath: Buffer;
+}
+
+function partOf({ file, first_path = "" }: Api.TreePart): Part {
+  return { file: { $file: file?.tree ?? "", bytes: file?.bytes ?? 0 }, firstPath: Buffer.from(first_path) };
 }
 
 /** A part of a local file, or of bytes. */
@@ -97,6 +107,15 @@ export class Files {
   async put(source: string | Uint8Array): Promise<FileRef> {
     const isPath = typeof source === "string";
     const entries: Api.TreeEntry[] = isPath ? await listLocal(source) : [{ kind: "file", bytes: source.length }];
+    return this.#put(source, entries);
+  }
+
+  /** Uploads only these entries of the source. */
+  static putListed(files: Files, source: string | Uint8Array, entries: Api.TreeEntry[]): Promise<FileRef> {
+    return files.#put(source, entries);
+  }
+
+  async #put(source: string | Uint8Array, entries: Api.TreeEntry[]): Promise<FileRef> {
     for (const entry of entries.filter(({ kind }) => kind === "file")) {
       entry.pieces = [];
       for (const piece of piecesOf(source, entry)) {
@@ -106,7 +125,7 @@ export class Files {
     }
     const file = await this.#sendTree(source, entries);
     const { urls } = this.#connection.settings;
-    const kept = isPath ? resolve(source) : new WeakRef(source);
+    const kept = typeof source === "string" ? resolve(source) : new WeakRef(source);
     remember(file, { tree: file.$file, entries, urls, source: kept, renewedAt: performance.now() });
     this.#task?.uploaded.push(file);
     return file;
@@ -178,15 +197,30 @@ export class Files {
 
   /** The paths in a folder. A single file has one entry, without a path. */
   async list(file: FileRef): Promise<Api.TreeEntry[]> {
-    if (!isFileRef(file)) throw invalid("file", "must be a file reference: { $file, bytes }");
-    const { entries } = JSON.parse((await this.#read(`/files/${file.$file}`)).toString()) as Api.GetTreeResponse;
-    checkListing(entries);
+    const { entries, parts } = await Files.lookUp(this, file);
+    for (const part of parts) entries.push(...(await this.list(part.file)));
     return entries;
+  }
+
+  /** The entries of a tree, or the parts of a large folder. Each part is a tree with entries. */
+  static async lookUp(files: Files, file: FileRef): Promise<{ entries: Api.TreeEntry[]; parts: Part[] }> {
+    if (!isFileRef(file)) throw invalid("file", "must be a file reference: { $file, bytes }");
+    const path = `/files/${file.$file}`;
+    const body = await files.#read(path).catch((error) => {
+      if (!hasCode(error, "failed_precondition") || error.field !== "accepts_parts") throw error;
+      return files.#read(path, { accepts_parts: true }); // a node of release 1.1.0 refuses this field
+    });
+    const { entries, parts = [] } = JSON.parse(body.toString()) as Api.GetTreeResponse;
+    checkListing(entries);
+    return { entries, parts: parts.map(partOf) };
   }
 
   /** The content of a file, or of the file at `path` in a folder. */
   async read(file: FileRef, path = ""): Promise<Buffer> {
-    const entry = (await this.list(file)).find((one) => (one.path ?? "") === path && one.kind === "file");
+    const { entries, parts } = await Files.lookUp(this, file);
+    const part = parts.findLast(({ firstPath }) => firstPath.compare(Buffer.from(path)) <= 0);
+    if (part) return this.read(part.file, path);
+    const entry = entries.find((one) => (one.path ?? "") === path && one.kind === "file");
     if (!entry) throw new HiveError("not_found", `the folder has no file ${JSON.stringify(path)}`, { field: "path" });
     const pieces = [];
     for (const hash of entry.pieces ?? []) pieces.push(await this.#piece(file, hash));
@@ -198,19 +232,25 @@ export class Files {
     if (await lstat(destination).catch(() => undefined)) {
       throw new HiveError("already_exists", `${destination} already exists`, { field: "destination" });
     }
-    const entries = await this.list(file);
+    const { entries, parts } = await Files.lookUp(this, file);
     const root = join(dirname(destination), `.hive-${randomUUID()}.part`);
     await mkdir(isSingleFile(entries) ? dirname(root) : root, { recursive: true });
     try {
-      await inParallel(entries, (entry) => this.#unpack(file, entry, join(root, entry.path ?? "")));
+      const links = await this.#unpackAll(file, entries, root);
+      for (const part of parts) links.push(...(await this.#unpackAll(part.file, await this.list(part.file), root)));
       // Links come last, so that no write goes through one, even where the file system ignores case.
-      for (const { kind, target = "", path = "" } of entries)
-        if (kind === "link") await symlink(target, join(root, path));
+      for (const { target = "", path = "" } of links) await symlink(target, join(root, path));
       await rename(root, destination);
     } catch (error) {
       await rm(root, { recursive: true, force: true });
       throw error;
     }
+  }
+
+  /** Writes the files and folders, and returns the links. */
+  async #unpackAll(file: FileRef, entries: Api.TreeEntry[], root: string): Promise<Api.TreeEntry[]> {
+    await inParallel(entries, (entry) => this.#unpack(file, entry, join(root, entry.path ?? "")));
+    return entries.filter(({ kind }) => kind === "link");
   }
 
   async #unpack(file: FileRef, entry: Api.TreeEntry, path: string): Promise<void> {
@@ -247,17 +287,17 @@ export class Files {
     return jsonOf(await this.#send({ method, path, body, isRepeatable: true }));
   }
 
-  async #read(path: string): Promise<Buffer> {
+  async #read(path: string, fields: Query = {}): Promise<Buffer> {
     const task = this.#task;
     if (task) {
       try {
-        const query = { attempt: task.attempt };
+        const query = { ...fields, attempt: task.attempt };
         return await this.#send({ method: "GET", path: `/tasks/${task.taskId}${path}`, query });
       } catch (error) {
         if (!hasCode(error, "permission_denied")) throw error; // the worker's credentials may be a client's, too
       }
     }
-    return this.#send({ method: "GET", path });
+    return this.#send({ method: "GET", path, query: fields });
   }
 
   /** For a task, waits while the store is full or cannot be reached, until the task is stopped. */

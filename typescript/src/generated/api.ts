@@ -1772,7 +1772,7 @@ export interface components {
             /** @description A JSON list of values. A step may give one template instead. */
             values: unknown;
         };
-        /** @description Makes a task an array of up to 1,000,000 items. An item becomes a task of its own when a worker takes it. Set exactly one of `items`, `axes` and the range. */
+        /** @description Makes a task an array of up to 1,000,000 items. An item becomes a task of its own when a worker takes it. Set exactly one of `items`, `axes`, `items_of` and the range. */
         FanOut: {
             /** @description A JSON list of the items. A step may give one template instead, or a map of lists. */
             items?: unknown;
@@ -1814,6 +1814,10 @@ export interface components {
             range_digits?: number;
             /** @description Spellings that JSON lacks, such as "+49" or ".5". An item with such a value is spelled that way in text. */
             number_spellings?: string[];
+            /** @description Names the items: a field of each item, or a template that reads `item` and `item_index`. Each name must be unique, and valid as a folder's name. */
+            name_by?: string;
+            /** @description For a step: up to 16 array steps that it needs. It gets the items and names of the first, and each item reads its earlier items as `steps.NAME.item`. */
+            items_of?: string[];
         };
         /** @description The units of a concurrency or rate limit that a task holds while a worker has it. The task waits until all units that it needs are free. */
         LimitUse: {
@@ -1893,6 +1897,8 @@ export interface components {
              * @description The total size of its files.
              */
             bytes?: number;
+            /** @description Output only. It is a large folder, which is listed in parts. */
+            readonly has_parts?: boolean;
         };
         /** @description A file or folder that the worker puts in place before it runs the task. */
         FileInput: {
@@ -1908,11 +1914,15 @@ export interface components {
             /** @description The output's name. Later steps refer to it as `steps.STEP.files.NAME`. */
             name: string;
             /** @description Where the task writes it, relative to the task's folder. */
-            path: string;
+            path?: string;
             /** @description The task may complete without it. */
             is_optional?: boolean;
             /** @description It is also kept after a failure. */
             is_always?: boolean;
+            /** @description `path` is a pattern with `*`, `?`, `[...]` and `**`. The output is a folder of the matches, relative to the pattern's leading folders without wildcards. Only workers with the feature "output_globs" get the task. */
+            is_glob?: boolean;
+            /** @description For a step: a template that gives `path` when the step or item becomes ready. In a glob, its values match literally. */
+            path_template?: string;
         };
         /** @description Lets a step take the result of an earlier step that did the same work. */
         CachePolicy: {
@@ -1923,6 +1933,10 @@ export interface components {
             ttl_ms?: number;
             /** @description A part of the cache key. Change it to make the step run again. */
             version?: string;
+            /** @description Variables that count for the key even if the payload does not name them: HIVE_ITEM (with its position prefix), HIVE_ITEM_INDEX, HIVE_ITEM_COUNT, HIVE_STEP, HIVE_SCHEDULE and HIVE_FIRE_TIME. */
+            vary?: string[];
+            /** @description A hash of the function's source, at most 128 bytes. It is a part of the key, and a result is stored only if the worker reports the same hash. The node drops it until all members run release 1.2.0 or later. */
+            source_hash?: string;
         };
         /** @description One way to run a task. */
         ResourceVariant: {
@@ -2014,7 +2028,7 @@ export interface components {
             outputs?: components["schemas"]["OutputSpec"][];
             /** @description For a step: reuses the result of an earlier step that did the same work. */
             cache?: components["schemas"]["CachePolicy"];
-            /** @description Amounts by name, at most 16: "2", "0.5", "4GiB", "all" or "2GiB * attempt". Steps can use templates. */
+            /** @description Amounts by name, at most 16: "2", "0.5", "4GiB", "all", "2GiB * attempt" or "min(2GiB * attempt, 8GiB)". Steps can use templates. */
             resources?: {
                 [key: string]: string;
             };
@@ -2036,6 +2050,8 @@ export interface components {
             readonly preferred_worker_id?: string;
             /** @description If the type is named after a function: the module of the function that the caller meant, at most 256 bytes. A worker can compare it with its own. It is no part of the idempotency hash or the cache key, and the node drops it until all members run release 1.2.0 or later. */
             type_module?: string;
+            /** @description Up to 16 features that the worker must declare, besides those that follow from the other fields. */
+            worker_features?: string[];
         };
         /**
          * @description A task to create.
@@ -2272,6 +2288,11 @@ export interface components {
              * @description Items that an exit rule skipped.
              */
             skipped: number;
+            /**
+             * Format: uint32
+             * @description Completed items that took their result from the cache.
+             */
+            cached: number;
         };
         /** @description One step, wait, signal or call. An entry is open until it has an outcome. A closed entry never changes. */
         JournalEntry: {
@@ -2779,6 +2800,10 @@ export interface components {
             changed: string[];
             /** @description True if the plan was told not to use the cache for this step. */
             is_forced: boolean;
+            /** @description True if a worker reported another `source_hash` than the step's, or none. The result is then not stored. */
+            has_other_source: boolean;
+            /** @description True if a need was retried after the lookup and has another outcome. The result is then not stored. */
+            has_changed_needs: boolean;
         };
         /** @description The part of one pool that an attempt has been given. */
         ResourceShare: {
@@ -3079,8 +3104,10 @@ export interface components {
         NamedFile: {
             /** @description The name of the declared output. Empty if the result's payload refers to the file. */
             name?: string;
-            /** @description The content. Not set if the outputs of an array's items exceed the limits of one tree. */
+            /** @description The content. Not set if the outputs of an array's items could not be gathered. */
             file?: components["schemas"]["FileRef"];
+            /** @description For an array: why `file` is not set. */
+            gather_error?: string;
         };
         /** @description What a task returned. */
         TaskResult: {
@@ -3136,6 +3163,8 @@ export interface components {
             item_states?: string;
             /** @description For an approval: who may answer, such as "token ci" or "ci". If empty, anyone who may change plans. */
             approvers: string[];
+            /** @description For an item of an array with named items: its name. */
+            item_name?: string;
         };
         /** @description Selects tasks. A task must match every filter that is set. Time bounds are exclusive. */
         ListTasksRequest: {
@@ -3624,6 +3653,11 @@ export interface components {
             workers_registered?: number;
             /** @description With `with_unmatched`: up to 100 groups, regardless of the described kind. */
             unmatched: components["schemas"]["UnmatchedTasks"][];
+            /**
+             * Format: uint32
+             * @description Waits of running plans that end within `due_within_ms`, and may be followed by work. They are not part of `tasks`.
+             */
+            waits_ending_soon?: number;
         };
         /** @description Asks why a task is in its state. */
         ExplainTaskRequest: {
@@ -3937,6 +3971,8 @@ export interface components {
              * @description How long smaller requests may overtake a waiting task before freed units are reserved for it. Default: 10 s.
              */
             reserve_after_ms?: number;
+            /** @description The set of `hivectl apply --set` that it belongs to, at most 128 bytes. A request without one keeps the current set. */
+            apply_set?: string;
         };
         /** @description The stored limit. */
         SetLimitResponse: {
@@ -4218,6 +4254,8 @@ export interface components {
              * @description Smaller tasks may overtake one that waits for resources for this long; then a worker is reserved for it. 0: 10 s.
              */
             reserve_after_ms?: number;
+            /** @description The set of `hivectl apply --set` that it belongs to, at most 128 bytes. A request without one keeps the current set. */
+            apply_set?: string;
         };
         /** @description The stored queue. */
         SetQueueResponse: {
@@ -4606,6 +4644,8 @@ export interface components {
             version?: string;
             /** @description The task types whose handlers need journal level 21. Refused until all members run release 1.2.0 or later. */
             workflows?: components["schemas"]["WorkflowType"][];
+            /** @description Up to 64 features that it implements, such as "output_globs". It gets no task that needs another one. */
+            features?: string[];
         };
         /**
          * @description The state of a worker.
@@ -5080,6 +5120,26 @@ export interface components {
          * @enum {string}
          */
         PlanParameterType: "string" | "integer" | "number" | "boolean" | "list" | "object";
+        /**
+         * @description The type of a column's values.
+         *
+         *     - `string`: A JSON string.
+         *     - `integer`: A whole number.
+         *     - `number`: Any number.
+         *     - `boolean`: True or false.
+         *     - `file`: A reference to a stored file or folder.
+         * @enum {string}
+         */
+        ParameterColumnType: "string" | "integer" | "number" | "boolean" | "file";
+        /** @description A field of the records in a list parameter, and a column of its sample sheet. */
+        ParameterColumn: {
+            /** @description A name that is unique in the parameter, at most 128 bytes. */
+            name: string;
+            /** @description The type of its values. Default: `string`. */
+            type?: components["schemas"]["ParameterColumnType"];
+            /** @description True if a record may leave the field out. Its value is then null. */
+            is_optional?: boolean;
+        };
         /** @description A parameter of a plan. Its values are JSON. */
         PlanParameter: {
             /** @description A name that is unique in the plan, at most 128 bytes. */
@@ -5108,6 +5168,8 @@ export interface components {
             description?: string;
             /** @description The value is a reference that the worker resolves: "env:NAME" or "file:NAME". It can be used only as the whole value of a process's environment variable. */
             is_secret?: boolean;
+            /** @description For a list of records, such as a sample sheet: the fields that each record must have. It may have others. */
+            columns?: components["schemas"]["ParameterColumn"][];
         };
         /** @description A plan document that several steps can share. */
         NamedPlan: {
@@ -5167,6 +5229,8 @@ export interface components {
             };
             /** @description Steps that run even if the cache has their result, and replace it. "*" means all. */
             no_cache?: string[];
+            /** @description Shell code runs in bash and stops at its first failing command, values in it are literal, and warnings about wrong results are errors. Each sub-plan's own document decides this for its steps. */
+            is_strict?: boolean;
         };
         /**
          * @description Submits a plan.
@@ -5218,9 +5282,10 @@ export interface components {
          *     - `resources`: No known worker offers the requested resources.
          *     - `schedule_times`: The schedule will not run at all times that one might expect.
          *     - `schedule_broken`: A schedule cannot start the new version of its definition.
+         *     - `skipped_links`: A `foreach` over a folder skips the links in it.
          * @enum {string}
          */
-        WarningCodeKind: "document" | "resources" | "schedule_times" | "schedule_broken";
+        WarningCodeKind: "document" | "resources" | "schedule_times" | "schedule_broken" | "skipped_links";
         /** @description What a warning is about. Programs should decide by this, because a release may reword the warning. */
         WarningCode: {
             /** @description The topic. */
@@ -5277,6 +5342,20 @@ export interface components {
             with_graph?: boolean;
             /** @description Adds to the columns when and where the items of arrays ran, for up to 20,000 items. */
             with_items?: boolean;
+            /** @description Includes the declared parameters, and the values of large ones in the plan's arguments. */
+            with_parameters?: boolean;
+        };
+        /** @description A parameter whose value is stored separately from its plan, because the values exceed 64 KiB in total. */
+        LargeArgument: {
+            /** @description The parameter's name. */
+            name?: string;
+            /**
+             * Format: uint32
+             * @description The size of its value as JSON.
+             */
+            bytes: number;
+            /** @description The SHA-256 of that JSON, in hexadecimal. */
+            digest?: string;
         };
         /** @description The parts of a plan that never change once it is submitted. */
         PlanSpec: {
@@ -5378,6 +5457,10 @@ export interface components {
             outer_limits?: components["schemas"]["LimitUse"][];
             /** @description Steps that run even if the cache has their result. "*" means all. */
             no_cache: string[];
+            /** @description The parameters that `arguments` leaves out because of their size. Read them with `with_parameters`. */
+            large_arguments: components["schemas"]["LargeArgument"][];
+            /** @description True if the plan's document is strict. */
+            is_strict: boolean;
         };
         /**
          * @description The state of a plan. The final states are completed, failed and canceled.
@@ -5509,6 +5592,16 @@ export interface components {
             retries_items_only: boolean;
             /** @description True for a sub-plan that is paused because an enclosing plan is. */
             is_paused_by_parent: boolean;
+            /**
+             * Format: uint32
+             * @description The number of completed steps that took their result from the cache.
+             */
+            steps_cached: number;
+            /**
+             * Format: uint64
+             * @description The number of such items, in the arrays that have ended.
+             */
+            items_cached: number;
         };
         /** @description A workflow: steps with dependencies, which run as one. */
         Plan: {
@@ -5699,6 +5792,8 @@ export interface components {
             next_steps_offset: number;
             /** @description With `with_columns`: the steps from `steps_offset` on. */
             columns?: components["schemas"]["StepColumns"];
+            /** @description With `with_parameters`: the parameters that the plan declares. */
+            parameters: components["schemas"]["PlanParameter"][];
         };
         /** @description Reads a page of plans. Time bounds are exclusive, and an age counts back from each page's request. */
         ListPlansRequest: {
@@ -5798,6 +5893,52 @@ export interface components {
             /** @description Its state afterwards. `blocked` means that the answer is kept until the step starts waiting. */
             state: components["schemas"]["TaskState"];
         };
+        /**
+         * @description What a path of a tree holds.
+         *
+         *     - `file`: A regular file.
+         *     - `folder`: A folder; only empty ones are listed.
+         *     - `link`: A symbolic link to a path within the tree.
+         * @enum {string}
+         */
+        TreeEntryKind: "file" | "folder" | "link";
+        /** @description One path of a tree. */
+        TreeEntry: {
+            /** @description The relative path, with "/" as separator. Empty if the tree is a single file. */
+            path?: string;
+            /** @description What the path holds. Default: `file`. */
+            kind?: components["schemas"]["TreeEntryKind"];
+            /**
+             * Format: uint64
+             * @description The size of a file.
+             */
+            bytes?: number;
+            /** @description The file has its executable bit set. */
+            is_executable?: boolean;
+            /** @description The SHA-256 of each 4 MiB of the file, in hexadecimal; the last piece may be shorter. */
+            pieces?: string[];
+            /** @description Where a link points, relative to its own folder. */
+            target?: string;
+        };
+        /** @description A part of a large folder: an ordinary tree with some of the folder's entries, under their full paths. */
+        TreePart: {
+            /** @description The tree with these entries. */
+            file?: components["schemas"]["FileRef"];
+            /**
+             * Format: uint32
+             * @description The number of its entries.
+             */
+            paths?: number;
+            /** @description Where it begins: only the files and links of earlier parts sort before this, by their bytes. */
+            first_path?: string;
+        };
+        /** @description The entries of a tree, sorted by path. An empty folder has none. */
+        TreeListing: {
+            /** @description At most 10,000, with 100 GiB in all. */
+            entries?: components["schemas"]["TreeEntry"][];
+            /** @description Instead of entries, for a gathered folder that exceeds those limits. */
+            parts?: components["schemas"]["TreePart"][];
+        };
         /** @description Starts a new plan that reuses results of one that has ended. Choose exactly one of from_steps, only_steps, failed and all. */
         RerunPlanRequest: {
             /**
@@ -5821,6 +5962,10 @@ export interface components {
             dry_run?: boolean;
             /** @description A repeated request with this key starts no second plan. */
             idempotency_key?: string;
+            /** @description Keep the approvals that were given, even if what they guard has changed. The caller must be allowed to answer them. */
+            keep_approvals?: boolean;
+            /** @description In a dry run: the listings of files and folders that the plan names, but that have not been uploaded. */
+            local_trees?: components["schemas"]["TreeListing"][];
             /** @description By parameter: how a number was written, if JSON cannot write it that way. */
             number_spellings?: {
                 [key: string]: string;
@@ -5835,6 +5980,35 @@ export interface components {
          * @enum {string}
          */
         RerunStepAction: "reuse" | "run" | "leave_out";
+        /**
+         * @description What would happen to a step.
+         *
+         *     - `cached`: The cache has the step's result, or that of every item.
+         *     - `run`: The step, or a part of it, would run.
+         *     - `unknown`: The step uses the cache, but its key is not known yet.
+         *     - `skip`: The step would be skipped.
+         * @enum {string}
+         */
+        StepForecastOutcome: "cached" | "run" | "unknown" | "skip";
+        /** @description What the cache would do for one step, if its plan were submitted now. */
+        StepForecast: {
+            /** @description The step's name. */
+            name?: string;
+            /** @description What would happen to it. */
+            outcome?: components["schemas"]["StepForecastOutcome"];
+            /** @description The reason, for people. */
+            reason?: string;
+            /**
+             * Format: uint32
+             * @description For an array whose items are known: their number.
+             */
+            items: number;
+            /**
+             * Format: uint32
+             * @description The number of those items whose result the cache has.
+             */
+            items_cached: number;
+        };
         /** @description One step of the new plan. */
         RerunStep: {
             /** @description The step's name. */
@@ -5848,6 +6022,8 @@ export interface components {
              * @example task-0000000000001
              */
             source_task_id?: string;
+            /** @description In a dry run, for a step with the action `run` that uses the cache: whether it would hit. */
+            forecast?: components["schemas"]["StepForecast"];
         };
         /** @description What a rerun does with each step. */
         RerunPlanResponse: {
@@ -5882,6 +6058,16 @@ export interface components {
             is_replay: boolean;
             /** @description Likely mistakes in the new document. */
             warnings: string[];
+            /**
+             * Format: uint32
+             * @description In a dry run: how many steps of `run_count` would take their result from the cache.
+             */
+            cached_count: number;
+            /**
+             * Format: uint32
+             * @description In a dry run: how many steps of `run_count` use the cache with a key that is not known yet.
+             */
+            unknown_count: number;
         };
         /**
          * @description What to do with a plan.
@@ -6002,6 +6188,8 @@ export interface components {
              * @description The schedule ends after it has started this many runs. 0 means no limit.
              */
             max_firings?: number;
+            /** @description The set of `hivectl apply --set` that it belongs to, at most 128 bytes. A request without one keeps the current set. */
+            apply_set?: string;
         };
         /**
          * @description Creates or replaces a schedule.
@@ -6303,7 +6491,7 @@ export interface components {
          */
         SubmitPlanFileRequest: {
             /** @description The plan. */
-            file: components["schemas"]["PlanFile"];
+            file?: components["schemas"]["PlanFile"];
             /** @description A JSON object with the values of parameters. */
             arguments?: unknown;
             /** @description Run only these steps and the steps that they need. */
@@ -6316,8 +6504,39 @@ export interface components {
             is_dry_run?: boolean;
             /** @description In a dry run: do not check the values of parameters, so required ones may be missing. */
             skip_arguments?: boolean;
+            /** @description In a dry run: also say which steps would hit the cache. */
+            with_forecast?: boolean;
+            /** @description With `with_forecast`, instead of `file`: the plan as a document, which has its own arguments, targets and `no_cache`. */
+            document?: components["schemas"]["PlanDocument"];
+            /** @description In a dry run: the listings of files and folders that the plan names, but that have not been uploaded. */
+            local_trees?: components["schemas"]["TreeListing"][];
             /** @description Steps that run although the cache has their result, and replace it; "*" means all. */
             no_cache?: string[];
+        };
+        /** @description What the cache would do for a plan, if it were submitted now. */
+        CacheForecast: {
+            /** @description The first 10,000 steps, in the plan's order. */
+            steps: components["schemas"]["StepForecast"][];
+            /**
+             * Format: uint32
+             * @description The number of steps beyond those.
+             */
+            steps_omitted: number;
+            /**
+             * Format: uint32
+             * @description The number of steps whose result the cache has.
+             */
+            cached_count: number;
+            /**
+             * Format: uint32
+             * @description The number of steps that would run.
+             */
+            run_count: number;
+            /**
+             * Format: uint32
+             * @description The number of steps whose key is not known yet.
+             */
+            unknown_count: number;
         };
         /** @description The submitted or checked plan. */
         SubmitPlanFileResponse: {
@@ -6337,6 +6556,8 @@ export interface components {
             warnings: string[];
             /** @description In a dry run: the plan as the node read it. */
             document?: components["schemas"]["PlanDocument"];
+            /** @description With `with_forecast`: which steps would hit the cache. */
+            forecast?: components["schemas"]["CacheForecast"];
         };
         /**
          * @description Stores a plan as the next version of a definition. Set either `file` or `document`.
@@ -6358,6 +6579,8 @@ export interface components {
             source?: string;
             /** @description Check the plan and report what would happen, without storing it. */
             is_dry_run?: boolean;
+            /** @description The set of `hivectl apply --set` that the definition belongs to, at most 128 bytes. A request without one keeps the current set. Changing only the set makes no new version. */
+            apply_set?: string;
         };
         /** @description One version of a definition. */
         Definition: {
@@ -6384,6 +6607,8 @@ export interface components {
             created_by?: string;
             /** @description In lists of definitions: the newest run of any version, if there is one. */
             last_run?: components["schemas"]["DefinitionRun"];
+            /** @description In the newest version: the set of `hivectl apply --set` that the definition belongs to. */
+            apply_set?: string;
         };
         /** @description The version that holds the plan. */
         DefinePlanResponse: {
@@ -6766,7 +6991,7 @@ export interface components {
              */
             retry_after_ms: number;
         };
-        /** @description Posts events to a URL, in order. A request sets only `name`, `url`, `filter` and `secret`. */
+        /** @description Posts events to a URL, in order. A request sets only `name`, `url`, `filter`, `secret` and `apply_set`. */
         Webhook: {
             /** @description A unique name of 1 to 128 bytes. */
             name: string;
@@ -6825,6 +7050,8 @@ export interface components {
             readonly is_url_masked?: boolean;
             /** @description Output only. Warnings about the filter, such as an event name that looks misspelled. */
             readonly warnings?: string[];
+            /** @description The set of `hivectl apply --set` that it belongs to, at most 128 bytes. A request without one keeps the current set. */
+            apply_set?: string;
         };
         /** @description The stored webhook. */
         SetWebhookResponse: {
@@ -7441,33 +7668,6 @@ export interface components {
         };
         /** @description The piece is durable. */
         PutPieceResponse: Record<string, never>;
-        /**
-         * @description What a path of a tree holds.
-         *
-         *     - `file`: A regular file.
-         *     - `folder`: A folder; only empty ones are listed.
-         *     - `link`: A symbolic link to a path within the tree.
-         * @enum {string}
-         */
-        TreeEntryKind: "file" | "folder" | "link";
-        /** @description One path of a tree. */
-        TreeEntry: {
-            /** @description The relative path, with "/" as separator. Empty if the tree is a single file. */
-            path?: string;
-            /** @description What the path holds. Default: `file`. */
-            kind?: components["schemas"]["TreeEntryKind"];
-            /**
-             * Format: uint64
-             * @description The size of a file.
-             */
-            bytes?: number;
-            /** @description The file has its executable bit set. */
-            is_executable?: boolean;
-            /** @description The SHA-256 of each 4 MiB of the file, in hexadecimal; the last piece may be shorter. */
-            pieces?: string[];
-            /** @description Where a link points, relative to its own folder. */
-            target?: string;
-        };
         /** @description Names a file or folder whose pieces are stored, and holds it for files.hold_ms. */
         AddTreeRequest: {
             /** @description The tree's paths, in any order. */
@@ -7482,6 +7682,8 @@ export interface components {
         GetTreeRequest: {
             /** @description The tree's hash. */
             tree?: string;
+            /** @description The caller reads `parts`. Without this, a folder that has parts is refused. */
+            accepts_parts?: boolean;
         };
         /** @description The listing of a tree. */
         GetTreeResponse: {
@@ -7494,6 +7696,8 @@ export interface components {
             bytes: number;
             /** @description The step or task that first produced it. Empty if a client uploaded it. */
             made_by?: string;
+            /** @description Set instead of `entries` for a gathered folder of over 10,000 paths or 100 GiB. Read each part as a tree of its own. */
+            parts: components["schemas"]["TreePart"][];
         };
         /** @description Reads the listing of a tree as a worker, which may read only the trees of a task that it holds. */
         GetTaskTreeRequest: {
@@ -7509,6 +7713,8 @@ export interface components {
              * @description The attempt that the worker holds.
              */
             attempt?: number;
+            /** @description The caller reads `parts`. Without this, a folder that has parts is refused. */
+            accepts_parts?: boolean;
         };
         /** @description Downloads a piece of a tree. */
         GetPieceRequest: {
@@ -7853,6 +8059,8 @@ export interface components {
             version?: string;
             /** @description The task types whose handlers need journal level 21. Refused until all members run release 1.2.0 or later. */
             workflows?: components["schemas"]["WorkflowType"][];
+            /** @description Up to 64 features that it implements, such as "output_globs". It gets no task that needs another one. */
+            features?: string[];
             /**
              * Format: uint64
              * @description A random number for each process. It tells a reconnect from a restart. By default the node picks one.
@@ -8178,6 +8386,8 @@ export interface components {
             journal?: components["schemas"]["JournalNote"];
             /** @description With the last report of an attempt: what its process has used. */
             usage?: components["schemas"]["ResourceUsage"];
+            /** @description The hash of the source of the worker's function. If the task has `cache.source_hash`, set it in every `completed`, `record`, `suspended` and `restarted` report. Otherwise the result is not stored in the cache. */
+            source_hash?: string;
         };
         /** @description A worker's reports on its tasks. */
         SessionReports: {
@@ -8415,6 +8625,8 @@ export type StepPlacement = components['schemas']['StepPlacement'];
 export type SubPlan = components['schemas']['SubPlan'];
 export type PlanStepSpec = components['schemas']['PlanStepSpec'];
 export type PlanParameterType = components['schemas']['PlanParameterType'];
+export type ParameterColumnType = components['schemas']['ParameterColumnType'];
+export type ParameterColumn = components['schemas']['ParameterColumn'];
 export type PlanParameter = components['schemas']['PlanParameter'];
 export type NamedPlan = components['schemas']['NamedPlan'];
 export type PlanDocument = components['schemas']['PlanDocument'];
@@ -8423,6 +8635,7 @@ export type WarningCodeKind = components['schemas']['WarningCodeKind'];
 export type WarningCode = components['schemas']['WarningCode'];
 export type CreatePlanResponse = components['schemas']['CreatePlanResponse'];
 export type GetPlanStatusRequest = components['schemas']['GetPlanStatusRequest'];
+export type LargeArgument = components['schemas']['LargeArgument'];
 export type PlanSpec = components['schemas']['PlanSpec'];
 export type PlanState = components['schemas']['PlanState'];
 export type SignatureCount = components['schemas']['SignatureCount'];
@@ -8440,8 +8653,14 @@ export type CheckDependenciesRequest = components['schemas']['CheckDependenciesR
 export type CheckDependenciesResponse = components['schemas']['CheckDependenciesResponse'];
 export type AnswerStepRequest = components['schemas']['AnswerStepRequest'];
 export type AnswerStepResponse = components['schemas']['AnswerStepResponse'];
+export type TreeEntryKind = components['schemas']['TreeEntryKind'];
+export type TreeEntry = components['schemas']['TreeEntry'];
+export type TreePart = components['schemas']['TreePart'];
+export type TreeListing = components['schemas']['TreeListing'];
 export type RerunPlanRequest = components['schemas']['RerunPlanRequest'];
 export type RerunStepAction = components['schemas']['RerunStepAction'];
+export type StepForecastOutcome = components['schemas']['StepForecastOutcome'];
+export type StepForecast = components['schemas']['StepForecast'];
 export type RerunStep = components['schemas']['RerunStep'];
 export type RerunPlanResponse = components['schemas']['RerunPlanResponse'];
 export type ControlPlanAction = components['schemas']['ControlPlanAction'];
@@ -8473,6 +8692,7 @@ export type TriggerScheduleResponse = components['schemas']['TriggerScheduleResp
 export type IncludedFile = components['schemas']['IncludedFile'];
 export type PlanFile = components['schemas']['PlanFile'];
 export type SubmitPlanFileRequest = components['schemas']['SubmitPlanFileRequest'];
+export type CacheForecast = components['schemas']['CacheForecast'];
 export type SubmitPlanFileResponse = components['schemas']['SubmitPlanFileResponse'];
 export type DefinePlanRequest = components['schemas']['DefinePlanRequest'];
 export type Definition = components['schemas']['Definition'];
@@ -8545,8 +8765,6 @@ export type WantPiecesRequest = components['schemas']['WantPiecesRequest'];
 export type WantPiecesResponse = components['schemas']['WantPiecesResponse'];
 export type PutPieceRequest = components['schemas']['PutPieceRequest'];
 export type PutPieceResponse = components['schemas']['PutPieceResponse'];
-export type TreeEntryKind = components['schemas']['TreeEntryKind'];
-export type TreeEntry = components['schemas']['TreeEntry'];
 export type AddTreeRequest = components['schemas']['AddTreeRequest'];
 export type AddTreeResponse = components['schemas']['AddTreeResponse'];
 export type GetTreeRequest = components['schemas']['GetTreeRequest'];
@@ -10580,6 +10798,8 @@ export interface operations {
                 with_graph?: boolean;
                 /** @description Adds to the columns when and where the items of arrays ran, for up to 20,000 items. */
                 with_items?: boolean;
+                /** @description Includes the declared parameters, and the values of large ones in the plan's arguments. */
+                with_parameters?: boolean;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
                 /** @description How long to wait (long polling), such as 10s; at most 10m */
@@ -11123,7 +11343,7 @@ export interface operations {
             path?: never;
             cookie?: never;
         };
-        requestBody: {
+        requestBody?: {
             content: {
                 "application/json": components["schemas"]["SubmitPlanFileRequest"];
             };
@@ -12015,6 +12235,8 @@ export interface operations {
     GetTree: {
         parameters: {
             query?: {
+                /** @description The caller reads `parts`. Without this, a folder that has parts is refused. */
+                accepts_parts?: boolean;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
@@ -12052,6 +12274,8 @@ export interface operations {
             query?: {
                 /** @description The attempt that the worker holds. */
                 attempt?: number;
+                /** @description The caller reads `parts`. Without this, a folder that has parts is refused. */
+                accepts_parts?: boolean;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };

@@ -37,10 +37,13 @@ export class Reporter {
     readonly name: string,
     readonly outbox: Outbox,
     readonly onLost: () => void,
+    /** The hash of the handler, if the node wants it. */
+    readonly sourceHash?: string,
   ) {}
 
   put(kind: Report["kind"], body: Body, onAnswer: (answer: Answer) => void = (answer) => this.#check(answer)): Report {
-    const report = { owner: this.name, kind, text: this.#text(body), onAnswer };
+    const text = this.#text(this.sourceHash ? { ...body, source_hash: this.sourceHash } : body);
+    const report = { owner: this.name, kind, text, onAnswer };
     this.outbox.put(report);
     return report;
   }

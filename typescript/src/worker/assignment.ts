@@ -1,6 +1,8 @@
 // The parts of an assignment that a handler starts from.
 import { checkStdout, withValues } from "../base/markers.js";
+import type { TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
+import { sourceHashOf } from "../client/cache.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 
@@ -46,6 +48,11 @@ export async function readInputs(connection: Connection, taskId: string, attempt
     query = { ...query, first: page.next, first_item: page.next_item };
   } while (query.first || query.first_item);
   return inputs;
+}
+
+/** The hash of the worker's own handler, if the node compares it with the step's. A handler declares no version. */
+export function sourceHashFor(spec: Api.TaskSpec, task: TaskRef): string | undefined {
+  return spec.cache?.source_hash && !spec.cache.version ? sourceHashOf(task) : undefined;
 }
 
 /** The payload, with values in place of its markers. */

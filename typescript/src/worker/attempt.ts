@@ -21,7 +21,7 @@ import type { Query } from "../http/connection.js";
 import type { Answer } from "../reports/advice.js";
 import { type Failure, failureOf, finalFailure, TaskError } from "../reports/failures.js";
 import { type Body, Reporter } from "../reports/reporter.js";
-import { completeAssignment, inputOf, isIncomplete, readJournal } from "./assignment.js";
+import { completeAssignment, inputOf, isIncomplete, readJournal, sourceHashFor } from "./assignment.js";
 import { describe, messageOf } from "./failure_log.js";
 import { Folder, withoutData } from "./folder.js";
 import type { Around, Services } from "./services.js";
@@ -75,7 +75,7 @@ export class Attempt implements Link {
   ) {
     this.spec = assignment.spec;
     this.#attemptsLeft = assignment.attempts_left;
-    this.reporter = new Reporter(name, services.outbox, () => this.stop("canceled"));
+    this.reporter = new Reporter(name, services.outbox, () => this.stop("canceled"), sourceHashFor(this.spec, task));
   }
 
   /** Until the run timeout; negative after it. */

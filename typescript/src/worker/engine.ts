@@ -292,7 +292,8 @@ export class Engine implements Services {
   async #run(attempt: Attempt): Promise<void> {
     this.#begun.push(attempt);
     this.#startTimer ??= setTimeout(() => this.#reportStarts(), START_MS);
-    this.#end(attempt, await (attempt.assignment.grant ? this.#shares.execute(attempt) : attempt.execute()));
+    const hasRequest = attempt.assignment.grant || attempt.spec.resources || attempt.spec.resource_variants;
+    this.#end(attempt, await (hasRequest ? this.#shares.execute(attempt) : attempt.execute()));
   }
 
   #reportStarts(): void {

@@ -14,18 +14,18 @@ const UNITS: Record<string, number> = {
   MB: 1e6,
   GB: 1e9,
   TB: 1e12,
-  KiB: 2 ** 10,
-  MiB: 2 ** 20,
-  GiB: 2 ** 30,
-  TiB: 2 ** 40,
+  ...Object.fromEntries(
+    [..."KMGT"].flatMap((letter, index) => ["", "i", "iB"].map((end) => [letter + end, 1024 ** (index + 1)])),
+  ),
 };
 
 /** In ten-thousandths. Undefined for a list of items. */
-function amountOf(text = ""): bigint | undefined {
+export function amountOf(text = ""): bigint | undefined {
   const [, number, unit = ""] = /^ *(\d+(?:\.\d*)?) *(\w*) *$/.exec(text) ?? [];
   if (!number) return undefined;
   const [whole = "", decimals = ""] = number.split(".");
-  return BigInt(whole + decimals.padEnd(4, "0")) * BigInt(UNITS[unit] ?? 0);
+  const amount = BigInt(whole + decimals.padEnd(4, "0"));
+  return unit === "m" ? amount / 1000n : amount * BigInt(UNITS[unit] ?? 0);
 }
 
 /** The amounts by `POOL`, or by `POOL ITEM` for an indexed pool. */
@@ -42,15 +42,29 @@ function partsOf(shares: readonly Api.ResourceShare[]): [string, bigint][] {
 export class HeldShares {
   readonly #sizes: Map<string, bigint | undefined>;
   readonly #used = new Map<string, bigint>();
+  readonly #warned = new Set<string>();
 
   /** `pools`: as the worker offers them. */
   constructor(pools: Record<string, string> = {}) {
     this.#sizes = new Map(Object.entries(pools).map(([name, text]) => [name, amountOf(text)]));
   }
 
+  #warnOfUnenforced({ assignment, spec, services }: Attempt): void {
+    const isGranted = (name: string) => assignment.grant?.shares?.some((share) => share.name === name);
+    const warnOnce = (what: string) => {
+      if (this.#warned.has(what)) return;
+      this.#warned.add(what);
+      services.connection.logger.warn(`the worker cannot ${what}: its tasks share one process`);
+    };
+    if (isGranted("memory")) warnOnce("enforce memory requests");
+    const namesGpus = [spec, ...(spec.resource_variants ?? [])].some(({ resources = {} }) => "gpus" in resources);
+    if (namesGpus && !isGranted("gpus")) warnOnce("hide GPUs from tasks with gpus: 0");
+  }
+
   /** Executes the attempt once no other is in its way, and returns the report of its end. */
   async execute(attempt: Attempt): Promise<Body> {
     const parts = partsOf(attempt.assignment.grant?.shares ?? []);
+    this.#warnOfUnenforced(attempt);
     for (const givesUpAt = performance.now() + PATIENCE_MS; !this.#hasRoom(parts); await sleep(POLL_MS)) {
       if (attempt.stopReason) return attempt.stoppedReport();
       if (performance.now() > givesUpAt) {

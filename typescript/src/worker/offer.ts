@@ -45,6 +45,7 @@ export class Offer {
     if (isUnknown && error.field === "supports_files" && spec.supports_files) {
       return { ...spec, supports_files: undefined };
     }
+    if (isUnknown && error.field === "features" && spec.features) return { ...spec, features: undefined };
     // A node names the first field that it does not know, and `journal_level` precedes the other two.
     if (isUnknown && error.field === "journal_level" && spec.journal_level) {
       return { ...withoutWorkflows(spec), journal_level: undefined };

@@ -142,6 +142,7 @@ export class Worker implements AsyncDisposable {
         resources: resources && amountTexts(resources),
         grace_ms: milliseconds(grace, "grace"),
         supports_files: true,
+        features: ["folder_parts", "output_globs"],
         incarnation: randomInt(1, 2 ** 48),
         journal_level: JOURNAL_LEVEL,
         version: checkVersion(version),

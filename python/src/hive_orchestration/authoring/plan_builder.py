@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Union
+from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Union
 
 from ..client import Client, get_client
 from ..client.plan_document import Document, PlanLike, plan_document
@@ -18,10 +18,13 @@ from ..values.step_refs import (
     arrays_in,
     check_plain_payload,
     expression_of,
+    select_earlier_items,
+    source_names,
     steps_in,
     with_markers,
     without_templates,
 )
+from .need_sources import digest_of, with_need_sources
 from .tasks import TaskFunction
 
 __all__ = ["PlanBuilder", "StepRef"]
@@ -39,26 +42,36 @@ class PlanBuilder:
     """
 
     def __init__(
-        self, name: str = "", *, failure_policy: str = "fail_fast", deadline: float = 0.0, **document: Any
+        self,
+        name: str = "",
+        *,
+        failure_policy: str = "fail_fast",
+        deadline: float = 0.0,
+        strict: bool = False,
+        **document: Any,
     ) -> None:
         """``failure_policy``: ``fail_fast``, or ``continue``, with which only what needs a failed step is skipped.
         ``deadline``: seconds from the submission to the end; 0: none. ``document``: further fields as the API has
         them: ``parameters``, ``arguments``, ``targets``, ``result``, ``max_parallel``, ``finally_timeout_ms``,
-        ``description``, ``labels``, ``outputs``."""
+        ``description``, ``labels``, ``outputs``. ``strict``: shell code stops at its first failing command, values in
+        it are literal, and warnings about wrong results are errors."""
         self._head: Dict[str, Any] = {
             "name": name,
             "failure_policy": failure_policy,
             "deadline_ms": milliseconds(deadline, "deadline"),
+            **({"is_strict": True} if strict else {}),
             **document,
         }
         self._steps: List[Dict[str, Any]] = []
         self._names: Dict[str, int] = {}
         self._codecs: Dict[str, Codec] = {}
         self._modules: Dict[str, Union[str, StepModules]] = {}
+        self._sources: Dict[str, str] = {}
+        self._sorted_payloads: Dict[str, Any] = {}  # kept apart, because journals have digests of those in _steps
 
     def __setstate__(self, state: Dict[str, Any]) -> None:
-        """A pickle of release 1.1.0 has no modules."""
-        vars(self).update({"_modules": {}, **state})
+        """A pickle of release 1.1.0 lacks the newer attributes."""
+        vars(self).update({"_modules": {}, "_sources": {}, "_sorted_payloads": {}, **state})
 
     def step(
         self,
@@ -70,7 +83,7 @@ class PlanBuilder:
         **options: Any,
     ) -> StepRef:
         """Adds a step. ``needs``: what must complete before it. ``options``: as for ``create_task``; ``items`` can also
-        be a step, or a part of its result, which is then needed.
+        be a step, or a part of its result, which is then needed. ``items_of`` takes the items of earlier arrays.
 
         The payload is sent as it is: a step in it gives its name, with a warning. :meth:`call` passes results."""
         if name in self._names:
@@ -81,17 +94,20 @@ class PlanBuilder:
             options["items"] = _with_expressions(options["items"], needed)
         self._names[name] = 1
         self._steps.append({"name": name, "task_type": task_type, "payload": payload, "needs": needed, **options})
-        return StepRef(name) if options.get("items") is None else ArrayRef(name)
+        return StepRef(name) if options.get("items") is None and not options.get("items_of") else ArrayRef(name)
 
     def call(self, function: TaskFunction[Any, Any, Any], /, *args: Any, **kwargs: Any) -> StepRef:
         """Adds a call as a step, named by the function. A step among the arguments, also within dicts and lists, stands
-        for its result, and is needed. ``step[0]`` and ``step["key"]`` stand for parts of it.
+        for its result, and is needed. ``step[0]`` and ``step["key"]`` stand for parts of it. An array in the option
+        ``items_of`` stands for the result of its matching item.
 
         ``needs=`` names more steps to wait for. If the function itself takes ``needs``, pass them to ``with_options``.
         """
         needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
         payload, options = function.parts_of(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)
+        if items_of := source_names(options.get("items_of")):
+            select_earlier_items(payload, items_of)
         if options.get("items") is not None:
             self._check_arrays(with_markers(options["items"]), "items")
             if not options.get("has_templates") and function.signature.item_parameter(args, kwargs, function.options):
@@ -103,6 +119,9 @@ class PlanBuilder:
         name = first_name if count == 1 else f"{first_name}-{count}"
         step = self.step(name, function.task_type, payload, needs=dict.fromkeys(needs), **options)
         self._names[first_name] = count
+        self._sorted_payloads[name] = function.signature.sorted_payload(payload, args, kwargs)
+        if not options.get("cache"):
+            self._sources[name] = function._source.hash()
         if function.type_module:
             self._modules[name] = function.type_module
         if function.signature.result_codec is not None:
@@ -131,8 +150,10 @@ class PlanBuilder:
         else:
             sub_plan = {"document": plan.document() if isinstance(plan, PlanBuilder) else plan_document(plan)}
         needed = _names_of(needs)
-        payload = _with_templates(dict(params or {}), needed)
+        payload = _with_templates(dict(params or {}), needed, source_names(options.get("items_of")))
         step = self.step(name, "", payload, needs=needed, **{"has_templates": True, **options, "sub_plan": sub_plan})
+        if isinstance(plan, PlanBuilder):
+            self._sources[name] = digest_of(plan._sources.values())
         if isinstance(plan, PlanBuilder) and plan._modules:
             self._modules[name] = dict(plan._modules)
         return step
@@ -167,10 +188,11 @@ class PlanBuilder:
 
     def document(self) -> Document:
         """The plan as the node takes it."""
-        return plan_document({**self._head, "steps": self._steps})
+        steps = [{**step, "payload": self._sorted_payloads.get(step["name"], step["payload"])} for step in self._steps]
+        return with_need_sources(plan_document({**self._head, "steps": steps}), self._sources)
 
     def _document_with_modules(self) -> Document:
-        """:meth:`document` has no modules, so that every release takes it, however the program sends it."""
+        """:meth:`document` has no modules, because older nodes refuse them and a program may send it by itself."""
         return with_step_modules(self.document(), self._modules)
 
     def submit(self, parent_task_id: str = "", client: Optional[Client] = None) -> PlanCreated:
@@ -192,22 +214,22 @@ def _as_data(items: Any) -> Any:
     return without_templates(items) if isinstance(items, (list, tuple)) else items
 
 
-def _with_templates(value: Any, needs: List[str]) -> Any:
+def _with_templates(value: Any, needs: List[str], items_of: Sequence[str]) -> Any:
     """A JSON value with templates in place of steps, which are added to ``needs``."""
     if isinstance(value, Mapping):
-        return {name: _with_templates(one, needs) for name, one in value.items()}
+        return {name: _with_templates(one, needs, items_of) for name, one in value.items()}
     if isinstance(value, (list, tuple)):
-        return [_with_templates(one, needs) for one in value]
-    return _with_expressions(value, needs)
+        return [_with_templates(one, needs, items_of) for one in value]
+    return _with_expressions(value, needs, items_of)
 
 
-def _with_expressions(items: Any, needs: List[str]) -> Any:
+def _with_expressions(items: Any, needs: List[str], items_of: Sequence[str] = ()) -> Any:
     """The items of an array, with templates in place of steps, which are added to ``needs``."""
     if isinstance(items, Mapping):
         return {name: _with_expressions(values, needs) for name, values in items.items()}
     if isinstance(items, (StepRef, StepResult)):
         needs += [] if items.name in needs else [items.name]
-        return expression_of(items)
+        return expression_of(items, items_of)
     if isinstance(items, (list, tuple)) and any(steps_in(with_markers(items))):
         raise InvalidArgumentError(
             "cannot contain steps", field="items", next_step="pass one step that returns the whole list"

@@ -19,6 +19,7 @@ from ..context import Context
 from ..errors import InvalidArgumentError
 from ..values.codec import Codec
 from ..values.hints import Hints, signature_of, text_of_annotation
+from ..values.set_order import with_sorted_sets
 from ..values.step_refs import ITEM, check_stdout, with_values
 from ..values.step_refs import RESULT_OF as RESULT_OF  # noqa: PLC0414
 from ..values.value_types import is_union
@@ -80,6 +81,15 @@ class Signature:
             fields = {name: self.encode(name, value, is_step=is_step) for name, value in fields.items()}
         return fields.get(_WHOLE) if self.is_whole else fields
 
+    def sorted_payload(self, payload: Any, args: Tuple[Any, ...], kwargs: Mapping[str, Any]) -> Any:
+        """The payload of this call with its sets sorted."""
+        if not self._codecs:
+            return payload
+        fields = self._fields_of(self._signature.bind_partial(*args, **kwargs).arguments)
+        if self.is_whole:
+            return with_sorted_sets(payload, fields.get(_WHOLE))
+        return {name: with_sorted_sets(plain, fields.get(name)) for name, plain in payload.items()}
+
     def item_parameter(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> str:
         """The parameter that gets the item of an array with these ``options``; empty if none does.
 
@@ -89,7 +99,7 @@ class Signature:
         left_out = self._names.difference(self._signature.bind_partial(*args, **kwargs).arguments)
         if missing := left_out & self._required:
             return min(missing) if len(missing) == 1 else ""
-        if not left_out or self._reads_item or _has_item_template(args, kwargs, options):
+        if not left_out or self._reads_item or options.get("items_of") or _has_item_template(args, kwargs, options):
             return ""
         if left_out not in self._warned:
             self._warned.add(left_out)

@@ -34,7 +34,9 @@ from ..errors import InvalidArgumentError
 from ..messages.entries import check_name
 from ..messages.specs import Spec
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
+from ..values.set_order import with_sorted_sets
 from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
+from .function_source import FunctionSource
 from .signatures import ITEM_MARKER, Signature
 from .task_options import UnknownOptionError, split_options
 
@@ -66,6 +68,7 @@ class TaskFunction(Generic[P, Returned, Result]):
     def __init__(self, function: Callable[..., Any], task_type: str = "", **options: Any) -> None:
         functools.update_wrapper(self, function)
         self.function = function
+        self._source = FunctionSource(function, options.get("cache"))
         self.task_type = task_type or function.__name__
         self.is_default_type = not task_type
         self.type_module = "" if task_type else _module_of(function)
@@ -170,11 +173,15 @@ class TaskFunction(Generic[P, Returned, Result]):
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
         options, items = self.options, self.options.get("items")
-        name = "" if items is None else self.signature.item_parameter(args, kwargs, options)
+        if is_step and options.get("cache"):
+            options = {**options, "cache": self._source.cache_option(options["cache"], self.task_type) or True}
+        is_array = items is not None or options.get("items_of")
+        name = self.signature.item_parameter(args, kwargs, options) if is_array else ""
         if name:
             kwargs = {**kwargs, name: ITEM_MARKER}
             if isinstance(items, Collection) and not isinstance(items, (str, range, Mapping)):
-                options = {**options, "items": [self.signature.encode(name, item) for item in items]}
+                encoded = [self.signature.encode(name, item) for item in items]
+                options = {**options, "items": with_sorted_sets(encoded, list(items)) if is_step else encoded}
         return self.signature.payload_of(args, kwargs, is_step=is_step), options
 
     def __reduce__(self) -> Union[str, Tuple[Any, ...]]:
@@ -208,6 +215,8 @@ def _unpickled(
 ) -> TaskFunction[Any, Any, Any]:
     function = source.function if isinstance(source, TaskFunction) else source
     made: TaskFunction[Any, Any, Any] = TaskFunction(function, task_type, **options)
+    if isinstance(source, TaskFunction):
+        made._source = source._source  # a version from with_options is not the declared one
     return made.with_options(client=client_at(urls)) if urls else made
 
 

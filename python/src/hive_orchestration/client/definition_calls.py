@@ -5,12 +5,14 @@ from __future__ import annotations
 import codecs
 import os
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Optional, Union, cast
 
 from ..context.tracing import traced
 from ..errors import InvalidArgumentError
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, once, text_of, texts_of
+from ..messages.forecasts import FORECAST_SECONDS, CacheForecast
 from ..messages.records import Items
 from ..messages.specs import unique_key
 from ..transport.calls import Calls
@@ -69,6 +71,31 @@ class DefinitionCalls(Calls):
             change("POST", "/plan_files", body, is_repeatable=True),
             lambda answer: PlanChecked({key: answer[key] for key in ("step_count", "warnings", "document")}),
         )
+
+    def forecast_plan(
+        self,
+        plan: Union[FilePath, PlanLike, PlanSource],
+        params: Optional[Mapping[str, Any]] = None,
+        *,
+        text: Optional[str] = None,
+        includes: Includes = (),
+        targets: Sequence[str] = (),
+        no_cache: Union[bool, Sequence[str]] = False,
+    ) -> CacheForecast:
+        """Says which steps would hit the cache if the plan were submitted now. Starts nothing.
+
+        ``plan`` is as in :meth:`define_plan`, and the options are those of :meth:`submit_plan_file`.
+        """
+        choices = {**_arguments(params), **_no_cache(no_cache)}
+        if targets:
+            choices["targets"] = [targets] if isinstance(targets, str) else list(targets)
+        body: dict[str, Any] = {"with_forecast": True, "is_dry_run": True}
+        if isinstance(plan, (str, os.PathLike)):
+            body.update(choices, file=_plan_file(plan, text, includes))
+        else:
+            body["document"] = {**(plan.document() if hasattr(plan, "document") else plan_document(plan)), **choices}
+        request = replace(change("POST", "/plan_files", body, is_repeatable=True), wait=FORECAST_SECONDS)
+        return self.ask(request, lambda answer: CacheForecast.of(answer["forecast"]))
 
     def define_plan(
         self,

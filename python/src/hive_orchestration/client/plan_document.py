@@ -11,6 +11,7 @@ from typing import Any, Dict, List, Mapping, Protocol, Sequence, Tuple, Union
 
 from ..errors import InvalidArgumentError
 from ..messages import planner_document as planner
+from ..values.step_refs import source_names
 from .task_calls import TASK_OPTIONS, task_spec
 
 PlanLike = Union[Mapping[str, Any], Sequence[Any]]
@@ -101,6 +102,7 @@ def _step(step: Mapping[str, Any], path: str) -> Dict[str, Any]:
     if "sub_plan" in step and "task" not in step and not _first(step, _TYPES):
         task = {key: value for key, value in task.items() if key != "type"}
     needs = _needs(_first(step, _NEEDS), path)
+    needs += [source for source in source_names(step.get("items_of")) if source not in needs]
     if "same_worker_as" in rules:
         placement = _same_worker(rules.pop("same_worker_as"), path)
         rules["placement"] = {**rules.get("placement", {}), **placement}
@@ -130,6 +132,10 @@ def _task(step: Mapping[str, Any], path: str) -> Mapping[str, Any]:
         failure.field = f"{path}.{failure.field}"
         raise
     del spec["idempotency_key"]  # the plan has one
+    if step.get("has_templates"):
+        for output in spec.get("outputs", ()):
+            if "${{" in str(output.get("path")):
+                output["path_template"] = output.pop("path")
     return spec
 
 

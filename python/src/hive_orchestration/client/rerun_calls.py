@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any, Optional, Union
 
 from ..messages.exchange import change, in_path
+from ..messages.forecasts import FORECAST_SECONDS, StepForecast
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Record
 from ..messages.specs import unique_key
@@ -21,6 +23,14 @@ class RerunStep(Record):
     action: str
     """``reuse``, ``run`` or ``leave_out``."""
     reason: str
+    forecast: Optional[StepForecast]
+    """In a dry run, for a step with a cache and the action ``run``: whether it would hit."""
+
+    @classmethod
+    def of(cls, answer: Mapping[str, Any]) -> RerunStep:
+        """The record for the node's JSON."""
+        forecast = StepForecast.of(answer["forecast"]) if answer.get("forecast") else None
+        return cls(name=answer["name"], action=answer["action"], reason=answer.get("reason", ""), forecast=forecast)
 
 
 class PlanRerun(Record):
@@ -32,6 +42,10 @@ class PlanRerun(Record):
     """The first 10,000 steps."""
     reused_count: int
     run_count: int
+    cached_count: int
+    """In a dry run: the steps of ``run_count`` that would hit the cache."""
+    unknown_count: int
+    """In a dry run: the steps of ``run_count`` whose cache key is not known yet."""
     left_out_count: int
     is_replay: bool
 
@@ -41,12 +55,11 @@ class PlanRerun(Record):
         log_warnings(f"plan {answer.get('plan_id') or '(dry run)'}", answer)
         return cls(
             plan_id=Id(answer.get("plan_id") or ""),
-            steps=[
-                RerunStep(name=step["name"], action=step["action"], reason=step.get("reason", ""))
-                for step in answer.get("steps", [])
-            ],
+            steps=[RerunStep.of(step) for step in answer.get("steps", [])],
             reused_count=answer.get("reused_count", 0),
             run_count=answer.get("run_count", 0),
+            cached_count=answer.get("cached_count", 0),
+            unknown_count=answer.get("unknown_count", 0),
             left_out_count=answer.get("left_out_count", 0),
             is_replay=answer.get("is_replay", False),
         )
@@ -66,6 +79,7 @@ class RerunCalls(Calls):
         arguments: Optional[Mapping[str, Any]] = None,
         plan: Optional[PlanLike] = None,
         dry_run: bool = False,
+        keep_approvals: bool = False,
         idempotency_key: str = "",
     ) -> PlanRerun:
         """Starts a new plan that reuses the results of one that has ended.
@@ -73,6 +87,9 @@ class RerunCalls(Calls):
         Choose one of: ``from_steps``, which run with all steps behind them; ``only_steps``, which run alone with their
         earlier inputs; ``failed``; and ``all_steps``. ``arguments`` changes parameters, and ``plan`` replaces the
         document. The steps that these affect run too. ``dry_run`` only reports what would happen.
+
+        An approval is asked again if anything that it guards has changed. ``keep_approvals`` keeps the earlier answers;
+        the caller must be allowed to give them.
         """
         body: dict[str, Any] = {
             "from_steps": _step_names(from_steps),
@@ -82,12 +99,15 @@ class RerunCalls(Calls):
             "dry_run": dry_run,
             "idempotency_key": idempotency_key or unique_key(),
         }
+        if keep_approvals:
+            body["keep_approvals"] = True
         if arguments:
             body["arguments"] = dict(arguments)
         if plan is not None:
             body["document"] = plan_document(plan)
         path = f"/plans/{in_path(plan_id, 'plan_id')}/reruns"
-        return self.ask(change("POST", path, body, is_repeatable=True), PlanRerun.of)
+        request = change("POST", path, body, is_repeatable=True)
+        return self.ask(replace(request, wait=FORECAST_SECONDS) if dry_run else request, PlanRerun.of)
 
 
 def _step_names(steps: Union[str, Iterable[str]]) -> list[str]:

@@ -72,6 +72,7 @@ class TaskCalls(Calls):
         workflow: Any = None,
         current_phase: str = "",
         max_retries: Optional[int] = None,
+        name_by: str = "",
     ) -> Id:
         """Creates a task and returns its id once it is on disk.
 
@@ -98,7 +99,7 @@ class TaskCalls(Calls):
         With ``items`` it is an array, which runs once for each: a list, a ``range``, or a dict of lists, whose
         combinations are the items; ``ctx.item`` is the one at hand. At most ``max_parallel`` run at a time. Once more
         than ``max_failures`` have failed, a number or a text such as ``"5%"``, nothing more is started. ``exclude``
-        removes combinations, and ``include`` adds items.
+        removes combinations, and ``include`` adds items. ``name_by`` names the items by a field, or by a template.
 
         ``description`` is free text. ``stage`` and ``annotations`` can be changed later, with :meth:`annotate_task`.
         The platform's ``tags``, ``workflow`` and ``current_phase`` become annotations, and its ``max_retries`` is one
@@ -334,7 +335,7 @@ class TaskCalls(Calls):
 
 _DEFAULTS = [(one.name, one.default) for one in inspect.signature(TaskCalls.create_task).parameters.values()][3:]
 
-TASK_OPTIONS = frozenset((*dict(_DEFAULTS), "files", "outputs", "cache"))
+TASK_OPTIONS = frozenset((*dict(_DEFAULTS), "files", "outputs", "cache", "items_of"))
 """The keywords of :meth:`TaskCalls.create_task`, and those that only task functions and steps use."""
 
 _MAP_OPTIONS = frozenset(("labels", "worker_selector", "prefer"))

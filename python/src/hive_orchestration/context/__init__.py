@@ -212,6 +212,10 @@ class Context(DurableCalls):
         files = self.attempt_files()
         return files.folder if files else Path.cwd()
 
+    def _source_hash(self) -> str:
+        """The hash of the running function, if the node wants it in reports."""
+        return ""
+
     def attempt_files(self) -> Optional[AttemptFiles]:
         """For :class:`File`; None without a worker."""
         return None

@@ -10,6 +10,7 @@ from ..authoring.tasks import TaskFunction
 from ..client.definition_calls import definition_call
 from ..client.task_calls import task_spec
 from ..errors import InvalidArgumentError
+from ..messages.source_hashes import without_source_hashes
 from ..messages.type_modules import with_module
 from ..values.codec import Codec
 
@@ -27,7 +28,7 @@ class Child(NamedTuple):
 
 def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_modules: bool = False) -> Child:
     """Raises InvalidArgumentError if ``target`` is no task function, type or plan, and no definition is named.
-    ``has_modules``: the call names the modules of its functions."""
+    ``has_modules``: the call names the modules and source hashes of its functions."""
     is_parameter = isinstance(target, TaskFunction) and target.signature.accepts("detach")
     flags = {"is_detached": True} if not is_parameter and kwargs.pop("detach", False) else {}
     if isinstance(target, TaskFunction):
@@ -44,7 +45,7 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_mo
         arguments = args or [kwargs.get("payload")], _with_items({}, kwargs)
         return Child(target, None, lambda: {**_task(target, *args, **kwargs), **flags}, arguments, bool(flags))
     if isinstance(target, PlanBuilder) and not args and not kwargs:
-        document = target._document_with_modules() if has_modules else target.document()
+        document = target._document_with_modules() if has_modules else without_source_hashes(target.document())
         arguments = [step["payload"] for step in target._steps if step.get("payload") is not None], {}
         return Child(document.get("name") or "plan", None, lambda: {"plan": document, **flags}, arguments, bool(flags))
     if target is None and not args and kwargs.keys() - {"params"} == {"definition"}:

@@ -123,6 +123,7 @@ class Recorder:
     def _report(self, record: Mapping[str, Any], note: Mapping[str, Any] | None = None) -> bytes:
         report = Report("record", record)
         report.journal = note
+        report.source_hash = self._journal.context._source_hash()
         return report.encode(self._name)
 
     def _ask_soon(self, work: Work | None, report: bytes, is_quiet: bool) -> None:

@@ -8,7 +8,7 @@ import inspect
 from collections.abc import Iterator, Sequence
 from typing import Any, Callable, TypeVar, get_args, get_origin
 
-from ..errors import InvalidArgumentError, TaskCanceledError, TaskFailedError
+from ..errors import InvalidArgumentError, TaskCanceledError, TaskFailedError, cache_remedy
 from ..messages.answers import JSON_TYPE, Task, decoded
 from ..messages.entries import COMPLETED, FAILED, SIGNAL, Entry, Key
 from ..messages.records import Id, Record
@@ -115,6 +115,8 @@ def call_outcome(codec: Codec | None, entry: Entry) -> Any:
     status = {"state": state, "reason": reason, "reason_text": fields.get("message", ""), "error": fields.get("error")}
     task = Task.of({"id": child, "spec": {"type": entry.key.name}, "status": status, "items": fields.get("items", {})})
     told = f"{entry.key} ({child or 'refused'}): {task.message or reason}"
+    if not child and (remedy := cache_remedy(told)):
+        told += f"; {remedy}"
     raise standing_for(entry, (TaskCanceledError if state == "canceled" else TaskFailedError)(told, task))
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import json
+import os
 import shutil
 import tempfile
 from collections.abc import Mapping
@@ -15,6 +17,8 @@ from ..errors import HiveError, NotFoundError, PermissionDeniedError
 from ..reports.encoding import Report, to_json
 from ..transport.settings import Settings
 from ..values.references import file_refs_in
+from .globs import find_matches
+from .listing import list_chosen
 from .piece_cache import PieceCache
 from .renewal import Upload, due_in, is_watched, renew, upload_and_watch
 from .transfer import Progress, Transfer
@@ -32,6 +36,7 @@ class AttemptFiles:
         self._spec = spec
         self._settings = settings
         self._uploads: list[Upload] = []
+        self._input_paths: set[Path] = set()
         self.scratch = Path(tempfile.mkdtemp(prefix="hive-task-"))
         self.folder = self.scratch / "work"
         self.folder.mkdir()
@@ -42,6 +47,7 @@ class AttemptFiles:
 
     def stage_inputs(self) -> None:
         """Puts the declared inputs into the folder. Raises TaskError."""
+        staged_at_ns = self.folder.stat().st_mtime_ns
         with self.transfer() as transfer:
             for one in self._spec.get("input_files", ()):
                 if "file" not in one:
@@ -50,6 +56,22 @@ class AttemptFiles:
                     transfer.get(one["file"]["tree"], self.folder / one["path"])
                 except HiveError as failure:
                     raise TaskError(f"input '{one['path']}': {failure}", is_retryable=False) from None
+                self._note_input(self.folder / one["path"], staged_at_ns)
+
+    def _note_input(self, top: Path, time_ns: int) -> None:
+        """Hides its paths from globs, and gives them one time: tools distrust an index that is older than its data."""
+        has_glob = any(output.get("is_glob") for output in self._spec.get("outputs", ()))
+        pending = [top]
+        while pending:
+            path = pending.pop()
+            if has_glob:
+                self._input_paths.add(path)
+            if path.is_symlink():
+                continue
+            if path.is_dir():
+                pending.extend(path.iterdir())
+            with contextlib.suppress(OSError):  # not every file system allows it
+                os.utime(path, ns=(time_ns, time_ns))
 
     def add_to(self, report: Report) -> None:
         """Stores the outputs, and lists them in the attempt's last report, with the files that its result names.
@@ -74,7 +96,7 @@ class AttemptFiles:
             transfer.give_up_after(_LOOKUP_SECONDS)
             for tree in (file["tree"] for file in files if not is_watched(file["tree"])):
                 try:
-                    transfer.entries(tree)
+                    transfer.look_up(tree)
                 except NotFoundError:
                     data.add(tree)
                 except PermissionDeniedError:
@@ -94,18 +116,33 @@ class AttemptFiles:
         stored = []
         with self.transfer() as transfer:
             for output in self._spec.get("outputs", ()):
-                path = self.folder / output["path"]
-                if not (has_completed or output.get("is_always")) or (output.get("is_optional") and not path.exists()):
+                if not (has_completed or output.get("is_always")):
                     continue
                 try:
-                    reference, upload = upload_and_watch(transfer, path)
-                    self._uploads.append(upload)
-                    stored.append({"name": output["name"], "file": file_refs_in(reference)[0]})
+                    if file := self._store_output(transfer, output):
+                        stored.append({"name": output["name"], "file": file})
                 except (HiveError, OSError) as failure:
-                    why = failure if path.exists() else f"the step did not create {output['path']}"
                     if has_completed:
-                        raise TaskError(f"output '{output['name']}': {why}", is_retryable=False) from None
+                        raise TaskError(f"output '{output['name']}': {failure}", is_retryable=False) from None
         return stored
+
+    def _store_output(self, transfer: Transfer, output: Mapping[str, Any]) -> dict[str, Any] | None:
+        """The FileRef, or None if an optional output is missing. Raises HiveError or OSError."""
+        path = output["path"]
+        if output.get("is_glob"):
+            root, matches = find_matches(self.folder, path, self._input_paths)
+            entries = list_chosen(root, matches)
+            missing = "" if entries else f"no file matches {path}"
+        else:
+            root, entries = self.folder / path, None
+            missing = "" if root.exists() else f"the step did not create {path}"
+        if missing and output.get("is_optional"):
+            return None
+        if missing:
+            raise FileNotFoundError(missing)
+        reference, upload = upload_and_watch(transfer, root, entries)
+        self._uploads.append(upload)
+        return file_refs_in(reference)[0]
 
     def close(self) -> None:
         """Removes the folder and the downloads."""

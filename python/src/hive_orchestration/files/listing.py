@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import os
 import stat
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path, PurePath
 from typing import Any
 
@@ -20,10 +20,22 @@ _BYTES_MAX = 100 << 30
 
 def list_local(root: Path) -> list[Entry]:
     """The entries of a file or folder, without their pieces. Raises OSError or InvalidArgumentError."""
-    if root.is_dir():
-        entries = list(itertools.islice(_walk(root, root), _PATHS_MAX + 1))
-    else:
-        entries = [_entry(root, "", root.stat())]
+    return _checked(root, _walk(root, root) if root.is_dir() else [_entry(root, "", root.stat())])
+
+
+def list_chosen(root: Path, paths: Iterable[Path]) -> list[Entry]:
+    """The same for a folder with only these paths below ``root``. A link among them counts as its target."""
+
+    def entries_of(path: Path) -> list[Entry]:
+        name = path.relative_to(root)
+        inner = list_local(path) or [{"path": "", "kind": "folder"}]
+        return [{**entry, "path": (name / entry["path"]).as_posix()} for entry in inner]
+
+    return _checked(root, (entry for path in paths for entry in entries_of(path)))
+
+
+def _checked(root: Path, found: Iterable[Entry]) -> list[Entry]:
+    entries = list(itertools.islice(found, _PATHS_MAX + 1))
     if len(entries) > _PATHS_MAX or sum(entry.get("bytes", 0) for entry in entries) > _BYTES_MAX:
         raise InvalidArgumentError(f"{root} has more than 10000 paths or 100 GiB", field="path")
     check_listing(entries)

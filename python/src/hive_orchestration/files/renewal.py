@@ -61,9 +61,9 @@ def watch(tree: str, upload: Upload | None, checked_at: float = -math.inf) -> No
             _uploads[tree] = upload
 
 
-def upload_and_watch(transfer: Transfer, root: Path) -> tuple[Reference, Upload]:
-    """Uploads a file or folder. It can be renewed for as long as the caller keeps the Upload."""
-    upload = Upload(transfer.urls, root, list_local(root))
+def upload_and_watch(transfer: Transfer, root: Path, entries: list[Entry] | None = None) -> tuple[Reference, Upload]:
+    """Uploads a file or folder, or only its ``entries``. It can be renewed while the caller keeps the Upload."""
+    upload = Upload(transfer.urls, root, list_local(root) if entries is None else entries)
     reference = transfer.put(root, upload.entries)
     watch(reference["$file"], upload, time.monotonic())
     return reference, upload
@@ -102,7 +102,7 @@ def _renew_one(transfer: Transfer, tree: str) -> bool:
         if upload is not None and set(upload.urls) & set(transfer.urls):
             has_uploaded = transfer.put_again(upload.root, upload.entries)
         else:
-            transfer.entries(tree)
+            transfer.look_up(tree)
     except PermissionDeniedError:
         pass  # the caller may pass on a file that it may not read
     except (NotFoundError, InvalidArgumentError, OSError) as failure:

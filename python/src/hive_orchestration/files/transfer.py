@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from ..context import Context, TaskStoppedError
 from ..errors import (
@@ -117,8 +118,20 @@ class Transfer:
             return True
         return False
 
+    def look_up(self, tree: str) -> dict[str, Any]:
+        """The ``entries`` of a tree, or the ``parts`` of a large folder. Each part is a tree with entries."""
+        try:
+            reply = self._read(f"/files/{tree}")
+        except FailedPreconditionError as failure:
+            if failure.field != "accepts_parts":
+                raise
+            reply = self._read(f"/files/{tree}", accepts_parts=True)  # a node of release 1.1.0 refuses this field
+        listing: dict[str, Any] = {"entries": [], "parts": [], **reply.json()}
+        check_listing(listing["entries"])
+        return listing
+
     def entries(self, tree: str) -> list[Entry]:
-        """The listing of a tree."""
+        """The listing of a tree that has no parts."""
         entries: list[Entry] = self._read(f"/files/{tree}").json().get("entries", [])
         check_listing(entries)
         return entries
@@ -127,11 +140,24 @@ class Transfer:
         """Downloads a tree to a path that must not exist, and that appears only when it is whole."""
         if os.path.lexists(destination):
             raise FileExistsError(f"{destination} already exists")
-        entries = self.entries(tree)
+        listing = self.look_up(tree)
         root = destination.with_name(
             f".hive-{hashlib.sha256(os.fsencode(tree + destination.name)).hexdigest()[:16]}.part"
         )
-        (root.parent if is_single_file(entries) else root).mkdir(parents=True, exist_ok=True)
+        (root.parent if is_single_file(listing["entries"]) else root).mkdir(parents=True, exist_ok=True)
+        parts = [part["file"] for part in listing["parts"]]
+        done, total = 0, sum(one.get("bytes", 0) for one in parts or listing["entries"])
+        links = [] if parts else self._unpack(tree, listing["entries"], root, done, total)
+        for part in parts:
+            links += self._unpack(part["tree"], self.entries(part["tree"]), root, done, total)
+            done += part.get("bytes", 0)
+        for link in links:
+            (root / link["path"]).unlink(missing_ok=True)
+            (root / link["path"]).symlink_to(link["target"])
+        root.rename(destination)
+
+    def _unpack(self, tree: str, entries: list[Entry], root: Path, done: int, total: int) -> list[Entry]:
+        """Writes the files and folders, and returns the links. They come last, so that no write goes through one."""
         pieces = []
         for entry in entries:
             path = root / entry.get("path", "")
@@ -139,12 +165,8 @@ class Transfer:
             if entry["kind"] == "file":
                 path.touch(0o777 if entry.get("is_executable") else 0o666)
                 pieces += _pieces_of(path, entry.get("bytes", 0), entry.get("pieces", ()))
-        self._run(lambda piece: self._fetch(tree, piece), pieces, 0, sum(piece.size for piece in pieces))
-        for entry in entries:
-            if entry["kind"] == "link":
-                (root / entry["path"]).unlink(missing_ok=True)
-                (root / entry["path"]).symlink_to(entry["target"])
-        root.rename(destination)
+        self._run(lambda piece: self._fetch(tree, piece), pieces, done, total)
+        return [entry for entry in entries if entry["kind"] == "link"]
 
     def _upload(self, root: Path, entries: list[Entry]) -> Reference:
         for entry in entries:
@@ -219,11 +241,11 @@ class Transfer:
                 moved.result()
                 done += size
 
-    def _read(self, path: str) -> Reply:
+    def _read(self, path: str, **query: bool) -> Reply:
         if self._task is not None:
             with contextlib.suppress(PermissionDeniedError):  # the worker's credentials may be a client's, too
-                return self._send(get(f"/tasks/{self._task.task_id}{path}", {"attempt": self._task.attempt}))
-        return self._send(get(path))
+                return self._send(get(f"/tasks/{self._task.task_id}{path}", {"attempt": self._task.attempt, **query}))
+        return self._send(get(path, query))
 
     def _send(self, request: Request) -> Reply:
         ends_at, pause = time.monotonic() + self._seconds, 0.05

@@ -72,9 +72,11 @@ class Task(Record):
     """Another one after every change: with ``expected_revision`` a change is made only if there was no other."""
     item_counts: Dict[str, int]
     """Of an array: how many items there are (total), and what became of them: waiting, under_way, completed, failed,
-    canceled, skipped. Empty for all other tasks."""
+    canceled, skipped. ``cached`` is a part of completed. Empty for all other tasks."""
     item: Any
     """Of an item: its value."""
+    item_name: str
+    """The name of an item, if its array has ``name_by``."""
     array_id: str
     """Of an item: its array."""
     error: Dict[str, Any]
@@ -121,6 +123,7 @@ class Task(Record):
             revision=answer.get("revision", ""),
             item_counts=answer.get("items", {}),
             item=answer.get("item"),
+            item_name=answer.get("item_name", ""),
             array_id=answer.get("array_task_id", ""),
             error=status.get("error") or {},
             version=status.get("run", {}).get("version", ""),

@@ -12,7 +12,7 @@ from ..base.forks import renew_in_children
 from ..errors import InvalidArgumentError
 from ..resources import request_fields
 from ..values.references import Referable, file_refs_in, input_files, output_specs
-from ..values.step_refs import StepRef, StepResult
+from ..values.step_refs import StepRef, StepResult, source_names
 from .exchange import milliseconds
 from .platform_fields import FIRST_PHASE, annotations_of
 
@@ -98,11 +98,18 @@ def _put_scheduling(spec: Spec, take: _Take) -> None:
 def _put_array(spec: Spec, take: _Take) -> None:
     items, max_parallel, max_failures = take("items", None), take("max_parallel", 0), take("max_failures", None)
     exclude, include = take("exclude", None), take("include", None)
-    if items is not None:
-        spec["fan_out"] = _fan_out(items, max_parallel, max_failures)
+    name_by, items_of = take("name_by", ""), source_names(take("items_of", None))
+    if items is not None and items_of:
+        raise InvalidArgumentError("cannot be combined with items", field="items_of")
+    if items is not None or items_of:
+        spec["fan_out"] = _fan_out(items, items_of, max_parallel, max_failures)
+        if name_by:
+            spec["fan_out"]["name_by"] = name_by
         for name, listed in (("exclude", exclude), ("include", include)):
             if listed is not None:
                 spec["fan_out"][name] = [listed] if isinstance(listed, Mapping) else listed
+    elif name_by:
+        raise InvalidArgumentError("only applies to arrays", field="name_by", next_step="also pass items")
     elif max_parallel or max_failures is not None or exclude is not None or include is not None:
         name = "exclude" if exclude is not None else "include" if include is not None else "max_parallel"
         raise InvalidArgumentError("only applies to arrays", field=name, next_step="also pass items")
@@ -115,7 +122,7 @@ _CONVERTERS = {
         (_put_retry, "max_attempts max_retries backoff backoff_multiplier backoff_max backoff_jitter"),
         (_put_times, "start_at delay run_timeout total_timeout queue_timeout"),
         (_put_scheduling, "required_capabilities resources limits fair_key fair_weight unique"),
-        (_put_array, "items max_parallel max_failures exclude include"),
+        (_put_array, "items items_of name_by max_parallel max_failures exclude include"),
     )
     for name in names.split()
 }
@@ -134,6 +141,8 @@ def _put_files(spec: Spec, files: Any, outputs: Any, cache: Any) -> None:
         policy = spec["cache"] = {} if cache is True else dict(cache)
         if "ttl" in policy:
             policy["ttl_ms"] = milliseconds(policy.pop("ttl"), "cache.ttl")
+        if vary := policy.pop("vary", None):
+            policy["vary"] = _names(vary, "cache.vary")
 
 
 def _annotations(given: Optional[Mapping[str, Any]], tags: Any, workflow: Any, phase: str) -> Dict[str, str]:
@@ -197,7 +206,9 @@ def _limit_use(limit: Union[str, Mapping[str, Any]]) -> Mapping[str, Any]:
     return {"name": name, "key": key, "units": int(units) if equals else 1}
 
 
-def _fan_out(items: ArrayItems, max_parallel: int, max_failures: Union[int, str, None]) -> Dict[str, Any]:
+def _fan_out(
+    items: ArrayItems, items_of: List[str], max_parallel: int, max_failures: Union[int, str, None]
+) -> Dict[str, Any]:
     if isinstance(items, range):
         if items.step != 1 or not items:
             raise InvalidArgumentError("must be a non-empty range with step 1", field="items")
@@ -205,7 +216,7 @@ def _fan_out(items: ArrayItems, max_parallel: int, max_failures: Union[int, str,
     elif isinstance(items, Mapping):
         fan_out = {"axes": [{"name": name, "values": _values(values)} for name, values in items.items()]}
     else:
-        fan_out = {"items": _values(items)}
+        fan_out = {"items_of": items_of} if items_of else {"items": _values(items)}
     if max_parallel:
         fan_out["max_parallel"] = max_parallel
     if isinstance(max_failures, str) and max_failures.endswith("%") and max_failures[:-1].isdigit():

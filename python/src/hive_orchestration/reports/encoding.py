@@ -32,7 +32,7 @@ def log_pieces(text: str) -> list[str]:
 class Report:
     """A TaskReport without the name of its attempt."""
 
-    __slots__ = ("body", "journal", "kind", "result", "usage")
+    __slots__ = ("body", "journal", "kind", "result", "source_hash", "usage")
 
     def __init__(self, kind: str, body: Mapping[str, Any], result: bytes = b"") -> None:
         """``result``: the body's member of that name, as JSON. It is encoded when the function returns, because that
@@ -44,6 +44,8 @@ class Report:
         """The JournalNote of a durable function."""
         self.usage: dict[str, int] | None = None
         """The ResourceUsage of the attempt."""
+        self.source_hash = ""
+        """The hash of the function that has run, if the task's cache policy has one."""
 
     def encode(self, name: str) -> bytes:
         """The JSON of this report for the attempt ``name``. Raises as :func:`to_json`."""
@@ -54,19 +56,21 @@ class Report:
         else:
             body = b'{"result":%b}' % self.result
         more = _more_members({"journal": self.journal, "usage": self.usage}) if self.journal or self.usage else b""
+        if self.source_hash:
+            more += _more_members({"source_hash": self.source_hash})
         return b'{%b,"%b":%b%b}' % (name.encode(), self.kind.encode(), body, more)
 
     def pack(self) -> tuple[Any, ...]:
         """The report in the types that ``marshal`` takes. These exclude subclasses of str, such as enums."""
         texts = to_json([self.body, self.journal]) if self.body or self.journal else b""
-        return self.kind, self.result, self.usage, texts
+        return self.kind, self.result, self.usage, self.source_hash, texts
 
     @classmethod
     def unpack(cls, packed: tuple[Any, ...]) -> Report:
         """The reverse of :meth:`pack`."""
-        kind, result, usage, texts = packed
+        kind, result, usage, source_hash, texts = packed
         report = cls(kind, {}, result)
-        report.usage = usage
+        report.usage, report.source_hash = usage, source_hash
         if texts:
             report.body, report.journal = json.loads(texts)
         return report

@@ -27,6 +27,11 @@ def shares_of(assignment: Mapping[str, Any]) -> dict[str, Share]:
     }
 
 
+def names_gpus(spec: Mapping[str, Any]) -> bool:
+    """Whether a TaskSpec or one of its variants asks for a number of GPUs, which may be 0."""
+    return any("gpus" in one.get("resources", ()) for one in (spec, *spec.get("resource_variants", ())))
+
+
 def request_fields(resources: Mapping[str, Any]) -> dict[str, Any]:
     """The fields of a TaskSpec for amounts by name, with alternatives under ``variants``."""
     common = {name: amount for name, amount in _mapping(resources).items() if name != "variants"}

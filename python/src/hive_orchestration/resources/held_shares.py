@@ -18,8 +18,9 @@ PATIENCE_SECONDS = 5.0
 """How long a task waits for its shares before it goes back to the node."""
 
 _WHOLE = 10_000
-_UNITS = {
-    **{name: 1024**power for power, name in enumerate(("", "KiB", "MiB", "GiB", "TiB"))},
+_UNITS: dict[str, int | Decimal] = {
+    "m": Decimal("0.001"),
+    **{name + end: 1024**power for power, name in enumerate("KMGT", 1) for end in ("", "i", "iB")},
     **{name: 1000**power for power, name in enumerate(("", "kB", "MB", "GB", "TB"))},
 }
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 import logging
 import time
 from typing import Sequence
@@ -15,9 +16,10 @@ from ..errors import (
     PermissionDeniedError,
     ResourceExhaustedError,
     UnavailableError,
+    is_newer_field,
 )
-from ..messages import type_modules
-from ..messages.exchange import Request, new_call_id
+from ..messages import source_hashes, type_modules
+from ..messages.exchange import Request, encode, new_call_id
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -101,6 +103,8 @@ class Tries:
         if is_module and self._omit_modules():
             self._nodes.omits_modules_until = time.monotonic() + _OMIT_MODULES_SECONDS
             return 0.0
+        if is_newer_field(failure) and failure.field.endswith(source_hashes.FIELD) and self._omit_source_hashes():
+            return 0.0
         if not self._may_repeat(failure):
             raise failure
         if isinstance(failure, (UnavailableError, NotLeaderError)):
@@ -122,7 +126,13 @@ class Tries:
 
     def _omit_modules(self) -> bool:
         """Whether that has changed the request."""
-        body = type_modules.body_without_modules(self.request)
+        return self._replace_body(type_modules.body_without_modules(self.request))
+
+    def _omit_source_hashes(self) -> bool:
+        """The refusal is not remembered, so that the first plan after an upgrade has its hashes."""
+        return self._replace_body(encode(source_hashes.without_source_hashes(json.loads(self.request.body or b"{}"))))
+
+    def _replace_body(self, body: bytes | None) -> bool:
         if body == self.request.body:
             return False
         self.request = dataclasses.replace(self.request, body=body)

@@ -69,10 +69,16 @@ def input_files(files: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 
 def output_specs(outputs: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """``TaskSpec.outputs`` for a mapping of names to paths, or to dicts with ``path``, ``optional`` and ``always``."""
+    """``TaskSpec.outputs`` for a mapping of names to paths, or to dicts.
+
+    A dict has ``path`` or ``glob``, and may have ``optional`` and ``always``."""
     specs = []
     for name, output in outputs.items():
         fields = dict(output) if isinstance(output, Mapping) else {"path": str(output)}
+        if "glob" in fields:
+            if "path" in fields:
+                raise InvalidArgumentError("cannot have both path and glob", field=f"outputs.{name}")
+            fields.update(path=fields.pop("glob"), is_glob=True)
         flags = {f"is_{flag}": fields.pop(flag) for flag in ("optional", "always") if flag in fields}
         specs.append({"name": name, **fields, **flags})
     return specs

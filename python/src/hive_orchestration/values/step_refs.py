@@ -125,11 +125,29 @@ def marker_of(reference: Union[StepRef, StepResult]) -> dict[str, Any]:
     return {**marker, "path": list(path)} if path else marker
 
 
-def expression_of(reference: Union[StepRef, StepResult]) -> str:
-    """The same reference as a template, which the node evaluates."""
+def source_names(items_of: Any) -> list[str]:
+    """The names in the option ``items_of``. Raises InvalidArgumentError."""
+    steps = () if items_of is None else items_of if isinstance(items_of, (list, tuple)) else [items_of]
+    if not all(isinstance(step, str) for step in steps):
+        raise InvalidArgumentError(f"must be a whole array step, or a list of them, got {items_of!r}", field="items_of")
+    return [str.__str__(step) for step in steps]
+
+
+def select_earlier_items(payload: Any, items_of: Sequence[str]) -> None:
+    """Changes the markers of these arrays in place. An item gets its earlier item's result, like that of a step."""
+    for kind, marker in _markers(payload):
+        if kind == VALUES_OF and marker[kind] in items_of:
+            marker[RESULT_OF] = marker.pop(kind)
+
+
+def expression_of(reference: Union[StepRef, StepResult], items_of: Sequence[str] = ()) -> str:
+    """A reference as a template, which the node evaluates. An array in ``items_of`` stands for the earlier item."""
     step, path = _split(reference)
     value = f"steps[{json.dumps(step.name, ensure_ascii=False)}]"
-    value += ".results.map(r, r == null ? null : r.json)" if isinstance(step, ArrayRef) else ".json"
+    if step.name in items_of:
+        value += ".item.json"
+    else:
+        value += ".results.map(r, r == null ? null : r.json)" if isinstance(step, ArrayRef) else ".json"
     for key in path:
         value += f"[size({value}) - {-key}]" if isinstance(key, int) and key < 0 else _path_text([key])
     return f"${{{{ {value} }}}}"

@@ -20,6 +20,7 @@ from ..messages.exchange import Request
 from ..reports.advice import DROP, STOP_ATTEMPT
 from ..reports.encoding import Report, name_of
 from ..resources.held_shares import HeldShares
+from ..resources.unenforced import UnenforcedRequests
 from .capture import start_capture, stop_capture
 from .final_failures import FinalFailures
 from .hooks import Hooks
@@ -85,6 +86,7 @@ class Engine:
         self._busy_at = time.monotonic()
         self._looks_at = 0.0  # for tasks that run too long
         self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
+        self._unenforced = UnenforcedRequests(has_processes=bool(options.processes))
         self._slots = self._open_slots(HeldShares(spec.get("resources", {})), recipe)
         self._around = self._hooks.around_on(self._slots.loop)
         self._final_failures = FinalFailures(self._hooks.failure_on(self._slots.loop), options.slot_count)
@@ -109,6 +111,9 @@ class Engine:
             processes = None
             if options.processes:
                 processes = Processes(self._functions, self._hooks, options, self._fail, recipe)
+                if processes.limits_memory:
+                    self._unenforced.warns_of_memory = False
+                    self._registration.offer.add_feature("memory_limits")
             holds = self._registration.holds_leases
             slots = Slots(options.slot_count, self._ended, options.prefetch_max, processes, shares, may_go_on=holds)
             undo.callback(slots.close)
@@ -285,6 +290,7 @@ class Engine:
             news += 1
             self._busy_at = arrived_at
             self._held[run.name] = run
+            self._unenforced.warn_of(assignment, self._name)
             if "unreadable" in assignment:
                 self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
             elif conflict := self._modules.find_conflict(assignment["spec"]):

@@ -14,7 +14,7 @@ from ..messages.entries import JOURNAL_LEVEL
 
 _log = logging.getLogger("hive_orchestration.worker")
 
-_NEWER_FIELDS = ("journal_level", "type_modules", "supports_files", "resources")
+_NEWER_FIELDS = ("journal_level", "type_modules", "supports_files", "features", "resources")
 _WORKFLOW_FIELDS = frozenset(("workflows", "version"))
 _RETRY_SECONDS_FIRST = 1.0
 _RETRY_SECONDS_MAX = 30.0
@@ -50,6 +50,10 @@ class Offer:
             if modules := spec.get("type_modules"):
                 spec["type_modules"] = {name: module for name, module in modules.items() if name not in withheld}
         return spec
+
+    def add_feature(self, name: str) -> None:
+        """Declares one more feature. Call it before the first registration."""
+        self._whole["features"] = [*self._whole.get("features", ()), name]
 
     def restore(self) -> None:
         """Offers everything again, because the cluster may have been upgraded."""

@@ -90,6 +90,7 @@ class WorkerOptions:
             "slots": self.slot_count,
             "queues": self.queues,
             "supports_files": True,
+            "features": ["folder_parts", "output_globs"],
             "resources": {**detect_resources(), **self.resources},
         }
         if self.version:

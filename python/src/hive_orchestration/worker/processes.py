@@ -20,7 +20,7 @@ from ..durable.link import in_background
 from ..durable.relay import Relay
 from ..errors import HiveError, InternalError
 from ..reports.encoding import Report
-from ..resources import shares_of
+from ..resources import names_gpus, shares_of
 from ..resources.cgroups import MemoryGroup, MemoryGroups
 from ..resources.descendants import Descendants
 from ..resources.lingering import Lingering
@@ -186,16 +186,23 @@ class Processes:
             self._forker.close()
             raise
 
+    @property
+    def limits_memory(self) -> bool:
+        """Whether tasks are held to their memory requests."""
+        return self._groups is not None
+
     def call(self, run: Run) -> Report:
         """Run a task in a child, and return the report of its end. One call per slot at a time."""
         return self._call(run, may_resend=True)
 
     def _call(self, run: Run, *, may_resend: bool) -> Report:
-        mark = os.urandom(16).hex() if run.has_grant else ""
+        spec = run._assignment["spec"]
+        mark = os.urandom(16).hex() if run.has_grant or names_gpus(spec) else ""
         try:
             assignment = dict(run.complete_assignment())
             if mark:
                 assignment["process_mark"] = mark
+                assignment.setdefault("grant", {})  # a request for 0 GPUs may get none, but must hide them
             message = _TaskMessage(marshal.dumps(assignment), mark)
         except BaseException as failure:
             return run.failed(failure)
@@ -207,7 +214,7 @@ class Processes:
             return Report("returned", {"why": conflict, "is_workers_cause": True})
         group = self._groups.create(int(shares["memory"].amount)) if self._groups and "memory" in shares else None
         # A process cannot change its GPUs once it has used one, and keeps their memory until it exits.
-        if group is None and "gpus" not in shares:
+        if group is None and "gpus" not in shares and "gpus" not in spec.get("resources", ()):
             return self._call_reused(run, message, may_resend=may_resend)
         try:
             return self._call_alone(run, message, grant, group)
@@ -265,6 +272,10 @@ class Processes:
             process.descendants = None  # a task that ends by itself may leave a daemon behind
         code = self._end(process, run, _STOP_HOOKS_SECONDS if report else 0.0)
         if report:
+            # Under cgroup v1, the kernel may have killed only a subprocess, such as one command of a pipe.
+            if report.kind == "completed" and group and (kill := group.describe_kill()):
+                completed, report = report, run.crashed(kill)
+                report.usage, report.journal = completed.usage, completed.journal
             if report.usage and group and (peak_bytes := group.peak_bytes()):
                 report.usage["peak_memory_bytes"] = peak_bytes
             return report

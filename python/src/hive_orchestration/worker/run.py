@@ -148,6 +148,7 @@ class Run(Context):
             report = finish(self, None, failure)
         if self._has_files(report):
             report = self._with_files(report)
+        report.source_hash = self._source_hash()
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
             os._exit(0 if report.kind == "completed" else 1)
         return report
@@ -172,7 +173,12 @@ class Run(Context):
             self.task = None
         if self._has_files(report):
             report = await asyncio.to_thread(self._with_files, report)
+        report.source_hash = self._source_hash()
         return report
+
+    def _source_hash(self) -> str:
+        cache = self._assignment["spec"].get("cache")
+        return self.function._source.hash_for(cache) if cache and cache.get("source_hash") else ""
 
     def _warn_of_swallowed(self, failure: BaseException) -> None:
         """The exceptions that stop or suspend a function do not count: its report does not depend on them."""

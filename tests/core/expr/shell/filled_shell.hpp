@@ -22,10 +22,11 @@ inline std::string run_payload(const std::string& script) {
   return expr::write_json(expr::map{{"argv", expr::list{"/bin/sh", "-c", with_templates(script)}}});
 }
 
-inline result<expr::filled_process> fill_with(const std::string& payload, const std::string& value) {
+inline result<expr::filled_process> fill_with(const std::string& payload, const std::string& value,
+                                              bool is_strict = false) {
   map_scope names{expr::write_json(expr::map{{"v", value}, {"shell", "bash"}})};
   expr::budget cost;
-  return expr::fill_process_template(payload, names, cost);
+  return expr::fill_process_template(payload, names, cost, is_strict);
 }
 
 inline std::string script_of(const expr::filled_process& filled) {

@@ -1,11 +1,11 @@
 #include "core/expr/process_template.hpp"
+#include "base/syntax_scope.hpp"
 
 #include <tuple>
 
 #include <catch2/catch.hpp>
 
 #include "base/edition.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
 #include "tests/core/expr/shell/filled_shell.hpp"
 
 namespace hive::test {
@@ -22,7 +22,7 @@ std::string risks_of(const std::string& payload) {
   if (!risks) return risks.failure().message;
   std::string programs;
   for (const expr::code_risk& risk : *risks) {
-    if (!risk.references.empty()) programs += risk.program.empty() ? "?" : risk.program;
+    if (!risk.references.empty() && !risk.is_only_expanded) programs += risk.program.empty() ? "?" : risk.program;
   }
   return programs;
 }
@@ -99,7 +99,7 @@ TEST_CASE("raw() and the expression's own strings are code") {
 }
 
 TEST_CASE("at level 20, quote() is refused where no quoting protects a value, and a bare value fails there") {
-  const expr::strict_quote_scope level_20{true};
+  const level_20_syntax_scope level_20{true};
   const std::string script =
       GENERATE("echo $((@ + 1))", "((@ > 1))", "a[@]=1", "echo ${a:@}", "echo >&@", "cat <<@\na", "echo $'\\'' @");
   CAPTURE(script);

@@ -4,8 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/syntax_scope.hpp"
 #include "core/expr/shell/shell_context.hpp"
-#include "core/expr/shell/strict_quote_scope.hpp"
 #include "tests/core/expr/shell/filled_shell.hpp"
 #include "tests/core/expr/shell/shell_sandbox.hpp"
 
@@ -80,7 +80,7 @@ TEST_CASE("scripts with quote() that release 1.0.0 ran correctly give the same o
   REQUIRE(filled);
   CHECK(shell_sandbox{shell}.run(script_of(*filled)) == expected);
 
-  const expr::strict_quote_scope level_20{true};
+  const level_20_syntax_scope level_20{true};
   CHECK_FALSE(expr::check_process_template(payload));
   CHECK_FALSE(fill_with(payload, value));
 }

@@ -1,4 +1,4 @@
-#include "core/steps/gate_warnings.hpp"
+#include "core/plan_validation/gate_warnings.hpp"
 
 #include <optional>
 #include <unordered_map>

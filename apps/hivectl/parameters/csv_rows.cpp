@@ -1,0 +1,81 @@
+#include "apps/hivectl/parameters/csv_rows.hpp"
+
+#include <csv.h>
+#include <algorithm>
+
+namespace hive::hivectl {
+namespace {
+
+constexpr std::size_t row_cells_max = 16'384;
+
+/// libcsv's parser. It gets one line at a time, because it does not count lines itself.
+class csv_row_parser {
+ public:
+  explicit csv_row_parser(char separator) {
+    csv_init(&parser_, CSV_STRICT | CSV_STRICT_FINI | CSV_REPALL_NL);
+    csv_set_delim(&parser_, static_cast<unsigned char>(separator));
+    csv_set_blk_size(&parser_, 64U << 10U);
+  }
+  csv_row_parser(const csv_row_parser&) = delete;
+  csv_row_parser& operator=(const csv_row_parser&) = delete;
+  csv_row_parser(csv_row_parser&&) = delete;
+  csv_row_parser& operator=(csv_row_parser&&) = delete;
+  ~csv_row_parser() { csv_free(&parser_); }
+
+  /// `text` has no line break. One within a quoted cell becomes LF, whatever the file has.
+  bool feed(std::string_view text, std::size_t line) {
+    if (is_complete_) row_ = {line, text.starts_with('#'), {}};
+    is_complete_ = false;
+    return parse(text) && parse("\n");
+  }
+  [[nodiscard]] bool is_complete() const { return is_complete_; }
+  [[nodiscard]] const csv_row& row() const { return row_; }
+
+ private:
+  bool parse(std::string_view text) {
+    return csv_parse(&parser_, text.data(), text.size(), on_cell, on_row, this) == text.size();
+  }
+  static void on_cell(void* data, std::size_t size, void* self) noexcept {
+    auto& cells = static_cast<csv_row_parser*>(self)->row_.cells;
+    if (cells.size() <= row_cells_max) cells.emplace_back(std::string_view{static_cast<const char*>(data), size});
+  }
+  static void on_row(int /*terminator*/, void* self) noexcept {
+    static_cast<csv_row_parser*>(self)->is_complete_ = true;
+  }
+
+  csv_parser parser_{};
+  csv_row row_;
+  bool is_complete_ = true;
+};
+
+}  // namespace
+
+std::size_t csv_row::filled_cells() const {
+  return static_cast<std::size_t>(std::ranges::count_if(cells, [](const std::string& cell) { return !cell.empty(); }));
+}
+
+error at_sheet_line(std::size_t line, const std::string& message) {
+  return {errc::invalid_argument, "line " + std::to_string(line) + ": " + message, {}};
+}
+
+result<void> read_csv_rows(std::string_view text, char separator, std::size_t first_line,
+                           const std::function<bool(const csv_row&)>& visit) {
+  csv_row_parser parser{separator};
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+    text.remove_prefix(line.size());
+    text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(text.size(), 1));
+    if (number < first_line) continue;
+    if (!parser.feed(line, number))
+      return at_sheet_line(parser.row().line,
+                           "a quote is misplaced; put the whole cell in quotes, and double each quote within it");
+    const csv_row& row = parser.row();
+    if (row.cells.size() > row_cells_max)
+      return at_sheet_line(row.line, "has more than " + std::to_string(row_cells_max) + " cells");
+    if (parser.is_complete() && row.filled_cells() != 0 && !visit(row)) return {};
+  }
+  if (!parser.is_complete()) return at_sheet_line(parser.row().line, "a quote is never closed");
+  return {};
+}
+
+}  // namespace hive::hivectl

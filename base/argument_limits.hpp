@@ -1,0 +1,62 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "hive/v1/definition.pb.h"
+#include "hive/v1/plan_api.pb.h"
+#include "hive/v1/schedule.pb.h"
+
+/// The sizes of a plan's arguments, which are the values of its parameters as one JSON object.
+namespace hive {
+
+constexpr std::size_t plan_arguments_bytes_max = 8UL << 20U;
+/// Arguments up to this size are stored in the plan's own row. Below rules level 21, they cannot be larger.
+constexpr std::size_t inline_arguments_bytes_max = 64UL << 10U;
+
+/// Chooses the limit of a rules level for its thread while it lives. Without a scope, large arguments are allowed.
+class large_arguments_scope {
+ public:
+  explicit large_arguments_scope(bool is_allowed) : outer_(std::exchange(flag(), is_allowed)) {}
+  large_arguments_scope(const large_arguments_scope&) = delete;
+  large_arguments_scope& operator=(const large_arguments_scope&) = delete;
+  large_arguments_scope(large_arguments_scope&&) = delete;
+  large_arguments_scope& operator=(large_arguments_scope&&) = delete;
+  ~large_arguments_scope() { flag() = outer_; }
+
+  [[nodiscard]] static bool is_allowed() { return flag(); }
+
+ private:
+  static bool& flag() {
+    thread_local bool is_allowed = true;
+    return is_allowed;
+  }
+
+  bool outer_;
+};
+
+/// Whether arguments of this size get rows of their own, and a wider budget for expressions.
+inline bool are_large_arguments(std::size_t bytes) {
+  return bytes > inline_arguments_bytes_max && large_arguments_scope::is_allowed();
+}
+
+/// Whether requests of this type carry arguments, and so may exceed the usual size of a request.
+inline bool takes_arguments(const google::protobuf::Descriptor* request) {
+  return request == v1::CreatePlanRequest::descriptor() || request == v1::UploadPlanPartRequest::descriptor() ||
+         request == v1::SubmitPlanFileRequest::descriptor() || request == v1::RunDefinitionRequest::descriptor() ||
+         request == v1::RerunPlanRequest::descriptor() || request == v1::SetScheduleRequest::descriptor();
+}
+
+/// The number of bytes by which its arguments let a request exceed the usual size.
+template <class Request>
+std::size_t argument_bytes_of(const Request& request) {
+  std::size_t bytes = 0;
+  if constexpr (requires { request.arguments(); }) bytes += request.arguments().size();
+  if constexpr (requires { request.document(); }) bytes += request.document().arguments().size();
+  if constexpr (requires { request.spec().plan(); })
+    bytes += request.spec().plan().arguments().size() + request.spec().definition().arguments().size();
+  return std::min(bytes, plan_arguments_bytes_max);
+}
+
+}  // namespace hive

@@ -1,0 +1,58 @@
+#include "base/level_21_fields.hpp"
+
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include <google/protobuf/descriptor.h>
+
+namespace hive {
+namespace {
+
+bool needs_level_21(const google::protobuf::FieldDescriptor& field) {
+  // Never destroyed, because a client's threads may outlive main().
+  static const auto* const names = new std::set<std::string_view>{
+      // clang-format off
+      "hive.v1.CachePolicy.vary",
+      "hive.v1.DefinePlan.apply_set",
+      "hive.v1.DefinePlanRequest.apply_set",
+      "hive.v1.FanOut.items_of",
+      "hive.v1.FanOut.name_by",
+      "hive.v1.FileRef.has_parts",
+      "hive.v1.Limit.apply_set",
+      "hive.v1.Queue.apply_set",
+      "hive.v1.ScheduleSpec.apply_set",
+      "hive.v1.Webhook.apply_set",
+      "hive.v1.OutputSpec.is_glob",
+      "hive.v1.OutputSpec.path_template",
+      "hive.v1.PlanParameter.columns",
+      "hive.v1.RerunPlanRequest.keep_approvals",
+      "hive.v1.SubmitPlanFileRequest.with_forecast",
+      "hive.v1.PlanDocument.is_strict",
+      "hive.v1.TaskSpec.worker_features",
+      // clang-format on
+  };
+  return names->contains(field.full_name());
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(misc-no-recursion): the parsers bound the depth of a message
+std::string find_level_21_field(const google::protobuf::Message& message) {
+  const auto& reflection = *message.GetReflection();
+  std::vector<const google::protobuf::FieldDescriptor*> fields;
+  reflection.ListFields(message, &fields);
+  for (const auto* const field : fields) {
+    if (needs_level_21(*field)) return field->name();
+    if (field->message_type() == nullptr) continue;
+    const int count = field->is_repeated() ? reflection.FieldSize(message, field) : 1;
+    for (int i = 0; i < count; ++i) {
+      std::string found = find_level_21_field(field->is_repeated() ? reflection.GetRepeatedMessage(message, field, i)
+                                                                   : reflection.GetMessage(message, field));
+      if (!found.empty()) return found;
+    }
+  }
+  return {};
+}
+
+}  // namespace hive

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "hive/v1/worker.pb.h"
+
+/// What only some workers implement. A worker lists its features when it registers, and gets no task that needs
+/// another one. The names are part of the protocol, and never change.
+namespace hive {
+
+namespace worker_feature {
+inline constexpr std::string_view folder_parts = "folder_parts";
+inline constexpr std::string_view output_globs = "output_globs";
+/// No task needs this by itself. A memory request gets a warning if its workers lack it.
+inline constexpr std::string_view memory_limits = "memory_limits";
+}  // namespace worker_feature
+
+/// The features that a worker needs to run the task, sorted: those that the spec lists, and those that follow from its
+/// other fields. They are stored in signatures, so a field of a released rules level must never begin to need one.
+std::vector<std::string> needed_worker_features(const v1::TaskSpec& spec);
+
+/// All features of this release.
+std::vector<std::string> known_worker_features();
+
+bool has_worker_feature(const v1::WorkerSpec& worker, std::string_view name);
+
+/// The feature as something that a worker may lack, for people.
+std::string describe_worker_feature(const std::string& name);
+
+}  // namespace hive

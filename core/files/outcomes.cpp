@@ -1,0 +1,144 @@
+#include "core/files/outcomes.hpp"
+
+#include <string>
+#include <utility>
+
+#include "core/expr/json.hpp"
+#include "core/files/cache_key.hpp"
+#include "core/files/lineage.hpp"
+#include "core/records/lineage_digest.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/scope/item_names.hpp"
+#include "core/state/plan_record.hpp"
+
+namespace hive::core {
+namespace {
+
+/// A process's result also has its duration and standard error, which later steps do not get.
+void add_result_value(context& on, const v1::TaskResult& left, lineage_digest& digest) {
+  digest.add_value(left.content_type());
+  if (left.content_type() != "application/vnd.hive.process-result+json") return digest.add_value(left.payload());
+  expr::budget cost;
+  const auto process = expr::read_json(left.payload(), cost);
+  on.work_done += cost.work_done;
+  if (!process) return digest.add_value(left.payload());
+  for (const char* name : {"exit_code", "signal", "stdout", "stdout_base64", "stdout_truncated"})
+    digest.add_value(expr::write_json(process->member(name)));
+}
+
+/// Returns true if the result has a declared output.
+bool add_result(context& on, task_id id, lineage_digest& digest) {
+  const auto left = views::read_record<v1::TaskResult>(on.tables, table::task_result, key{}.u64(id.value));
+  if (!left) return false;
+  add_result_value(on, *left, digest);
+  bool has_output = false;
+  for (const v1::NamedFile& one : left->files()) {
+    if (one.name().empty()) continue;  // the value names it
+    digest.add_file(one.name(), one.file().tree());
+    has_output = true;
+  }
+  return has_output;
+}
+
+void add_members(const context& on, std::uint64_t array_or_plan, lineage_digest& digest) {
+  digest.add_digest("members", on.tables.get(table::cache, share_sum_row(array_or_plan)).value_or(""));
+}
+
+/// Whether the task's key may not describe the work that it did.
+bool is_key_unreliable(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (status.has_cache()) return status.cache().has_other_source() || status.cache().has_changed_needs();
+  if (status.reused_task_id() != 0 && !status.is_array()) return true;  // from a plan without a lineage
+  return !is_item(status) && status.attempt() != 0 && have_needs_changed(on.tables, id, status);
+}
+
+/// A task without declared outputs may have left its work anywhere, so what it was asked to do stands for that work.
+void add_own_key(context& on, task_id id, const v1::TaskStatus& status, lineage_digest& digest) {
+  const bool was_passed_over = status.state() == v1::TASK_STATE_SKIPPED && status.attempt() == 0;
+  if (!was_passed_over && is_key_unreliable(on, id, status)) return digest.add_value(to_string(id));
+  if (was_passed_over || status.is_array()) return digest.add_digest("needs", status.lineage().needs());
+  if (status.has_cache() && status.state() == v1::TASK_STATE_COMPLETED) return digest.add_value(status.cache().key());
+  auto spec = views::read_spec(on.tables, id.value);
+  if (!spec && is_item(status)) spec = views::read_shared_spec(on.tables, status.array_id());
+  const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
+  if (spec) digest.add_value(cache_key_of(on.tables, id, status, *spec, step).key());
+  if (status.sub_plan().plan_id() != 0) add_members(on, status.sub_plan().plan_id(), digest);
+}
+
+bool declares_outputs(const context& on, task_id id, const v1::TaskStatus& status) {
+  const auto spec = is_item(status) ? views::read_shared_spec(on.tables, status.array_id())
+                                    : views::read_spec_without_payload(on.tables, id.value);
+  return spec && !spec->outputs().empty();
+}
+
+void compute_outcome(context& on, task_id id, v1::TaskStatus& status) {
+  lineage_digest digest;
+  digest.add_value(std::to_string(status.state()));
+  const bool has_outputs = add_result(on, id, digest) || declares_outputs(on, id, status);
+  if (status.is_array() && status.array_id() != 0) {
+    digest.add_value(std::to_string(read_array(on.tables, status.array_id()).count()));
+    add_members(on, status.array_id(), digest);
+  }
+  if (!has_outputs) add_own_key(on, id, status, digest);
+  status.mutable_lineage()->set_has_outputs(has_outputs);
+  status.mutable_lineage()->set_outcome(digest.finish());
+}
+
+/// The outcome at its place. A later step also gets each item's value and name.
+std::string share_of(const context& on, task_id id, const v1::TaskStatus& status) {
+  const auto index = is_item(status) ? static_cast<std::uint32_t>(id.value - status.array_id()) : status.step_index();
+  lineage_digest digest;
+  digest.add_digest(std::to_string(index), status.lineage().outcome());
+  if (!is_item(status) || status.reason() == v1::REASON_INTERNAL_ERROR) return digest.finish();
+  const v1::Array row = read_array(on.tables, status.array_id());
+  const v1::TaskStatus head = require_step(on, task_id{row.task_id()});
+  const expr::value item = item_reader{on.tables, status.array_id(), row}.at(index);
+  digest.add_value(item_for_key(item, head.lineage(), /*keeps_prefix=*/true));
+  if (row.has_names()) digest.add_value(read_item_name(on.tables, status.array_id(), index));
+  return digest.finish();
+}
+
+/// Replaces the task's recorded share in the sum of its array or sub-plan.
+void replace_share(context& on, const v1::TaskStatus& status, std::string_view share) {
+  const std::string row = share_sum_row(status);
+  std::string sum{on.tables.get(table::cache, row).value_or("")};
+  toggle_share(sum, status.lineage().share());
+  toggle_share(sum, share);
+  if (sum.empty()) {
+    on.tables.erase(table::cache, row);
+  } else {
+    on.tables.put(table::cache, row, sum);
+  }
+}
+
+void set_share(context& on, v1::TaskStatus& status, std::string share) {
+  replace_share(on, status, share);
+  status.mutable_lineage()->set_share(std::move(share));
+}
+
+}  // namespace
+
+void record_outcome(context& on, task_id id, v1::TaskStatus& status) {
+  const bool is_copied = status.reused_task_id() != 0 && !status.has_rerun() && !status.lineage().outcome().empty();
+  if (status.reason() == v1::REASON_INTERNAL_ERROR) {  // reading the task's rows may be what failed
+    lineage_digest unknown;
+    unknown.add_value(to_string(id));
+    status.mutable_lineage()->set_outcome(unknown.finish());
+  } else if (!is_copied) {
+    compute_outcome(on, id, status);
+  }
+  if (is_item(status) || status.lineage().is_in_sub_plan()) set_share(on, status, share_of(on, id, status));
+}
+
+void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::TaskStatus& status) {
+  status.mutable_lineage()->set_outcome(source.lineage().outcome());
+  status.mutable_lineage()->set_has_outputs(source.lineage().has_outputs());
+  if (!is_item(status)) return;  // a step ends later, when its plan runs
+  if (source.lineage().share().empty()) return record_outcome(on, id, status);
+  set_share(on, status, source.lineage().share());
+}
+
+void forget_outcome(context& on, const v1::TaskStatus& status) {
+  if (!status.lineage().share().empty()) replace_share(on, status, {});
+}
+
+}  // namespace hive::core

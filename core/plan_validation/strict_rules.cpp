@@ -1,0 +1,55 @@
+#include "core/plan_validation/strict_rules.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "core/expr/strict_shell.hpp"
+#include "core/plan_validation/code_warnings.hpp"
+#include "core/plan_validation/expression_names.hpp"
+#include "core/plan_validation/gate_warnings.hpp"
+#include "core/plan_validation/result_warnings.hpp"
+#include "core/plan_validation/strict_refusal.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+result<void> make_step_strict(v1::PlanStepSpec& step, const v1::PlanDocument& head, const expr::type_lookup& types,
+                              const core_limits& limits) {
+  if (const auto found = find_unreachable_step(step)) return strict_refusal(found->message, found->field);
+  if (auto made = make_task_strict(*step.mutable_task(), limits); !made) return made;
+  return check_strict_code(step, head, types);
+}
+
+}  // namespace
+
+result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits) {
+  for (const auto& found : {find_outputs_in_cwd(task), find_memory_without_unit(task)}) {
+    if (found) return strict_refusal(found->message, found->field);
+  }
+  if (task.type() != "process") return {};
+  auto payload = expr::with_strict_shell(task.payload());
+  if (!payload) return invalid("task.payload", payload.failure().message);
+  if (payload->size() > limits.payload_bytes_max) {
+    return invalid("task.payload", "has more than " + std::to_string(limits.payload_bytes_max) +
+                                       " bytes with the options of its strict shell");
+  }
+  task.set_payload(*std::move(payload));
+  return {};
+}
+
+result<void> make_steps_strict(plan_steps& steps, const core_limits& limits) {
+  const expr::type_lookup types = types_of_names(steps.head());
+  for (std::uint32_t at = 0; at < steps.size(); ++at) {
+    if (auto made = make_step_strict(steps.step(at), steps.head(), types, limits); !made)
+      return within("steps" + index_path(at) + ".", made.failure());
+  }
+  const auto gates = find_gate_warnings(steps.size(), [&](std::size_t at) -> const v1::PlanStepSpec& {
+    return steps.step(static_cast<std::uint32_t>(at));
+  });
+  return gates.empty() ? result<void>{} : strict_refusal(gates.front(), "steps");
+}
+
+}  // namespace hive::core

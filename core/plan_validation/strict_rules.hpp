@@ -1,0 +1,18 @@
+#pragma once
+
+#include "base/result.hpp"
+#include "core/plan_validation/plan_steps.hpp"
+#include "core/validation/limits.hpp"
+
+// What `strict: true` does to a plan's steps (docs/use/strict-plans.md).
+namespace hive::core {
+
+/// Checks the steps of a strict document that is otherwise valid, and makes their tasks strict. Sub-plans are left
+/// alone, because each has its own setting.
+result<void> make_steps_strict(plan_steps& steps, const core_limits& limits);
+
+/// Gives a process its strict shell, and refuses a task that can give a wrong result. Called again once a task's
+/// templates are filled in, because they can choose its type, program and memory.
+result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits);
+
+}  // namespace hive::core

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/rerun/nested_work.hpp"
+#include "core/rerun/stored_plan.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+
+/// A process without declared outputs keeps its key when a rerun repeats it, whatever it writes to a shared folder.
+/// Returns a warning about the first cached step that could miss such work; empty if there is none.
+inline std::string warn_of_unseen_work(const plan_draft& plan, const std::vector<bool>& is_chosen) {
+  step_search cached{plan.begin.documents(), [](const v1::PlannedStep& one) { return one.step().is_cached(); }};
+  std::vector<const std::string*> writers(plan.steps.size());  // the chosen step whose work each step passes on
+  for (std::uint32_t index = 0; index < plan.steps.size(); ++index) {
+    const v1::PlannedStep& planned = plan.steps[index];
+    const v1::PlanStep& step = planned.step();
+    if (step.is_left_out() || step.has_reuse()) continue;
+    const std::string* writer = is_chosen[index] && planned.task().type() == "process" ? &step.name() : nullptr;
+    for (const std::uint32_t need : step.needs()) {
+      if (writer == nullptr) writer = writers[need];
+    }
+    if (writer != nullptr && !is_chosen[index] && cached.finds_in(planned)) {
+      return "step " + in_quotes(step.name()) + " can still hit the cache, because " + in_quotes(*writer) +
+             " declares no outputs. If it reads that step's work from a shared folder or a database, add --from " +
+             step.name();
+    }
+    if (planned.task().outputs().empty()) writers[index] = writer;
+  }
+  return {};
+}
+
+}  // namespace hive::core

@@ -1,0 +1,163 @@
+"""The source of a task function, whose hash is a part of a cached step's key."""
+
+from __future__ import annotations
+
+import ast
+import functools
+import hashlib
+import inspect
+import linecache
+import logging
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from types import CodeType, FunctionType
+from typing import Any, Callable
+
+from ..base.forks import lock_of_module
+
+_log = logging.getLogger("hive_orchestration")
+_parsing = lock_of_module()  # the parser of Python 3.11 is not thread-safe
+
+_OWN_DECORATORS = ("task", "workflow")
+_VARIABLES = {"item_index": "HIVE_ITEM_INDEX", "item_count": "HIVE_ITEM_COUNT", "step_name": "HIVE_STEP"}
+
+
+class FunctionSource:
+    """Reads the function's file at once, because it may be edited while the program runs. Parses it on first use."""
+
+    def __init__(self, function: Callable[..., Any], declared_cache: Any) -> None:
+        self._parts: list[tuple[CodeType, list[str]]] = []
+        self._version = declared_cache.get("version") if isinstance(declared_cache, Mapping) else None
+        self._warned: set[str] = set()
+        with suppress(Exception):  # a callable and its module's loader can be any objects
+            for written in _functions_in(function, set()):
+                code = written.__code__
+                linecache.checkcache(code.co_filename)
+                self._parts.append((code, linecache.getlines(code.co_filename, written.__globals__)))
+        self._hashes: list[str] = []
+
+    def hash(self) -> str:
+        """Equal for equal source text, also across versions of Python. Empty if the source cannot be read."""
+        self._hashes = self._hashes or [_hash_of(*part) for part in self._parts]
+        text = "".join(self._hashes)
+        return hashlib.sha256(text.encode()).hexdigest() if text and len(self._hashes) > 1 else text
+
+    def hash_for(self, policy: Mapping[str, Any]) -> str:
+        """What the node compares for a step with this policy: the source, or the version that the function declares."""
+        if not policy.get("version"):
+            return self.hash()
+        return hashlib.sha256(ascii(self._version).encode()).hexdigest() if self._version else ""
+
+    def cache_option(self, cache: Any, task_type: str) -> dict[str, Any]:
+        """A step's ``cache`` option with the hash. Warns of what the key does not cover."""
+        policy = {} if cache is True else dict(cache)
+        self._check_variables(policy, task_type)
+        version = policy.get("version")
+        if version and version != self._version:
+            return policy  # only the call has this version, so no worker can confirm it
+        expected = self.hash_for(policy)
+        if not version and not (expected and all(self._hashes)):
+            self._warn_once(
+                f"the source of {task_type} cannot be read, so its cached results will be reused after it changes; pass"
+                ' cache={"version": ...}, and change the version with the function'
+            )
+        return {**policy, "source_hash": expected} if expected else policy
+
+    def _check_variables(self, policy: Mapping[str, Any], task_type: str) -> None:
+        names = {name for outer, _ in self._parts for code in _codes_in(outer) for name in code.co_names}
+        for name, variable in _VARIABLES.items():
+            if name in names and variable not in (policy.get("vary") or ()):
+                self._warn_once(
+                    f"{task_type} reads {name}, which is not in its cache key; if the result depends on ctx.{name},"
+                    f' pass cache={{"vary": ["{variable}"]}}'
+                )
+
+    def _warn_once(self, message: str) -> None:
+        if message not in self._warned:
+            self._warned.add(message)
+            _log.warning("%s", message)
+
+
+def _functions_in(function: Any, seen: set[int]) -> Iterator[Any]:
+    """The written function, and those that it holds as a decorator without ``functools.wraps`` does."""
+    if id(function) in seen:
+        return
+    seen.add(id(function))
+    written = _written_function(function)
+    if not hasattr(written, "__code__"):
+        return
+    yield written
+    wrapper = inspect.unwrap(function)
+    held = [] if wrapper is written else list(getattr(wrapper, "__dict__", {}).values())
+    for cell in written.__closure__ or ():
+        with suppress(ValueError):  # the variable has no value yet
+            held.append(cell.cell_contents)
+    for one in filter(callable, held):
+        is_wrapper = inspect.getattr_static(one, "__wrapped__", None).__class__ is FunctionType
+        if is_wrapper or type(one) in (FunctionType, functools.partial):
+            yield from _functions_in(one, seen)
+
+
+def _written_function(function: Any) -> Any:
+    """The function behind decorators, partial calls and callable objects."""
+    function = inspect.unwrap(function)
+    while isinstance(function, functools.partial):
+        function = inspect.unwrap(function.func)
+    return function if hasattr(function, "__code__") else inspect.unwrap(type(function).__call__)
+
+
+def _hash_of(code: CodeType, lines: list[str]) -> str:
+    try:
+        with _parsing:
+            tree, compiled = _parse("".join(lines), code.co_filename)
+    except (SyntaxError, ValueError, RecursionError):
+        return ""
+    nodes = _nodes_of(code, tree)
+    text = "\n".join(line.rstrip("\r\n") for node in nodes for line in lines[node.lineno - 1 : node.end_lineno])
+    if not text:
+        return ""
+    if code not in _codes_in(compiled):
+        # The file has changed since it was compiled, or an import hook has rewritten the code. Such a function must not
+        # pass for the one that the text describes.
+        text += _describe(code)
+    return hashlib.sha256(text.encode(errors="surrogatepass")).hexdigest()
+
+
+@functools.lru_cache(maxsize=4)
+def _parse(text: str, path: str) -> tuple[ast.Module, CodeType]:
+    tree = ast.parse(text, path)
+    return tree, compile(tree, path, "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
+
+
+def _nodes_of(code: CodeType, tree: ast.Module) -> Iterator[ast.stmt | ast.expr]:
+    """The definition and its decorators. Those of hive are left out: the node decides which options count."""
+    place = code.co_name, code.co_firstlineno
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Lambda) and place == ("<lambda>", node.lineno):
+            yield node
+        elif isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
+            first = node.decorator_list[0] if node.decorator_list else node
+            if place == (node.name, first.lineno):
+                yield from (one for one in node.decorator_list if not _is_own_decorator(one))
+                yield node
+
+
+def _is_own_decorator(decorator: ast.expr) -> bool:
+    called = decorator.func if isinstance(decorator, ast.Call) else decorator
+    return ast.unparse(called).rpartition(".")[2] in _OWN_DECORATORS
+
+
+def _codes_in(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _codes_in(constant)
+
+
+def _describe(value: Any) -> str:
+    """Compiled code as a text that is the same in every process of one version of Python."""
+    if isinstance(value, CodeType):
+        return _describe((value.co_code, value.co_names, value.co_varnames, value.co_consts))
+    if isinstance(value, tuple):
+        return f"({','.join(map(_describe, value))})"
+    return repr(sorted(map(_describe, value)) if isinstance(value, frozenset) else value)

@@ -1,0 +1,35 @@
+"""Warnings about resource requests that a worker cannot enforce."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from typing import Any
+
+from . import names_gpus, shares_of
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+
+class UnenforcedRequests:
+    """Logs one warning for each kind of request."""
+
+    def __init__(self, *, has_processes: bool) -> None:
+        self.warns_of_memory = True
+        self._warns_of_gpus = not has_processes
+
+    def warn_of(self, assignment: Mapping[str, Any], worker: str) -> None:
+        """Call it for each task that the worker takes."""
+        if self.warns_of_memory and "grant" in assignment and "memory" in shares_of(assignment):
+            self.warns_of_memory = False
+            _log.warning("the worker cannot enforce memory requests name=%s: that needs processes and a cgroup", worker)
+        if self._warns_of_gpus and _asks_for_no_gpus(assignment):
+            self._warns_of_gpus = False
+            _log.warning("the worker cannot hide GPUs from tasks with gpus: 0 name=%s: that needs processes", worker)
+
+
+def _asks_for_no_gpus(assignment: Mapping[str, Any]) -> bool:
+    spec = assignment["spec"]
+    if "resources" not in spec and "resource_variants" not in spec:
+        return False
+    return names_gpus(spec) and "gpus" not in shares_of(assignment)

@@ -1,0 +1,154 @@
+"""Which edits make a cached step run again."""
+
+import json
+
+from file_rig import Rig
+
+
+def step(name: str, run: str = "true", **more: object) -> dict[str, object]:
+    """A cached step that notes each of its runs."""
+    return {"name": name, "run": f"echo {name} >> $RUNS; {run}", "cache": True, **more}
+
+
+def run_steps(rig: Rig, *steps: dict[str, object]) -> list[str]:
+    plan, ended = rig.run("steps: " + json.dumps(steps))
+    assert rig.state(plan) == "completed", ended
+    return rig.runs()
+
+
+def test_steps_for_different_workers_do_not_share_a_result(bare_rig: Rig) -> None:
+    for arch in ("x86", "arm"):
+        bare_rig.start_worker("--label", f"arch={arch}")
+        plan, _ = bare_rig.run("steps: " + json.dumps([step("build", worker_labels={"arch": arch})]))
+        assert bare_rig.runs() == ["build"]
+    assert "the key differs in: worker_labels." in bare_rig.explain(plan, "build")
+
+
+def test_swapping_the_names_of_two_needs_misses(rig: Rig) -> None:
+    use = step("use", "cat $HIVE_INPUTS_DIR/a >> $RUNS", needs=["a", "b"])
+    assert run_steps(rig, {"name": "a", "run": "echo 1"}, {"name": "b", "run": "echo 2"}, use) == ["1", "use"]
+    assert run_steps(rig, {"name": "b", "run": "echo 1"}, {"name": "a", "run": "echo 2"}, use) == ["2", "use"]
+
+
+def test_a_variable_counts_only_if_it_is_named_or_listed(rig: Rig) -> None:
+    def run(items: list[str], suffix: str = "") -> list[str]:
+        steps = [
+            step("plain", "true $HIVE_TASK_ID $HIVE_ATTEMPT $HIVE_TEMP_DIR"),
+            step("index", "true ${HIVE_ITEM_INDEX}"),
+            step("count", env={"READ": "HIVE_ITEM_COUNT"}),
+            step("listed", cache={"vary": ["HIVE_ITEM_COUNT"]}),
+            step("step", "true $HIVE_STEP"),
+        ]
+        return run_steps(rig, *({**one, "name": f"{one['name']}{suffix}", "foreach": items} for one in steps))
+
+    run(["a", "b"])
+    assert run(["b", "a"]) == ["index", "index"]
+    assert run(["a"]) == ["count", "listed"]
+    assert run(["a"], suffix="2") == ["step"]
+    refused = rig.try_submit("steps: " + json.dumps([step("a", cache={"vary": ["HIVE_ATTEMPT"]})]))
+    assert "cannot be part of the key; choose from HIVE_ITEM, " in refused.stderr
+
+
+def test_a_need_without_outputs_contributes_its_own_key(rig: Rig) -> None:
+    def run(version: int) -> list[str]:
+        work = {"run": f"true {version}"}
+        inner = {"steps": [{"name": "work", **work}]}
+        needs: dict[str, dict[str, object]] = {
+            "uncached": {**work},
+            "cached": {**work, "cache": True},
+            "array": {**work, "foreach": [1, 2]},
+            "sub_plan": {"plan": inner},
+            "sub_plans": {"plan": inner, "foreach": [1, 2]},
+            "gate": {"needs": "the_uncached"},
+            "skipped": {"needs": "the_uncached", "if": "false", "run": "true"},
+            "same_file": {"run": f"true {version} > out", "outputs": {"out": "out"}},
+            "other_file": {"run": f"echo {version} > out", "outputs": {"out": "out"}},
+        }
+        return run_steps(
+            rig,
+            *({"name": f"the_{name}", **need} for name, need in needs.items()),
+            *(step(name, needs=f"the_{name}", when="none_failed") for name in needs),
+            {"name": "caller", "needs": "the_uncached", "plan": {"steps": [step("inside")]}},
+        )
+
+    everything = run(1)
+    assert len(everything) == 10
+    assert run(1) == []
+    assert run(2) == [name for name in everything if name != "same_file"]
+
+
+def test_a_new_first_item_runs_alone_unless_a_stage_reads_positions_or_all_items(rig: Rig) -> None:
+    def run(items: list[str]) -> list[str]:
+        files = {"needs": "first", "foreach": "${{ steps.first.files.out }}"}
+        return run_steps(
+            rig,
+            step("first", "echo $HIVE_ITEM > out", foreach=items, outputs={"out": "out"}),
+            step("files", files={"in": "${{ item }}"}, **files),
+            step("results", needs="files", foreach="${{ steps.files.results }}"),
+            step("earlier", items_of="files"),
+            step("template", "true ${{ item.path }}", **files),
+            step("variable", 'true "$HIVE_ITEM"', **files),
+            step("listed", cache={"vary": ["HIVE_ITEM"]}, **files),
+            step("whole", "ls $HIVE_INPUTS_DIR", **files),
+        )
+
+    run(["b", "c"])
+    assert run(["b", "c"]) == []
+    assert run(["a", "b", "c"]) == sorted(
+        ["first", "files", "results", "earlier", *3 * ["template", "variable", "listed", "whole"]]
+    )
+
+
+def test_items_that_read_all_their_inputs_cover_the_step_that_lists_them(rig: Rig) -> None:
+    def run(items: str) -> list[str]:
+        listed = {"needs": ["numbers", "settings"], "foreach": "${{ steps.numbers.json }}"}
+        return run_steps(
+            rig,
+            {"name": "numbers", "argv": ["echo", items]},
+            {"name": "settings", "run": "echo 1"},
+            step("all", "grep -r . $HIVE_INPUTS_DIR", **listed),
+            step("one", "cat $HIVE_INPUTS_DIR/settings", **listed),
+        )
+
+    run("[2]")
+    assert run("[1,2]") == ["all", "all", "one"]
+
+
+def test_an_item_covers_the_key_of_its_own_earlier_item(rig: Rig) -> None:
+    def run(changed: str) -> list[str]:
+        load = {"name": "load", "foreach": ["a", "b"], "run": "true ${{ item == '" + changed + "' }}"}
+        return run_steps(rig, load, step("use", "echo $HIVE_ITEM >> $RUNS", items_of="load"))
+
+    run("none")
+    assert run("b") == ["b", "use"]
+
+
+def test_a_step_behind_reused_needs_has_the_key_of_a_fresh_plan(rig: Rig) -> None:
+    steps = [
+        {"name": "one", "run": "true"},
+        {"name": "many", "foreach": [1, 2], "run": "true"},
+        {"name": "inner", "plan": {"steps": [{"name": "work", "run": "true"}]}},
+        step("last", "true ${{ params.n }}", needs=["one", "many", "inner"]),
+    ]
+    text = "params: {n: 1}\nsteps: " + json.dumps(steps)
+    plan, _ = rig.run(text)
+    rig.ctl("plan", "rerun", plan, "--failed", "-p", "n=2", "--wait")
+    assert rig.runs() == ["last", "last"]
+    rig.run(text, "-p", "n=2")
+    assert rig.runs() == []
+
+
+def test_of_many_equal_items_one_runs_and_the_status_counts_the_rest(rig: Rig) -> None:
+    plan, steps = rig.run("steps: " + json.dumps([step("each", foreach=[1] * 1500)]))
+    assert rig.runs() == ["each"]
+    assert steps["each"]["items"]["cached"] == 1499
+    assert "1499 items" in rig.ctl("plan", "status", plan)
+    assert "1500 of 1500 done, 1499 cached" in rig.ctl("plan", "status", "--steps", plan)
+
+
+def test_a_rerun_warns_that_the_cache_cannot_see_the_new_work_of_a_step_without_outputs(rig: Rig) -> None:
+    steps = [step("fetch"), step("use", "touch o", needs="fetch", outputs={"o": "o"}), step("last", needs="use")]
+    plan, _ = rig.run("steps: " + json.dumps(steps))
+    command = ["plan", "rerun", plan, "--dry-run", "--from", "fetch"]
+    assert 'step "use" can still hit the cache' in rig.try_ctl(*command).stderr
+    assert rig.try_ctl(*command, "--from", "use").stderr == ""

@@ -1,0 +1,159 @@
+"""What makes a rerun repeat a step."""
+
+import json
+from urllib.request import Request, urlopen
+
+import pytest
+
+from hive_orchestration import Worker, workflow
+
+EACH = """
+defaults: {retry: {max_attempts: 1}}
+steps:
+  - name: each
+    array: 1-3
+    max_failures: 1
+    run: echo $HIVE_ITEM > out; test $HIVE_ITEM != 2 -o -e $RUNS.mended
+    outputs: {out: out}
+"""
+JOIN = """
+  - name: join
+    needs: each
+    files: {parts: "${{ steps.each.files.out }}"}
+    run: echo join $(cat parts/*/out) >> $RUNS
+"""
+
+
+def rerun(rig, plan, *arguments):
+    rig.runs()
+    return rig.json("plan", "rerun", plan, "--failed", "--wait", *arguments)["id"]
+
+
+def retry(rig, plan):
+    rig.ctl("plan", "retry", plan)
+    rig.wait(plan)
+
+
+def test_a_step_runs_again_only_if_retried_items_have_changed_its_inputs(rig):
+    plan, _ = rig.run(EACH + JOIN)
+    retry(rig, plan)
+    rerun(rig, plan)
+    assert rig.runs() == []
+    rig.write("runs.mended", "")
+    retry(rig, plan)
+    again = rerun(rig, plan)
+    assert rig.runs() == ["join 1 2 3"]
+    rerun(rig, again)
+    assert rig.runs() == []
+
+
+def test_an_array_that_kept_its_items_across_a_retry_runs_again(rig):
+    later = """
+  - name: later
+    needs: each
+    foreach: ${{ steps.each.files.out }}
+    files: {in: "${{ item }}"}
+    run: cat in >> $RUNS; test -e $RUNS.mended
+"""
+    plan, _ = rig.run(EACH + later)
+    rig.write("runs.mended", "")
+    retry(rig, plan)
+    rerun(rig, plan)
+    assert rig.runs() == ["1", "2", "3"]
+
+
+def test_a_sub_plan_runs_again_if_one_of_its_steps_had_stale_inputs(rig):
+    rig.write("inner.yaml", EACH + JOIN + "  - {name: last, needs: join, run: test -e $RUNS.mended}")
+    plan, _ = rig.run("steps: [{name: inner, plan: inner.yaml, retry: {max_attempts: 1}}]")
+    rig.write("runs.mended", "")
+    retry(rig, plan)
+    assert rig.state(plan) == "completed"
+    rerun(rig, plan)
+    assert rig.runs() == ["join 1 2 3"]
+
+
+FIELDS = """
+strict: false
+labels: {team: red}
+params: {file: a}
+steps:
+  - {name: path, run: touch a b, outputs: {out: "${{ params.file }}"}}
+  - {name: glob, run: touch c, outputs: {out: c}}
+  - {name: local, run: cat tool, files: {tool: {local: one}}}
+  - {name: named, foreach: [{x: a, y: b}], name_by: x, run: "true"}
+  - {name: team, run: "echo ${{ plan.labels.team }}"}
+"""
+
+
+def test_a_rerun_notices_each_field_that_changes_the_work(rig):
+    rig.write("one", "1")
+    rig.write("two", "2")
+    plan, steps = rig.run(FIELDS)
+
+    def running(*arguments):
+        choice = rig.json("plan", "rerun", plan, "--failed", "--dry-run", *arguments)
+        return {step["name"] for step in choice["steps"] if step["action"] == "run"}
+
+    assert running() == set()
+    assert running("-p", "file=b") == {"path"}
+    for old, new, expected in [
+        ("name: glob,", "name: glob, cache: true, queue: other, resources: {cpus: 1},", set()),
+        ("name: glob,", "name: glob, worker_labels: {a: b},", {"glob"}),
+        ("out: c", "out: {glob: c}", {"glob"}),
+        ("local: one", "local: two", {"local"}),
+        ("name_by: x", "name_by: y", {"named"}),
+        ("red", "blue", {"team"}),
+        ("strict: false", "strict: true", set(steps)),
+    ]:
+        assert running("--file", rig.write_plan(FIELDS.replace(old, new))) == expected, new
+
+
+def test_a_source_hash_counts_only_if_both_plans_have_one(rig):
+    def document(source_hash):
+        task = {"type": "process", "payload": {"argv": ["true"]}, "cache": {"source_hash": source_hash}}
+        return {"document": {"steps": [{"name": "a", "task": task}]}}
+
+    def post(path, body):
+        request = Request(
+            f"{rig.nodes[0].url}/api/v1{path}", json.dumps(body).encode(), {"Content-Type": "application/json"}
+        )
+        with urlopen(request, timeout=60) as response:
+            answer = json.load(response)
+        rig.wait(answer["plan_id"])
+        return answer
+
+    plan = post("/plans", document(""))["plan_id"]
+    for source_hash, reason in [("one", "it is unchanged"), ("two", "its function has changed")]:
+        answer = post(f"/plans/{plan}/reruns", {"failed": True, **document(source_hash)})
+        assert answer["steps"][0]["reason"] == reason
+        plan = answer["plan_id"]
+
+
+@workflow
+def charge(ctx, fails):
+    ctx.step("pay", lambda: 1 / (not fails), max_attempts=1)
+
+
+FAILING = "{name: pay, type: charge, payload: {fails: true}}"
+
+
+@pytest.mark.parametrize(
+    ("steps", "is_refused"),
+    [
+        (FAILING, True),
+        (f"{{name: outer, plan: {{steps: [{FAILING}]}}}}", True),
+        ("{name: a, run: exit 1}, {name: pay, needs: a, type: charge, payload: {fails: false}}", True),
+        ("{name: pay, type: charge, payload: {fails: false}}, {name: a, needs: pay, run: exit 1}", False),
+    ],
+    ids=["failed", "in a sub-plan", "not begun", "reused"],
+)
+def test_a_plan_cannot_be_retried_after_a_rerun_has_repeated_its_workflow(rig, steps, is_refused):
+    with Worker(tasks=[charge], url=rig.nodes[0].url, token=""):
+        plan, _ = rig.run(f"defaults: {{retry: {{max_attempts: 1}}}}\nsteps: [{steps}]")
+        rig.ctl("plan", "rerun", plan, "--failed", "--dry-run")
+        retry(rig, plan)
+        again = rig.json("plan", "rerun", plan, "--failed")["plan_id"]
+        rig.wait(again)
+        ended = rig.try_ctl("plan", "retry", plan)
+        assert (ended.returncode != 0, f"the plan was rerun as {again}" in ended.stderr) == (is_refused, is_refused)
+        retry(rig, again)

@@ -1,0 +1,193 @@
+"""The source of a cached step's function is a part of its key."""
+
+import functools
+import hashlib
+import runpy
+from dataclasses import dataclass
+
+import pytest
+
+from hive_orchestration import InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, get_client, task
+from hive_orchestration.durable.children import child_of
+from hive_orchestration.messages.exchange import get
+
+SCALE = "def scale(x: int = 10):\n    return x * 2"
+DURABLE = "def scale(ctx):\n    x = ctx.step('x', lambda: 10 * 2)\n    ctx.sleep('nap', 0.01)\n    return x"
+HEAD = "from hive_orchestration import task\ndef keep(_):\n    return lambda function: function\n"
+
+
+@pytest.fixture
+def load(tmp_path):
+    """Writes a module, always to the same file, and returns its function `scale`."""
+
+    def loaded(text, decorator="@task\n"):
+        (tmp_path / "job.py").write_text(HEAD + decorator + text, encoding="utf-8")
+        return runpy.run_path(str(tmp_path / "job.py"))["scale"]
+
+    return loaded
+
+
+def plan_of(function, **options):
+    plan = PlanBuilder("scale")
+    plan.call(function.with_options(**{"cache": True, **options}))
+    return plan
+
+
+def hash_of(function, **options):
+    return plan_of(function, **options).document()["steps"][0]["task"]["cache"].get("source_hash")
+
+
+def run(function):
+    created = plan_of(function).submit()
+    return created.result(20), get_client().get_task(created.first_step_task_id).reason == "cached"
+
+
+@pytest.mark.parametrize("decorator", ["@task\n", "\n\n# moved\n@task(\n    max_attempts=5,\n)\n"])
+@pytest.mark.parametrize("end", ["\n", "\r\n"])
+def test_the_hash_depends_on_no_python_version_position_or_task_option(load, decorator, end):
+    assert hash_of(load(SCALE.replace("\n", end), decorator)) == hashlib.sha256(SCALE.encode()).hexdigest()
+
+
+def test_the_body_the_defaults_and_other_decorators_count(load):
+    texts = [SCALE, SCALE + "0", SCALE.replace("10", "100"), f"@keep(1)\n{SCALE}", f"@keep(22)\n{SCALE}"]
+    functions = [load(text) for text in texts]  # each is hashed only after its file has changed
+    assert len({hash_of(function) for function in functions} - {None}) == len(texts)
+
+
+def test_code_that_is_older_than_its_file_does_not_get_the_files_hash(load):
+    old, new = load(SCALE, ""), load(SCALE + "0", "")
+    assert hash_of(task(old)) not in (None, hash_of(task(new)))
+
+
+def test_wrapped_functions_lambdas_and_callable_objects_have_a_hash(load):
+    plain = load(SCALE, "")
+    for wrapped in (functools.cache(plain), functools.partial(plain, x=1)):
+        assert hash_of(task("scale")(wrapped)) == hash_of(task(plain))
+    for text in ("scale = lambda: 1", "class Scale:\n    def __call__(self): ...\nscale = Scale()"):
+        assert hash_of(task("scale")(load(text, "")))
+
+
+def test_unreadable_source_gives_one_warning_unless_there_is_a_version(load, caplog):
+    names = {}
+    exec(compile(SCALE, "<generated>", "exec"), names)
+    function = task(names["scale"])
+    assert [hash_of(one, cache={"version": "1"}) for one in (function, load(SCALE))] == [None, None]
+    assert caplog.text == ""
+    assert [hash_of(function), hash_of(function)] == [None, None]
+    assert caplog.text.count("the source of scale cannot be read") == 1
+
+
+def test_reading_the_items_index_without_vary_gives_a_warning(load, caplog):
+    function = load("def scale(ctx):\n    return ctx.item_index")
+    plan_of(function, cache={"vary": ["HIVE_ITEM_INDEX"]})
+    assert caplog.text == ""
+    plan_of(function)
+    assert "HIVE_ITEM_INDEX" in caplog.text
+
+
+@pytest.mark.usefixtures("hive_server")
+@pytest.mark.parametrize("text", [SCALE, f"async {SCALE}", DURABLE], ids=["plain", "async", "durable"])
+def test_an_edit_runs_the_step_again_and_an_outdated_worker_stores_nothing(load, text):
+    old, new = load(text), load(text.replace("* 2", "* 30"))
+    with Worker(tasks=[old], replay_always=True):
+        assert [run(old), run(old), run(new)] == [(20, False), (20, True), (20, False)]
+    with Worker(tasks=[new], replay_always=True):
+        assert [run(new), run(new), run(old)] == [(300, False), (300, True), (20, True)]
+
+
+def test_definitions_and_sub_plans_have_the_hash(hive_server, load):
+    client, function = hive_server.client, load(SCALE)
+    outer = PlanBuilder("outer")
+    outer.sub_plan("inner", plan_of(function))
+    client.define_plan(outer)
+    assert hash_of(function) in str(client.ask(get("/definitions/outer"), dict))
+
+
+@pytest.mark.parametrize(
+    "wrapper",
+    [
+        "def timed(f):\n    return lambda: f()\n@timed\n",
+        "class timed:\n    def __init__(self, f): self.f = f\n    def __call__(self): return self.f()\n",
+    ],
+)
+def test_a_function_under_a_decorator_without_wraps_counts(load, wrapper):
+    old, same, new = (hash_of(task("scale")(load(text, wrapper + "@timed\n"))) for text in (SCALE, SCALE, SCALE + "0"))
+    assert old == same != new
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_only_a_worker_that_declares_another_version_stores_nothing(load):
+    old, new, stub = (load(SCALE + "0" * n, f"@task(cache={{'version': 'v{n}'}})\n") for n in range(3))
+
+    def hits(function):
+        plan = plan_of(function, cache=function.options["cache"])
+        return plan.submit().result(20), get_client().forecast_plan(plan).cached_count
+
+    with Worker(tasks=[old]):
+        assert [hits(new), hits(old.with_options(cache={"version": "call"}))] == [(20, 0), (20, 1)]
+    with Worker(tasks=[new]):
+        assert hits(new) == (200, 1)
+    with Worker(tasks=[load(SCALE)]):  # reports no hash, like a worker of release 1.1.0
+        assert hits(stub) == (20, 1)
+
+
+@pytest.mark.usefixtures("hive_server")
+@pytest.mark.parametrize("shape", ["flat", "versioned", "reader inside", "writer inside"])
+def test_an_edit_of_an_uncached_function_runs_the_cached_step_after_it(load, tmp_path, shape):
+    shared, seen = tmp_path / "shared", []
+    read = task("read", cache=True)(lambda: seen.append(shared.read_text()))
+    between = task("between")(lambda: None)
+    for value in ("old", "newer", "newer"):
+        write = load(f"def scale(path):\n    with open(path, 'w') as file: file.write({value!r})")
+        plan, inner = PlanBuilder("outer"), PlanBuilder("inner")
+        if shape == "reader inside":
+            inner.call(read)
+            plan.sub_plan("read", inner, needs="between")
+        else:
+            plan.call(read.with_options(cache={"version": "1"}) if shape == "versioned" else read, needs="between")
+        plan.call(between, needs="scale")
+        (inner if shape == "writer inside" else plan).call(write, str(shared))
+        if shape == "writer inside":
+            plan.sub_plan("scale", inner)
+        with Worker(tasks=[write, between, read]):
+            plan.submit().result(20)
+    assert seen == ["old", "newer"]
+
+
+def test_functions_that_declare_outputs_or_list_the_items_stay_out_of_later_keys(load):
+    function, plan = load(SCALE), PlanBuilder("apart")
+    made = plan.call(function.with_options(outputs={"out": "out"}))
+    plan.call(function.with_options(items=plan.call(function), cache=True), 1, needs=made)
+    assert plan.document()["steps"][2]["task"]["cache"]["source_hash"] == hash_of(function)
+
+
+@dataclass
+class Tagged:
+    tags: dict[str, frozenset[str]]
+    order: list[int]
+
+
+def test_sets_are_sorted_in_a_step_but_not_in_a_journals_digest():
+    @task
+    def count(names: set[str], tagged: Tagged): ...
+
+    letters, plan = list("abcdefghijkl"), PlanBuilder("sets")
+    names, tagged = set(letters), Tagged({"a": frozenset(letters)}, [2, 1])
+    plan.call(count, names, tagged)
+    plan.call(count.with_options(items=[names]), tagged=tagged)
+    single, array = (step["task"] for step in plan.document()["steps"])
+    assert single["payload"] == {"names": letters, "tagged": {"tags": {"a": letters}, "order": [2, 1]}}
+    assert array["fan_out"]["items"] == [letters]
+    assert child_of(plan, (), {}).arguments[0][0]["names"] == list(names)
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_a_cached_function_outside_a_plan_names_the_remedy(load):
+    function, remedy = load(SCALE, "@task(cache=True)\n"), r"with_options\(cache=False\)"
+    caller = task("caller", max_attempts=1)(lambda ctx: ctx.call(function))
+    with pytest.raises(InvalidArgumentError, match=remedy):
+        function.submit()
+    with Worker(tasks=[function, caller]):
+        assert function.with_options(cache=False).submit().result(20) == 20
+        with pytest.raises(TaskFailedError, match=remedy):
+            caller.submit().result(20)

@@ -1,0 +1,85 @@
+// The cache policy of a step, with the hash of its function's source.
+import { createHash } from "node:crypto";
+import { type Duration, milliseconds } from "../base/duration.js";
+import { isRecord } from "../base/json.js";
+import type { Target, TaskRef } from "../base/target.js";
+import type * as Api from "../generated/api.js";
+import { consoleLogger } from "../http/settings.js";
+
+export interface CacheOptions {
+  /** How long a result is kept. Default: 7 days. */
+  ttl?: Duration;
+  /** A part of the key, in place of the hash of the handler's source. Change it to run the step again. */
+  version?: string;
+  /** More values for the key, such as `HIVE_ITEM_INDEX` for a handler that reads `ctx.itemIndex`. */
+  vary?: readonly `HIVE_${"ITEM" | "ITEM_INDEX" | "ITEM_COUNT" | "STEP" | "SCHEDULE" | "FIRE_TIME"}`[];
+}
+
+const VERSION_ADVICE = "set cache.version, and change it with the handler";
+export const IGNORED_SOURCE = `the cache ignores edits to handlers until all nodes run release 1.2.0; ${VERSION_ADVICE}`;
+
+const VARIABLES = { itemIndex: "HIVE_ITEM_INDEX", itemCount: "HIVE_ITEM_COUNT", stepName: "HIVE_STEP" } as const;
+/** The members of a request that lead to cache policies. */
+const HOLDERS = ["spec", "plan", "document", "steps", "sub_plan", "sub_plans", "task", "cache"];
+
+const warned = new WeakMap<TaskRef, string[]>();
+
+/** A builder has no client, and so no logger of its own. */
+function warnOnce(task: TaskRef, text: string): void {
+  const earlier = warned.get(task) ?? [];
+  if (earlier.includes(text)) return;
+  warned.set(task, [...earlier, text]);
+  consoleLogger.warn(text);
+}
+
+/** Empty without a handler, and for a bound or native one. */
+function sourceOf({ handler }: TaskRef): string {
+  const text = handler ? Function.prototype.toString.call(handler) : "";
+  return text.endsWith("{ [native code] }") ? "" : text.replaceAll("\r\n", "\n");
+}
+
+/** Undefined if the handler's source cannot be read. */
+export function sourceHashOf(task: TaskRef): string | undefined {
+  const source = sourceOf(task);
+  return source ? createHash("sha256").update(source).digest("hex") : undefined;
+}
+
+/** Whether a handler passes both its input and its context, or its rest parameter, to another function. */
+function looksLikeWrapper(source: string): boolean {
+  const text = source.replace(/\s+/g, "");
+  const [head, list, rest] = /^[\w$]*\(([\w$]+,[\w$]+|\.\.\.([\w$]+))\)/.exec(text) ?? [];
+  const calls = head ? [`(${list})`, `(this,${list})`, `.apply(this,${rest})`] : [];
+  return [...calls, ".apply(this,arguments)"].some((call) => text.includes(call, head?.length));
+}
+
+/** Warns of what the key does not cover. */
+export function cachePolicy(target: Target<never, unknown>, cache: true | CacheOptions): Api.CachePolicy {
+  const { ttl, version, vary = [] } = cache === true ? {} : cache;
+  const policy = { ttl_ms: milliseconds(ttl, "cache.ttl"), version, vary: vary.length > 0 ? vary.slice() : undefined };
+  if (typeof target === "string") return policy;
+  const source = sourceOf(target);
+  for (const [name, variable] of Object.entries(VARIABLES)) {
+    if (!source.includes(name) || vary.includes(variable)) continue;
+    const advice = `if the result depends on ctx.${name}, add "${variable}" to cache.vary`;
+    warnOnce(target, `${target.type} reads ${name}, which is not in its cache key; ${advice}`);
+  }
+  if (version) return policy;
+  if (!source) {
+    const problem = `the source of ${target.type} cannot be read, so its cached results will be reused after it changes`;
+    warnOnce(target, `${problem}; ${VERSION_ADVICE}`);
+  } else if (looksLikeWrapper(source)) {
+    const problem = `${target.type} passes its arguments to another function, whose source is not in its cache key`;
+    warnOnce(target, `${problem}; ${VERSION_ADVICE}`);
+  }
+  return { ...policy, source_hash: sourceHashOf(target) };
+}
+
+/** A copy of a request's body or a plan's document. `onRemoved` is called for each hash. */
+export function withoutSourceHashes<Value>(value: Value, onRemoved = () => {}): Value {
+  if (Array.isArray(value)) return value.map((part) => withoutSourceHashes(part, onRemoved)) as Value;
+  if (!isRecord(value) || "toJSON" in value) return value;
+  const { source_hash, ...copy } = value as Record<string, unknown>;
+  if (source_hash) onRemoved();
+  for (const name of HOLDERS) if (name in copy) copy[name] = withoutSourceHashes(copy[name], onRemoved);
+  return copy as Value;
+}

@@ -1,0 +1,230 @@
+// Cached functions, named items, globs and large folders.
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type FileRef, PlanBuilder, type StepOptions, type TaskRef, task, workflow } from "hive-orchestration";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { childOf } from "../src/durable/children.js";
+import { fingerprintOf } from "../src/durable/digest.js";
+import { findMatches } from "../src/files/globs.js";
+import { listChosen } from "../src/files/listing.js";
+import { amountOf } from "../src/worker/held_shares.js";
+import { collect, sharedNode, temporaryFolder, work } from "./scene.js";
+
+const { client, warnings } = await sharedNode();
+const template = (expression: string) => `\${{ ${expression} }}`;
+
+function planOf(target: TaskRef<number, number>, cache: StepOptions["cache"] = true): PlanBuilder {
+  const plan = new PlanBuilder("scale");
+  plan.call(target, 10, { name: "scale", cache });
+  return plan;
+}
+
+async function run(target: TaskRef<number, number>): Promise<string> {
+  const step = await (await client.submitPlan(planOf(target))).step("scale");
+  return `${await step.result()} ${(await step.get()).status.reason === "cached" ? "hit" : "run"}`;
+}
+
+const [double, triple] = [task("plain", (x: number) => x * 2), task("plain", (x: number) => x * 3)];
+
+test.each([
+  ["task", double, triple],
+  [
+    "workflow",
+    workflow("durable", (x: number, ctx) => ctx.step("x", () => x * 2)),
+    workflow("durable", (x: number, ctx) => ctx.step("x", () => x * 3)),
+  ],
+])("an edited %s runs again, and an outdated worker stores nothing", async (_, old, edited) => {
+  const outdated = await work([old], { replayAlways: true });
+  expect([await run(old), await run(old), await run(edited)]).toEqual(["20 run", "20 hit", "20 run"]);
+  await outdated.stop();
+  await work([edited]);
+  expect([await run(edited), await run(edited), await run(old)]).toEqual(["30 run", "30 hit", "20 hit"]);
+});
+
+test("what the key does not cover gives one warning", () => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const unreadable = [task<number, number>("declared"), task("bound", ((x: number) => x).bind(null))];
+  const indexed = task("indexed", (_: number, ctx) => ctx.itemIndex);
+  for (const target of [...unreadable, indexed]) {
+    const cache = { version: "1", vary: ["HIVE_ITEM_INDEX"] } as const;
+    expect(planOf(target, cache).document().steps?.[0]?.task?.cache).toEqual(cache);
+  }
+  expect(warn).not.toHaveBeenCalled();
+  for (const target of [...unreadable, ...unreadable, indexed]) planOf(target);
+  const texts = ["declared cannot be read", "bound cannot be read", "HIVE_ITEM_INDEX"];
+  expect(warn.mock.calls.flat()).toEqual(texts.map((text) => expect.stringContaining(text)));
+});
+
+test("an edit of an uncached handler runs the cached step after it again", async () => {
+  const shared = [""];
+  const read = task("read", () => shared[0]);
+  const old = task("write", () => shared.fill("v1").length);
+  const edited = task("write", () => shared.fill("v2").length);
+  const seen = [];
+  for (const write of [old, edited, edited]) {
+    const plan = new PlanBuilder("shared");
+    plan.call(read, undefined, { needs: ["plain"], cache: true });
+    plan.call(double, plan.call(write, undefined));
+    const worker = await work([write, double, read]);
+    const step = await (await client.submitPlan(plan)).step("read");
+    seen.push(`${await step.result()} ${(await step.get()).status.reason === "cached"}`);
+    await worker.stop();
+  }
+  expect(seen).toEqual(["v1 false", "v2 false", "v2 true"]);
+});
+
+test("handlers that declare outputs or list the items stay out of later keys", () => {
+  const plan = new PlanBuilder("apart");
+  const list = task("list", () => [1]);
+  const needs = [plan.call(double, 1, { outputs: { out: "out" } })];
+  plan.map(double, plan.call(list, undefined), { needs, cache: true });
+  expect(plan.document().steps?.[2]?.task?.cache).toEqual(planOf(double).document().steps?.[0]?.task?.cache);
+});
+
+test("a version that a Python stub declares is cached", async () => {
+  await work([task("stubbed", () => 1)]);
+  const plan = { steps: [{ name: "a", task: { type: "stubbed", cache: { version: "1", source_hash: "declared" } } }] };
+  await (await client.submitPlan(plan)).result();
+  expect((await client.forecastPlan(plan)).steps[0]?.outcome).toBe("cached");
+});
+
+test("a wrapper gives a warning, and a cache outside a plan names the remedy", async () => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const inner = (x: number, _?: unknown) => x;
+  planOf(task("both", async (x: number, ctx) => inner(x, ctx)));
+  planOf(task("rest", (...args: [number]) => inner(...args)));
+  planOf(task("own", (x: number, ctx) => x + ctx.attempt));
+  expect(warn.mock.calls.flat()).toEqual(["both passes", "rest passes"].map((text) => expect.stringContaining(text)));
+  await expect(async () => double.submit(1, { cache: true } as object)).rejects.toThrow("plan.call(");
+});
+
+test("editing a step's handler does not change the workflow that calls its plan", () => {
+  const [old, edited] = [double, triple].map((target) => fingerprintOf(childOf(planOf(target).document()).args));
+  expect(edited).toBe(old);
+});
+
+test("items keep their names, records and files, and only a new one runs", async () => {
+  const align = task("align", ({ id }: { id: string }, ctx) => {
+    for (const end of [".bam", "-1.log"]) writeFileSync(join(ctx.folder, id + end), id.toUpperCase());
+    return id.length;
+  });
+  const describe = task("describe", (reads: number, { item, folder }) =>
+    [JSON.stringify(item), reads, readFileSync(join(folder, "bam")), readdirSync(join(folder, "logs"))].join(" "),
+  );
+  const pair = task("pair", ({ reads, text }: { reads: number; text: string }) => `${reads}: ${text}`);
+  const pipeline = (...ids: string[]) => {
+    const plan = new PlanBuilder("samples", { strict: true });
+    const outputs = { bam: `${template("item.id")}.bam`, logs: { glob: `${template("item.id")}*.log` } };
+    const samples = ids.map((id) => ({ id }));
+    const reads = plan.map(align, samples, { nameBy: "id", outputs, cache: true });
+    const files = { bam: template("steps.align.item.files.bam"), logs: template("steps.align.item.files.logs") };
+    plan.mapItemsOf(pair, { reads, text: plan.mapItemsOf(describe, reads, { files, cache: true }) }, { cache: true });
+    // @ts-expect-error: one item is no array
+    expect(() => plan.mapItemsOf(describe, reads.get(0))).toThrow("must be a whole array step");
+    return plan;
+  };
+  await work([align, describe, pair]);
+  const first = await client.submitPlan(pipeline("b[1]"));
+  expect(await first.result({ step: "pair" })).toEqual(['4: {"id":"b[1]"} 4 B[1] b[1]-1.log']);
+  expect((await first.status()).spec.is_strict).toBe(true);
+  const longer = pipeline("a", "b[1]");
+  expect((await client.forecastPlan(longer)).steps[0]).toMatchObject({ outcome: "run", items: 2, items_cached: 1 });
+  const last = await (await client.submitPlan(longer)).step("pair");
+  await last.result();
+  expect((await last.get()).items).toMatchObject({ completed: 2, cached: 1 });
+  expect((await collect(client.listTasks({ array_id: last.id }))).map((one) => one.item_name)).toEqual(["a", "b[1]"]);
+});
+
+test("a rerun takes other parameters, and can keep its approvals", async () => {
+  await work([double]);
+  const ship = `{name: ship, needs: ok, type: plain, payload: "${template("params.v")}"}`;
+  const text = `{params: {v: {default: 1}}, steps: [{name: ok, wait: {approval: {prompt: Ship}}}, ${ship}]}`;
+  const first = await client.submitPlanFile({ name: "ship.yaml", text });
+  await expect.poll(() => first.approve("ok")).toBeUndefined();
+  expect(await first.result({ step: "ship" })).toBe(2);
+  expect(await (await first.rerun({ params: { v: 4 }, keepApprovals: true })).result({ step: "ship" })).toBe(8);
+});
+
+test("all input files have the same time", async () => {
+  const make = task("pair", { outputs: { o: "o" } }, (text: string, { folder }) => {
+    mkdirSync(join(folder, "o"));
+    writeFileSync(join(folder, "o/x.bai"), text);
+    writeFileSync(join(folder, "o/x.bam"), text.repeat(1_000_000));
+  });
+  const times = task("times", (paths: string[], { folder }) => {
+    return new Set(paths.map((path) => statSync(join(folder, path)).mtimeMs)).size;
+  });
+  await work([make, times]);
+  const plan = new PlanBuilder("times");
+  const both = template("steps.pair.files.o");
+  const options = { needs: [plan.call(make, "x")], files: { a: both, b: both } };
+  const step = plan.call(times, ["a/x.bai", "a/x.bam", "b/x.bam"], options);
+  expect(await (await client.submitPlan(plan)).result({ step })).toBe(1);
+});
+
+test("a folder that has parts can be listed, read and staged", async () => {
+  const make = task("make", { outputs: { o: "o" } }, (text: string, { folder }) => {
+    mkdirSync(join(folder, "o"));
+    for (let index = 0; index < 5000; index++) mkdirSync(join(folder, `o/${index}`));
+    writeFileSync(join(folder, "o/text"), text);
+    symlinkSync("text", join(folder, "o/link"));
+  });
+  const read = task("read", async (all: FileRef, { files, folder }) => {
+    const entries = await files.list(all);
+    const pathsOf = (wanted: string) => entries.flatMap(({ kind, path = "" }) => (kind === wanted ? [path] : []));
+    const texts = await Promise.all(pathsOf("file").map((path) => files.read(all, path)));
+    return [entries.length, ...texts, ...pathsOf("link").map((path) => readFileSync(join(folder, "all", path)))].join();
+  });
+  await work([make, read]);
+  const plan = new PlanBuilder("large");
+  const all = template("steps.make.files.o");
+  const step = plan.call("read", all, { needs: [plan.map(make, ["x", "y"])], files: { all } });
+  expect(await (await client.submitPlan(plan)).result({ step })).toBe("10004,x,y,x,y");
+}, 120_000);
+
+test.each([
+  ["*.txt", "a.txt link.txt 😀.txt"],
+  ["[!a].txt", "😀.txt"],
+  [".*", ".hidden/c.txt"],
+  ["out/**", "b.txt deep/c.txt empty"],
+  ["**/**/[b-c].txt", "out/b.txt out/deep/c.txt"],
+  ["*/b.txt", "linked/b.txt out/b.txt"],
+  ["[[]x]/*", "d"],
+  ["?*[]-]/d*", "[x]/d"],
+  ["in/*", ""],
+  ["in/*/*", ""],
+  ["in/link/*", ""],
+  ["a.txt/*", ""],
+])("the glob %s lists its matches", async (pattern, expected) => {
+  const folder = temporaryFolder();
+  for (const name of ["a.txt", "😀.txt", ".hidden/c.txt", "out/b.txt", "out/deep/c.txt", "in/b.txt", "[x]/d"]) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), "");
+  }
+  mkdirSync(join(folder, "out/empty"));
+  symlinkSync("a.txt", join(folder, "link.txt"));
+  symlinkSync(".", join(folder, "in/link"));
+  symlinkSync("out", join(folder, "linked"));
+  const { base, paths } = findMatches(folder, pattern, ["in", "in/b.txt", "in/link"]);
+  const found = (await listChosen(base, paths)).flatMap(({ kind, path }) => (kind === "link" ? [] : [path]));
+  expect(found.sort().join(" ")).toBe(expected);
+});
+
+test("a pool's size can have any unit", () => {
+  const amounts = [1024, 2 ** 20, 2 ** 30, 1e9, 0.5].map((amount) => BigInt(amount * 10_000));
+  expect(["1K", "1Mi", "1GiB", "1GB", "500m"].map(amountOf)).toEqual(amounts);
+});
+
+test("a worker warns once that it cannot enforce memory", async () => {
+  await work([double], { resources: { memory: "1G" } });
+  for (const x of [1, 2]) await double.run(x, { resources: { memory: "1Mi" } });
+  expect(warnings.filter((text) => text.startsWith("the worker cannot enforce memory"))).toHaveLength(1);
+});
+
+test("a worker warns once that it cannot hide GPUs", async () => {
+  await work([double], { resources: { cpus: 1 } });
+  for (const x of [1, 2]) await double.run(x, { resources: { gpus: 0 } });
+  expect(warnings.filter((text) => text.startsWith("the worker cannot hide GPUs"))).toHaveLength(1);
+});
