@@ -48,6 +48,28 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect((await run.logs()).match(/shielded work has failed/g) ?? []).toHaveLength(times);
   });
 
+  test("errors that are reported do not displace one that Promise.race hides", async () => {
+    const run = await start((ctx) => {
+      const loser = ctx.sleep("nap", "1d").finally(() => ctx.shield(() => Promise.reject(new Error("hidden"))));
+      for (let count = 0; count < 21; count++) void saga(ctx, decline);
+      return Promise.race([loser, ctx.step("pay", () => 1)]);
+    });
+    await expect(run.result()).rejects.toThrow("declined");
+    expect((await run.logs()).match(/shielded work has failed[^;]*/g)).toEqual([expect.stringContaining("hidden")]);
+  });
+
+  test("the log has the last 20 hidden errors, and says how many there were", async () => {
+    const run = await start(async (ctx) => {
+      await ctx.step("pay", () => 1);
+      for (let count = 1; count <= 22; count++)
+        await ctx.shield(() => Promise.reject(new Error(`error ${count}`))).catch(nameOf);
+    });
+    await run.result();
+    const logs = await run.logs();
+    expect(logs.match(/error \d+/g)).toEqual(Array.from({ length: 20 }, (_, index) => `error ${index + 3}`));
+    expect(logs).toContain("the last 20 of 22 such errors");
+  });
+
   test("a detached child goes on, and a replay ignores its result", async () => {
     const seen = new Set<unknown>();
     const run = await start((ctx) => {

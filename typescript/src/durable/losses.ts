@@ -15,6 +15,7 @@ const MISSED_CANCEL =
 export class Losses {
   /** Whether the function has returned or restarted without receiving a cancel. */
   returnsUncanceled = false;
+  /** All of this attempt, because only its end shows which of them are reported elsewhere. */
   readonly #shieldErrors = new Set<unknown>();
 
   constructor(readonly waits: Waits) {}
@@ -22,7 +23,6 @@ export class Losses {
   /** This error has left a shield. Promises do not show whether a `catch` or a finished race receives it. */
   noteShieldError(error: unknown): void {
     if (!isCancel(error) && !(error instanceof Restarting)) this.#shieldErrors.add(error);
-    if (this.#shieldErrors.size > ERRORS_MAX) this.#shieldErrors.delete(this.#shieldErrors.values().next().value);
   }
 
   /** Call this when the finale is over. */
@@ -36,7 +36,11 @@ export class Losses {
   #hiddenErrors({ raised, thrown, link }: Finale): string[] {
     const shown = new Set([raised?.error, thrown?.error, ...link.activity.unhandled.values()]);
     const hidden = [...this.#shieldErrors].filter((error) => !shown.has(error));
-    return hidden.map((error) => `shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
+    const texts = hidden
+      .slice(-ERRORS_MAX)
+      .map((error) => `shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
+    if (hidden.length > ERRORS_MAX) texts.push(`these are the last ${ERRORS_MAX} of ${hidden.length} such errors`);
+    return texts;
   }
 
   #missed({ ledger, raised, report }: Finale): string[] {
