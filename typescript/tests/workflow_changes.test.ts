@@ -350,18 +350,21 @@ describe("outside work", () => {
     await expect(run.result()).rejects.toThrow("a timer outside steps may have decided this");
   });
 
-  test.each([false, true])("a task survives a replay that skips its reminder (sleep: %s)", async (sleeps) => {
+  test.each(["none", "before", "after"])("a task survives a skipped reminder (sleep: %s)", async (sleep) => {
     const run = await start(async (ctx) => {
       const paying = ctx.step("pay", () => nap(600, "paid"));
-      if ((await Promise.race([paying, nap(200, "slow")])) === "slow") await ctx.step("remind", () => 1);
+      if ((await Promise.race([paying, nap(200, "slow")])) === "slow") {
+        if (sleep === "before") await ctx.sleep("pause", 1);
+        await ctx.step("remind", () => 1);
+      }
       await paying;
-      if (sleeps) await ctx.sleep("pause", 1);
+      if (sleep === "after") await ctx.sleep("pause", 1);
       await ctx.signal("go");
       return ctx.step("ship", () => "shipped");
     }, "task");
     await run.waitUntilAsked("go");
     await run.signal("go");
-    expect([await run.result(), await run.logs()]).toEqual(["shipped", expect.stringContaining("asked for remind")]);
+    expect([await run.result(), await run.logs()]).toEqual(["shipped", expect.stringMatching(/asked for .*remind/)]);
   });
 
   test("a replay of an edited task does not wait for its deadline", async () => {
@@ -376,6 +379,44 @@ describe("outside work", () => {
             .finally(() => clearTimeout(deadline));
         });
     expect(await (await change(limited("old"), limited("new"), "task")).result()).toBe("new");
+  });
+
+  test("a canceled task cleans up before its deadline, although its replay skips a step", async () => {
+    const winners: unknown[] = [];
+    const limited = (isEdited: boolean) => async (ctx: Context) => {
+      if (!isEdited) await ctx.step("old", () => 1);
+      try {
+        await ctx.signal("never");
+      } finally {
+        let deadline: NodeJS.Timeout | undefined;
+        const late = new Promise((resolve) => {
+          deadline = setTimeout(resolve, 9000, "late");
+        });
+        winners.push(await Promise.race([ctx.shield(() => ctx.step("undo", () => "undone")), late]));
+        clearTimeout(deadline);
+      }
+    };
+    const run = await start(limited(false), "task");
+    await run.waitUntilAsked("never");
+    run.deploy(limited(true));
+    await run.cancel();
+    expect([(await run.ended()).status.state, winners]).toEqual(["canceled", ["undone"]]);
+    expect(await run.logs()).toContain("has not asked for old");
+  });
+
+  test("a cancel does not let a task run the other branch of a timer's race", async () => {
+    const racing = (ms: number) => async (ctx: Context) => {
+      const next = await Promise.race([ctx.step("pay", () => nap(ms + 200, "ship")), nap(ms, "refund")]);
+      await ctx.step(next, () => 1);
+      await ctx.approval("close");
+    };
+    const run = await start(racing(1), "task");
+    await reaches(run, "suspended");
+    run.deploy(racing(9000));
+    await run.cancel();
+    const { state, reason_text } = (await run.ended()).status;
+    expect([state, reason_text]).toEqual(["canceled", expect.stringContaining("a timer outside steps may have")]);
+    expect((await outcomes(run)).sort()).toEqual(["close canceled", "pay completed", "refund completed"]);
   });
 
   test("a task whose replay lets a timer lose a race fails before the other branch runs", async () => {

@@ -166,7 +166,10 @@ export class History {
     return this.#entries.some((entry) => entry.number > position && isRival(entry));
   }
 
-  /** Whether the journal ends with a sleep or an approval that the code has not reached, so it is on another path. */
+  /**
+   * Whether the journal ends with a sleep or an approval that the code has not reached, so it is on another path. An
+   * earlier one does not count: it may belong to a reminder, which a task of release 1.1.0 could skip and still finish.
+   */
   get missesLastWait(): boolean {
     const last = this.#lastWork;
     return last !== undefined && this.#left.has(last) && ["sleep", "approval"].includes(last.key.kind);
