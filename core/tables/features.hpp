@@ -19,6 +19,7 @@ enum class feature : std::uint32_t {
   cached_item_counts = 21,    // an array counts the items that the cache has completed
   call_attribution = 21,      // a child records the worker whose call created it
   checked_files = 21,         // declared inputs and outputs must name stored files
+  checked_successors = 21,    // a replaced or retried task loses its place behind the holder of its unique key
   completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
   event_number_skips = 21,    // a restore skips the event numbers that may have been used
   exact_outputs = 21,         // an output that is stored as base64 is decoded, and one that cannot be read is not null

@@ -1,20 +1,16 @@
 #pragma once
 
 #include "core/state/machine_state.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/state/task_state.hpp"
 #include "core/tables/features.hpp"
 
 namespace hive::core {
 
-/// A task that was replaced or retried loses its place behind the earlier holder of its unique key.
-constexpr feature checked_predecessors{level_21};
-
 /// Whether `before`, which is the `after_task_id` of task `id`, is unfinished and still has `id` next in line.
 inline bool is_predecessor(const context& on, task_id before, task_id id) {
   const auto status = before.is_set() ? load_status(on, before) : std::nullopt;
   if (!status || is_final(status->state())) return false;
-  return !on.has(checked_predecessors) || status->successor_task_id() == id.value;
+  return !on.has(feature::checked_successors) || status->successor_task_id() == id.value;
 }
 
 }  // namespace hive::core

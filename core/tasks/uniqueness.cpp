@@ -50,7 +50,7 @@ std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& 
     return key_is_held(unique, *holder, other.value_or(v1::TaskStatus{}), "task_id");
   }
   put_holder(on, id, unique, on.now);
-  if (on.has(checked_predecessors)) status.clear_after_task_id();
+  if (on.has(feature::checked_successors)) status.clear_after_task_id();
   return std::nullopt;
 }
 
