@@ -537,7 +537,7 @@ export interface components {
             version?: string;
             /** @description Variables that count for the key even if the payload does not name them: HIVE_ITEM (with its position prefix), HIVE_ITEM_INDEX, HIVE_ITEM_COUNT, HIVE_STEP, HIVE_SCHEDULE and HIVE_FIRE_TIME. */
             vary: string[];
-            /** @description A hash of the function's source, at most 128 bytes. It is a part of the key, and a result is stored only if the worker reports the same hash. The node drops it until all members run release 1.2.0 or later. */
+            /** @description A hash of the function's source or declared version, at most 128 bytes. It is a part of the key. A result is stored only if the worker reports the text before the first `+`; the rest covers the uncached functions before the step. With `version`, a worker may also report none. The node drops it until all members run release 1.2.0 or later. */
             source_hash?: string;
         };
         /** @description One way to run a task. */
@@ -608,7 +608,7 @@ export interface components {
             fairness?: components["schemas"]["Fairness"];
             /** @description Allows only one task with this key at a time. Steps cannot have it. */
             unique?: components["schemas"]["Unique"];
-            /** @description Output only. Set on the tasks and steps that a schedule creates. */
+            /** @description Output only. Set on the tasks and steps that a schedule creates, and on their reruns and sub-plans. */
             readonly made_for?: components["schemas"]["ScheduledTime"];
             /** @description The W3C trace context ("00-TRACE-SPAN-01") of the caller, or of a trace that the node began. Steps share the trace of their plan. */
             trace_parent?: string;
