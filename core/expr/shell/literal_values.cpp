@@ -81,8 +81,7 @@ void shell_scanner::place_literal(command& in, shell_value& value, shell_context
   }
   if (!fill_.cost.spend_bytes(form.size() + in.word.size())) fill_.failure = out_of_work(fill_.cost);
   value.evaluator = reader_of(in).program;
-  value.is_command = context <= shell_context::word && in.words.empty() && in.redirected == target::none &&
-                     in.position == operand::none;
+  value.is_command = context <= shell_context::word && in.is_at_name();
   out_ += form;
   in.word += is_integer ? "+1" : worst_text;
   in.is_in_word = true;

@@ -95,6 +95,7 @@ void shell_scanner::commands(bool is_substitution) {
       redirection(list);
     } else {
       list.current.position = list.position();
+      list.current.is_case_subject = list.is_in(opened::case_subject);
       word(list.current);
       const std::string& text = list.current.word;
       if (is_one_of(peek(), "<>") && std::all_of(text.begin(), text.end(), is_digit)) list.current.is_in_word = false;

@@ -67,6 +67,12 @@ class shell_scanner {
     std::string defaults;               // of ${NAME:-...} in the current word, after quote removal
     evaluated_words evaluation;
     const shell_value* suspect = nullptr;  // the last value that could be part of a subscript with code
+    bool is_case_subject = false;          // the current word follows `case`
+
+    /// Whether the current word names the program.
+    [[nodiscard]] bool is_at_name() const {
+      return words.empty() && redirected == target::none && position == operand::none && !is_case_subject;
+    }
   };
 
   struct here_document {

@@ -172,8 +172,7 @@ std::optional<std::string> shell_scanner::ordinary_form(command& in, shell_value
                                                         char next) {
   if (!pay_for_words(in)) return std::nullopt;
   const code_source reader = reader_of(in);
-  value.is_command = context <= shell_context::word && in.words.empty() && in.redirected == target::none &&
-                     in.position == operand::none;
+  value.is_command = context <= shell_context::word && in.is_at_name();
   std::string form;
   // A value that is the start of a nested shell's code is meant as code. $'...' has escapes that are not followed here.
   if (reader.is_shell && (in.reader || !in.word.empty()) && context != shell_context::dollar_quotes) {
