@@ -12,6 +12,7 @@ struct described_feature {
 };
 
 constexpr std::array described_features{
+    described_feature{worker_feature::background_wait, "waiting for background processes, as strict plans do"},
     described_feature{worker_feature::folder_parts, "folders of over 10,000 paths or 100 GiB"},
     described_feature{worker_feature::memory_limits, "memory limits"},
     described_feature{worker_feature::output_globs, "globs in outputs"},

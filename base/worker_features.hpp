@@ -11,6 +11,8 @@
 namespace hive {
 
 namespace worker_feature {
+/// A process task that lists this ends only when the processes that it has left in the background have ended.
+inline constexpr std::string_view background_wait = "background_wait";
 inline constexpr std::string_view folder_parts = "folder_parts";
 inline constexpr std::string_view output_globs = "output_globs";
 /// No task needs this by itself. A memory request gets a warning if its workers lack it.

@@ -25,7 +25,8 @@ struct process_outcome {
   bool is_stdout_truncated = false;
   bool is_stderr_truncated = false;
   std::int64_t duration_ms = 0;
-  int left_pid = 0;  // a process that could not be ended; 0: none
+  int left_pid = 0;                    // a process that could not be ended; 0: none
+  bool has_killed_background = false;  // its group still had other processes when it ended
   std::uint64_t peak_memory_bytes = 0;
   std::int64_t cpu_ms = 0;
 };

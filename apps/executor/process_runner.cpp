@@ -17,6 +17,7 @@
 #include "apps/executor/guardian/guardian_messages.hpp"
 #include "apps/executor/process_start.hpp"
 #include "apps/executor/run_folder.hpp"
+#include "base/file_io.hpp"
 #include "base/wall_clock.hpp"
 
 namespace hive::executor {
@@ -138,6 +139,7 @@ class process_run {
     const int status = answer.value;
     process_outcome outcome;
     outcome.left_pid = answer.left_pid;
+    outcome.has_killed_background = answer.has_killed_background != 0;
     outcome.peak_memory_bytes = answer.peak_memory_bytes;
     outcome.cpu_ms = answer.cpu_ms;
     outcome.ending = WIFSIGNALED(status) ? process_ending::killed_by_signal : process_ending::exited;
@@ -175,8 +177,21 @@ class process_run {
     guardian_answer answer;
     const ssize_t count = ::recv(process_.guardian.socket.get(), &answer, sizeof answer, MSG_WAITALL);
     if (count < 0 && errno == EINTR) return false;
-    if (count == sizeof answer) answer_ = answer;
+    if (count != sizeof answer) return true;
+    if (answer.kind == answer_kind::waiting) {
+      report_wait(answer.value);
+      return false;
+    }
+    answer_ = answer;
     return true;
+  }
+
+  void report_wait(int pid) const {
+    if (!options_.on_output) return;
+    const std::string name = read_whole_file("/proc/" + std::to_string(pid) + "/comm");
+    options_.on_output(output_stream::standard_error, "[hive: waiting for the background process " +
+                                                          std::to_string(pid) + " (" + name.substr(0, name.find('\n')) +
+                                                          "); a step must stop the servers that it starts]\n");
   }
 
   [[nodiscard]] bool is_stopping() const { return stop_cause_.has_value(); }
@@ -269,6 +284,7 @@ result<process_outcome> run_process(workplace& place, const process_payload& pay
     return error{errc::unavailable, std::string{"cannot create an eventfd: "} + std::strerror(errno), {}};
   start_request request = make_request(payload, identity, *folder);
   request.share = options.share;
+  request.awaits_background = options.awaits_background;
   auto process = start_process(place, request);
   if (!process) return process.failure();
 

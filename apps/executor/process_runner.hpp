@@ -44,6 +44,9 @@ struct run_options {
   /// on_output gets no more than this of a run; a note ends it.
   std::uint64_t streamed_bytes_max = 8 << 20;
   process_share share = {};
+  /// After the process has succeeded, the run lasts until its background processes have ended, except for daemons. A
+  /// cancel or the time limit kills them.
+  bool awaits_background = false;
 };
 
 /// Runs a process to its end and cleans up: its process group is killed as soon as its leader has ended (what it left

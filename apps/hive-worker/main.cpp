@@ -93,6 +93,14 @@ void warn_of_missing_outputs(task_context& task, const std::string& step, std::s
                                                 std::to_string(missing) + " of its completed items: " + first + "]\n");
 }
 
+void warn_of_killed_background(task_context& task, const executor::process_outcome& outcome) {
+  const bool keeps_work = !task.spec().outputs().empty() || task.spec().has_cache();
+  if (!keeps_work || !outcome.has_killed_background || !executor::is_success(outcome)) return;
+  task.log(v1::TaskLogChunk::STREAM_STDERR,
+           "[hive: background processes were killed when the command ended, so its outputs may be incomplete; a plan "
+           "with 'strict: true' waits for them]\n");
+}
+
 /// Results of the steps that this one needs.
 result<std::vector<executor::step_input>> collect_inputs(task_context& task, bool has_item_files) {
   std::vector<executor::step_input> inputs;
@@ -201,6 +209,7 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   payload->env.insert(payload->env.begin(), share.variables.begin(), share.variables.end());
   const auto group = apps::limit_memory(task, settings.memory_groups, share.memory_bytes);
   options.share = {!task.resources().shares().empty(), share.cores, group ? group->join_file() : ""};
+  options.awaits_background = std::ranges::count(task.spec().worker_features(), worker_feature::background_wait) != 0;
   output_log log{task, *secrets};
   options.on_output = [&log](executor::output_stream stream, std::string_view bytes) { log.write(stream, bytes); };
   auto outcome = executor::run_process(place, *payload, identity, *inputs, options);
@@ -222,6 +231,7 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   if (outcome->ending == executor::process_ending::canceled && !task.is_time_over()) return task_canceled{};
   if (std::string killed = group ? group->describe_kill() : ""; !killed.empty())
     return apps::out_of_memory(*std::move(outcome), std::move(killed));
+  warn_of_killed_background(task, *outcome);
   std::string report = executor::to_json(*outcome);
   if (executor::is_success(*outcome)) return task_output{std::move(report), executor::process_result_type};
   return task_failure{executor::describe_failure(*outcome, *payload), executor::is_retryable(*outcome, *payload),

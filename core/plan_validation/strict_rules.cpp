@@ -1,10 +1,12 @@
 #include "core/plan_validation/strict_rules.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
 
+#include "base/worker_features.hpp"
 #include "core/expr/strict_shell.hpp"
 #include "core/plan_validation/code_warnings.hpp"
 #include "core/plan_validation/expression_names.hpp"
@@ -15,6 +17,14 @@
 
 namespace hive::core {
 namespace {
+
+/// Keeps the list sorted, as validation has left it.
+void require_feature(v1::TaskSpec& task, const std::string& name) {
+  auto& names = *task.mutable_worker_features();
+  if (std::find(names.begin(), names.end(), name) != names.end()) return;
+  task.add_worker_features(name);
+  std::sort(names.begin(), names.end());
+}
 
 result<void> make_step_strict(v1::PlanStepSpec& step, const v1::PlanDocument& head, const expr::type_lookup& types,
                               const core_limits& limits) {
@@ -37,6 +47,7 @@ result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits) {
                                        " bytes with the options of its strict shell");
   }
   task.set_payload(*std::move(payload));
+  require_feature(task, std::string{worker_feature::background_wait});
   return {};
 }
 

@@ -28,9 +28,15 @@ constexpr std::uint64_t signal_number = 1;
 constexpr std::chrono::milliseconds leftover_patience{1'000};
 /// A killed process can take long to free a GPU or much memory, and the next task must not start beside it.
 constexpr std::chrono::milliseconds release_patience{60'000};
+/// A shorter wait for background processes is not worth a line in the task's log.
+constexpr std::chrono::milliseconds quiet_wait{1'000};
 constexpr int look_again_ms = 20;
 constexpr int farewell_patience_ms = 10'000;
 constexpr std::size_t read_bytes = 64 << 10;
+
+std::chrono::steady_clock::time_point end_of_patience(bool holds_resources) {
+  return std::chrono::steady_clock::now() + (holds_resources ? release_patience : leftover_patience);
+}
 
 }  // namespace
 
@@ -115,8 +121,9 @@ bool guardian::take_order(slot_id id, slot& from) {
   if (from.incoming.size() - sizeof header < header.bytes) return false;
   if (header.kind == order_kind::start) {
     start(id, from, header, from.incoming.data() + sizeof header);
-  } else if (from.leader != 0 && !from.has_ended) {
-    ::kill(-from.leader, static_cast<int>(header.value));
+  } else if (from.leader != 0) {
+    stop_waiting(from);
+    if (!from.has_ended) ::kill(-from.leader, static_cast<int>(header.value));
     if (header.value == SIGKILL) expect_end(id, from);
   }
   from.incoming.erase(0, sizeof header + header.bytes);
@@ -163,6 +170,8 @@ void guardian::start(slot_id id, slot& in, const order_header& header, char* bod
   in.leader = pid;
   in.has_ended = false;
   in.holds_resources = header.holds_resources != 0;
+  in.awaits_background = header.awaits_background != 0;
+  in.has_killed_background = false;
   in.peak_memory_bytes = 0;
   in.cpu_ms = 0;
   in.owns_group = true;
@@ -172,6 +181,7 @@ void guardian::start(slot_id id, slot& in, const order_header& header, char* bod
 void guardian::give_up(slot_id id) {
   slot& one = slots_.at(id);
   one.socket.reset();
+  stop_waiting(one);
   if (one.leader == 0) {
     slots_.erase(id);
   } else if (!one.has_ended) {
@@ -181,8 +191,13 @@ void guardian::give_up(slot_id id) {
 }
 
 void guardian::expect_end(slot_id id, slot& of) {
-  if (ending_.emplace(id, &of).second)
-    of.give_up_at = clock::now() + (of.holds_resources ? release_patience : leftover_patience);
+  if (!ending_.emplace(id, &of).second) return;
+  of.give_up_at = end_of_patience(of.holds_resources);
+  of.report_wait_at = clock::now() + quiet_wait;
+}
+
+void guardian::stop_waiting(slot& of) {
+  if (std::exchange(of.awaits_background, false)) of.give_up_at = end_of_patience(of.holds_resources);
 }
 
 void guardian::reap() {
@@ -194,8 +209,12 @@ void guardian::reap() {
     if (::waitid(P_ALL, 0, &dead, WEXITED | WNOHANG | WNOWAIT) != 0 || dead.si_pid == 0) return;
     const pid_t pid = dead.si_pid;
     const auto found = leaders_.find(pid);
-    // The leader is a zombie still, so its number cannot have become another group's.
-    if (found != leaders_.end()) ::kill(-pid, SIGKILL);
+    if (found != leaders_.end()) {
+      slot& of = slots_.at(found->second);
+      if (dead.si_code != CLD_EXITED || dead.si_status != 0) stop_waiting(of);
+      // The leader is a zombie still, so its number cannot have become another group's.
+      if (!of.awaits_background) ::kill(-pid, SIGKILL);
+    }
     int status = 0;
     rusage usage{};
     ::wait4(pid, &status, 0, &usage);
@@ -203,6 +222,7 @@ void guardian::reap() {
     if (found == leaders_.end()) continue;
     slot& of = slots_.at(found->second);
     of.has_ended = true;
+    of.has_killed_background = !of.awaits_background && ::kill(-pid, 0) == 0;
     of.status = status;
     of.peak_memory_bytes = static_cast<std::uint64_t>(usage.ru_maxrss) << 10U;
     of.cpu_ms = ((usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * 1'000) +
@@ -226,19 +246,37 @@ guardian::run_id guardian::owner_of(pid_t pid) const {
   return 0;
 }
 
+/// A daemon, which has a session of its own, is not waited for. Processes further down are adopted, and seen here, when
+/// their parents end.
+void guardian::wait_for_background(slot& of, const std::vector<pid_t>& adopted) {
+  const auto awaited = std::find_if(adopted.begin(), adopted.end(), [&](pid_t pid) {
+    return adopted_.at(pid) == of.run && ::getsid(pid) == ::getsid(0);
+  });
+  if (awaited == adopted.end()) return stop_waiting(of);
+  if (clock::now() < of.report_wait_at) return;
+  of.report_wait_at = clock::time_point::max();
+  const guardian_answer answer{answer_kind::waiting, *awaited};
+  send_all(of.socket.get(), {reinterpret_cast<const char*>(&answer), sizeof answer});
+}
+
 /// Ends what the runs whose leader has ended left behind, and tells of each that left nothing.
 void guardian::end_what_is_left() {
   if (ending_.empty()) return;
   std::unordered_map<run_id, pid_t> left;
+  std::vector<pid_t> adopted = children_of_this_thread();
+  std::erase_if(adopted, [this](pid_t pid) { return leaders_.contains(pid); });
+  for (const pid_t pid : adopted) {
+    if (run_id& owner = adopted_[pid]; owner == 0) owner = owner_of(pid);
+  }
   for (const auto& [id, one] : ending_) {
     if (!one->has_ended) left.emplace(one->run, one->leader);
+    if (one->awaits_background) wait_for_background(*one, adopted);
   }
-  for (const pid_t pid : children_of_this_thread()) {
-    if (leaders_.contains(pid)) continue;
-    run_id& owner = adopted_[pid];
-    if (owner == 0) owner = owner_of(pid);
-    const bool must_end =
-        std::any_of(ending_.begin(), ending_.end(), [&](const auto& one) { return one.second->run == owner; });
+  for (const pid_t pid : adopted) {
+    const run_id owner = adopted_.at(pid);
+    const bool must_end = std::any_of(ending_.begin(), ending_.end(), [&](const auto& one) {
+      return one.second->run == owner && !one.second->awaits_background;
+    });
     if (!must_end) continue;
     ::kill(pid, SIGKILL);
     left.emplace(owner, pid);
@@ -246,7 +284,7 @@ void guardian::end_what_is_left() {
   const auto now = clock::now();
   for (auto one = ending_.begin(); one != ending_.end();) {
     const auto found = left.find(one->second->run);
-    if (found != left.end() && now < one->second->give_up_at) {
+    if (one->second->awaits_background || (found != left.end() && now < one->second->give_up_at)) {
       ++one;
       continue;
     }
@@ -268,7 +306,8 @@ bool guardian::finish(slot& of, pid_t left) {
   of.leader = 0;
   of.files.clear();
   if (!of.socket.is_open()) return true;
-  const guardian_answer answer{answer_kind::ended, of.status, left, of.peak_memory_bytes, of.cpu_ms};
+  const guardian_answer answer{answer_kind::ended,   of.status, left,
+                               of.peak_memory_bytes, of.cpu_ms, of.has_killed_background ? 1U : 0U};
   send_all(of.socket.get(), {reinterpret_cast<const char*>(&answer), sizeof answer});
   return false;
 }

@@ -17,6 +17,7 @@ namespace hive::executor {
 /// A small process beside a worker that starts the tasks' processes. It has one thread, and it is the parent of what it
 /// starts and of whatever loses its parent below it. So it
 ///  - reaps the dead at once,
+///  - waits for a run's background processes, if the run asks for that,
 ///  - ends what a run leaves behind: its group, and processes that left the group, known by the run's token,
 ///  - ends everything when the worker ends, in whatever way.
 class guardian {
@@ -46,6 +47,9 @@ class guardian {
     bool has_ended = false;   // the leader has, and its status is known
     bool owns_group = false;  // no other process can have the group's number
     bool holds_resources = false;
+    bool awaits_background = false;  // until nothing is left to wait for, or the run is told to stop
+    bool has_killed_background = false;
+    clock::time_point report_wait_at;
     int status = 0;
     std::uint64_t peak_memory_bytes = 0;
     std::int64_t cpu_ms = 0;
@@ -61,7 +65,9 @@ class guardian {
   void start(slot_id id, slot& in, const order_header& header, char* body);
   void give_up(slot_id id);
   void expect_end(slot_id id, slot& of);
+  static void stop_waiting(slot& of);
   void reap();
+  void wait_for_background(slot& of, const std::vector<pid_t>& adopted);
   void end_what_is_left();
   [[nodiscard]] run_id owner_of(pid_t pid) const;
   bool finish(slot& of, pid_t left);

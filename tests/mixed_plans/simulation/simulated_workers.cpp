@@ -29,6 +29,7 @@ v1::Worker new_worker(const std::string& name, const resource_pools& pools, std:
   spec.set_slots(3);
   spec.set_incarnation(1);
   spec.set_supports_files(!pools.empty());
+  spec.add_features("background_wait");
   if (!pools.empty()) spec.add_features("output_globs");
   spec.set_grants_max(grants_max);
   for (const char* type : {"process", "function", "number", "list", "file"}) spec.add_task_types(type);
@@ -234,7 +235,7 @@ bool simulated_workers::upgrade() {
   for (v1::Worker& worker : workers_) {
     worker.mutable_spec()->add_capabilities("rare");
     worker.mutable_spec()->set_supports_files(true);
-    if (worker.spec().features().empty()) worker.mutable_spec()->add_features("output_globs");
+    if (worker.spec().features_size() == 1) worker.mutable_spec()->add_features("output_globs");
     set_pools(*worker.mutable_spec(), {{"cpus", "16"}, {"gpus", "[0-1]"}, {"memory", "64GiB"}});
     enroll(worker);
   }
