@@ -4,7 +4,7 @@ import re
 from contextlib import closing
 
 from api_document import API, Connection
-from api_files import do_files
+from api_files import CONTENT, PIECE, do_files
 from journal_session import Session, entry_key
 from late_copy_scenarios import SCENARIOS
 from raw_http import event_stream, port_of
@@ -53,9 +53,9 @@ class Trial:
         self.ask("UpdateTaskStatuses", {"state": "running"}, task_id=task)
         self.ask("UpdateTaskStatuses", {"state": state, **more}, task_id=task)
 
-    def claim(self, task_type, count):
+    def claim(self, task_type, count, **worker):
         """Opens a session, and returns it with the worker's id and the attempts that it has claimed."""
-        opened = self.ask("OpenSession", {"name": task_type, "slots": count, "task_types": [task_type]})
+        opened = self.ask("OpenSession", {"name": task_type, "slots": count, "task_types": [task_type], **worker})
         held = []
         while len(held) < count:
             tasks = self.ask("ClaimTasks", {}, session_id=opened["session_id"], wait="10s")["tasks"]
@@ -168,6 +168,44 @@ def try_plans(trial):
     assert plans(before_id=plan) == ["listed"]
     assert plans(oldest_first="true") == ["listed", "newest"]
     assert [plans(**{name: time}) for name, time in BOUNDS.items()] == [[]] * 4
+
+
+def try_large_arguments(trial):
+    arguments = {"large": "x" * 70_000, "small": "y"}
+    document = {
+        "name": "large",
+        "parameters": [{"name": name} for name in arguments],
+        "arguments": arguments,
+        "steps": [{"name": "a", "task": {}}],
+    }
+    plan = trial.ask("CreatePlan", {"document": document})["plan_id"]
+
+    def view(answer):
+        return answer["plan"]["spec"]["arguments"], [one["name"] for one in answer.get("parameters", [])]
+
+    assert view(trial.ask("GetPlanStatus", plan_id=plan)) == ({"small": "y"}, [])
+    assert trial.changes("GetPlanStatus", view, plan_id=plan)(with_parameters="true") == (arguments, ["large", "small"])
+
+
+def try_folder_parts(trial):
+    """Two outputs that together exceed the paths of one tree. do_files() has stored their piece."""
+    entries = [{"path": str(number), "bytes": len(CONTENT), "pieces": [PIECE]} for number in range(5001)]
+    output = {"name": "out", "file": trial.ask("AddTree", {"entries": entries})["file"]}
+    array = {"type": "parts", "fan_out": {"items": [1, 2]}, "outputs": [{"name": "out", "path": "out"}]}
+    join = {"type": "parts", "input_files": [{"path": "all", "source": "${{ steps.each.files.out }}"}]}
+    steps = [{"name": "each", "task": array}, {"name": "join", "needs": ["each"], "task": join, "has_templates": True}]
+    trial.plan("parts", *steps)
+    session, _, items = trial.claim("parts", 2, supports_files=True, features=["folder_parts"])
+    reports = [{**item, "completed": {"files": [output]}} for item in items]
+    trial.ask("ReportOverHttp", {"reports": reports}, session_id=session)
+    (held,) = trial.ask("ClaimTasks", {}, session_id=session, wait="30s")["tasks"]
+    tree = held["spec"]["input_files"][0]["file"]["tree"]
+    for operation, fields in (("GetTree", {}), ("GetTaskTree", {"task_id": held["task_id"], "attempt": 1})):
+        assert trial.ask(operation, tree=tree, status=412, **fields)["field"] == "accepts_parts"
+        parts = trial.ask(operation, tree=tree, accepts_parts="true", **fields)["parts"]
+        listings = [trial.ask(operation, tree=part["file"]["tree"], **fields)["entries"] for part in parts]
+        assert sum(map(len, listings)) == 2 * len(entries)
+        trial.prove(operation, "accepts_parts")
 
 
 def try_named_lists(trial, url):
@@ -435,6 +473,8 @@ def test_every_documented_parameter_has_an_effect():
         try_waits(trial)
         try_journals(trial, api)
         trial.proven |= do_files(api)
+        try_folder_parts(trial)
+        try_large_arguments(trial)
         try_demand(trial)
         try_versions(trial, api)
         try_timeouts(trial, api)
