@@ -26,7 +26,7 @@ struct process_outcome {
   bool is_stderr_truncated = false;
   std::int64_t duration_ms = 0;
   int left_pid = 0;                    // a process that could not be ended; 0: none
-  bool has_killed_background = false;  // its group still had other processes when it ended
+  bool has_killed_background = false;  // processes that it had left running were killed
   std::uint64_t peak_memory_bytes = 0;
   std::int64_t cpu_ms = 0;
 };

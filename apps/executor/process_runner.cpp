@@ -18,6 +18,7 @@
 #include "apps/executor/process_start.hpp"
 #include "apps/executor/run_folder.hpp"
 #include "base/file_io.hpp"
+#include "base/utf8.hpp"
 #include "base/wall_clock.hpp"
 
 namespace hive::executor {
@@ -187,11 +188,9 @@ class process_run {
   }
 
   void report_wait(int pid) const {
-    if (!options_.on_output) return;
     const std::string name = read_whole_file("/proc/" + std::to_string(pid) + "/comm");
-    options_.on_output(output_stream::standard_error, "[hive: waiting for the background process " +
-                                                          std::to_string(pid) + " (" + name.substr(0, name.find('\n')) +
-                                                          "); a step must stop the servers that it starts]\n");
+    if (options_.on_wait && !name.empty())
+      options_.on_wait(std::to_string(pid) + " (" + as_utf8(name.substr(0, name.find('\n'))) + ")");
   }
 
   [[nodiscard]] bool is_stopping() const { return stop_cause_.has_value(); }

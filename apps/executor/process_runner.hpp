@@ -44,9 +44,11 @@ struct run_options {
   /// on_output gets no more than this of a run; a note ends it.
   std::uint64_t streamed_bytes_max = 8 << 20;
   process_share share = {};
-  /// After the process has succeeded, the run lasts until its background processes have ended, except for daemons. A
-  /// cancel or the time limit kills them.
+  /// The run lasts until the process's background processes have ended, except for daemons. If the process has failed,
+  /// they get one second. A run that is stopped while it waits counts as killed by that signal.
   bool awaits_background = false;
+  /// Called with the id and name of each process that the run has awaited for a second, for at most eight. Null: none.
+  std::function<void(const std::string&)> on_wait;
 };
 
 /// Runs a process to its end and cleans up: its process group is killed as soon as its leader has ended (what it left

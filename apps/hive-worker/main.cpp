@@ -93,12 +93,17 @@ void warn_of_missing_outputs(task_context& task, const std::string& step, std::s
                                                 std::to_string(missing) + " of its completed items: " + first + "]\n");
 }
 
+bool awaits_background(const task_context& task) {
+  return std::ranges::count(task.spec().worker_features(), worker_feature::background_wait) != 0;
+}
+
 void warn_of_killed_background(task_context& task, const executor::process_outcome& outcome) {
   const bool keeps_work = !task.spec().outputs().empty() || task.spec().has_cache();
   if (!keeps_work || !outcome.has_killed_background || !executor::is_success(outcome)) return;
+  const std::string hint = awaits_background(task) ? "" : "; a plan with 'strict: true' waits for them";
   task.log(v1::TaskLogChunk::STREAM_STDERR,
-           "[hive: background processes were killed when the command ended, so its outputs may be incomplete; a plan "
-           "with 'strict: true' waits for them]\n");
+           "[hive: background processes were killed when the command ended, so its outputs may be incomplete" + hint +
+               "]\n");
 }
 
 /// Results of the steps that this one needs.
@@ -190,6 +195,13 @@ class output_log {
   std::array<redactor, 2> hidden_;
 };
 
+/// The log may be full, so the task's progress says it too.
+void report_wait(task_context& task, output_log& log, const std::string& process) {
+  const std::string text = "the command has ended, and the step waits for its background process " + process;
+  log.write(executor::output_stream::standard_error, "[hive: " + text + "]\n");
+  task.progress(0, text);
+}
+
 task_outcome run_payload(task_context& task, executor::workplace& place, const run_settings& settings,
                          executor::process_payload* payload) {
   const executor::run_identity identity = identity_of(task);
@@ -209,9 +221,10 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   payload->env.insert(payload->env.begin(), share.variables.begin(), share.variables.end());
   const auto group = apps::limit_memory(task, settings.memory_groups, share.memory_bytes);
   options.share = {!task.resources().shares().empty(), share.cores, group ? group->join_file() : ""};
-  options.awaits_background = std::ranges::count(task.spec().worker_features(), worker_feature::background_wait) != 0;
+  options.awaits_background = awaits_background(task);
   output_log log{task, *secrets};
   options.on_output = [&log](executor::output_stream stream, std::string_view bytes) { log.write(stream, bytes); };
+  options.on_wait = [&](const std::string& process) { report_wait(task, log, process); };
   auto outcome = executor::run_process(place, *payload, identity, *inputs, options);
   log.finish();
   if (!outcome) return start_failure(outcome.failure());

@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <set>
 #include <utility>
 
 #include "apps/executor/guardian/leftovers.hpp"
@@ -30,6 +31,11 @@ constexpr std::chrono::milliseconds leftover_patience{1'000};
 constexpr std::chrono::milliseconds release_patience{60'000};
 /// A shorter wait for background processes is not worth a line in the task's log.
 constexpr std::chrono::milliseconds quiet_wait{1'000};
+constexpr std::size_t reported_waits_max = 8;
+/// After a failure, a process such as `tee` still has the error message to write.
+constexpr std::chrono::milliseconds wait_after_failure{1'000};
+/// A process that is exiting looks like a daemon until its children are adopted.
+constexpr std::chrono::milliseconds daemon_doubt{100};
 constexpr int look_again_ms = 20;
 constexpr int farewell_patience_ms = 10'000;
 constexpr std::size_t read_bytes = 64 << 10;
@@ -122,9 +128,7 @@ bool guardian::take_order(slot_id id, slot& from) {
   if (header.kind == order_kind::start) {
     start(id, from, header, from.incoming.data() + sizeof header);
   } else if (from.leader != 0) {
-    stop_waiting(from);
-    if (!from.has_ended) ::kill(-from.leader, static_cast<int>(header.value));
-    if (header.value == SIGKILL) expect_end(id, from);
+    signal_run(id, from, static_cast<int>(header.value));
   }
   from.incoming.erase(0, sizeof header + header.bytes);
   return true;
@@ -172,6 +176,7 @@ void guardian::start(slot_id id, slot& in, const order_header& header, char* bod
   in.holds_resources = header.holds_resources != 0;
   in.awaits_background = header.awaits_background != 0;
   in.has_killed_background = false;
+  in.wait_ends_at = clock::time_point::max();
   in.peak_memory_bytes = 0;
   in.cpu_ms = 0;
   in.owns_group = true;
@@ -194,6 +199,26 @@ void guardian::expect_end(slot_id id, slot& of) {
   if (!ending_.emplace(id, &of).second) return;
   of.give_up_at = end_of_patience(of.holds_resources);
   of.report_wait_at = clock::now() + quiet_wait;
+  of.last_awaited_at = clock::now();
+}
+
+void guardian::signal_run(slot_id id, slot& of, int number) {
+  if (!of.has_ended) {
+    ::kill(-of.leader, number);
+  } else if (of.awaits_background) {
+    if (of.status == 0) of.status = number;  // the run has not succeeded after all
+    // A group's number is safe to use only while it has a member that this process has not reaped.
+    std::set<pid_t> groups;
+    for (const auto& [pid, owner] : adopted_) {
+      if (owner == of.run) groups.insert(::getpgid(pid));
+    }
+    for (const pid_t group : groups) {
+      if (group > 1 && group != ::getpgrp()) ::kill(-group, number);
+    }
+  }
+  if (number != SIGKILL) return;
+  stop_waiting(of);
+  expect_end(id, of);
 }
 
 void guardian::stop_waiting(slot& of) {
@@ -211,7 +236,7 @@ void guardian::reap() {
     const auto found = leaders_.find(pid);
     if (found != leaders_.end()) {
       slot& of = slots_.at(found->second);
-      if (dead.si_code != CLD_EXITED || dead.si_status != 0) stop_waiting(of);
+      if (dead.si_code != CLD_EXITED || dead.si_status != 0) of.wait_ends_at = clock::now() + wait_after_failure;
       // The leader is a zombie still, so its number cannot have become another group's.
       if (!of.awaits_background) ::kill(-pid, SIGKILL);
     }
@@ -246,17 +271,25 @@ guardian::run_id guardian::owner_of(pid_t pid) const {
   return 0;
 }
 
-/// A daemon, which has a session of its own, is not waited for. Processes further down are adopted, and seen here, when
-/// their parents end.
+/// Processes further down are adopted, and seen here, when their parents end.
 void guardian::wait_for_background(slot& of, const std::vector<pid_t>& adopted) {
-  const auto awaited = std::find_if(adopted.begin(), adopted.end(), [&](pid_t pid) {
-    return adopted_.at(pid) == of.run && ::getsid(pid) == ::getsid(0);
-  });
-  if (awaited == adopted.end()) return stop_waiting(of);
-  if (clock::now() < of.report_wait_at) return;
+  const auto now = clock::now();
+  std::vector<pid_t> awaited = adopted;
+  std::erase_if(awaited, [&](pid_t pid) { return adopted_.at(pid) != of.run; });
+  if (awaited.empty() || now >= of.wait_ends_at) return stop_waiting(of);
+  std::erase_if(awaited, is_daemon);
+  if (awaited.empty()) {
+    if (now >= of.last_awaited_at + daemon_doubt) stop_waiting(of);
+    return;
+  }
+  of.last_awaited_at = now;
+  if (now < of.report_wait_at || of.status != 0) return;
   of.report_wait_at = clock::time_point::max();
-  const guardian_answer answer{answer_kind::waiting, *awaited};
-  send_all(of.socket.get(), {reinterpret_cast<const char*>(&answer), sizeof answer});
+  awaited.resize(std::min(awaited.size(), reported_waits_max));
+  for (const pid_t pid : awaited) {
+    const guardian_answer answer{answer_kind::waiting, pid};
+    send_all(of.socket.get(), {reinterpret_cast<const char*>(&answer), sizeof answer});
+  }
 }
 
 /// Ends what the runs whose leader has ended left behind, and tells of each that left nothing.
@@ -274,11 +307,12 @@ void guardian::end_what_is_left() {
   }
   for (const pid_t pid : adopted) {
     const run_id owner = adopted_.at(pid);
-    const bool must_end = std::any_of(ending_.begin(), ending_.end(), [&](const auto& one) {
+    const auto ended = std::find_if(ending_.begin(), ending_.end(), [&](const auto& one) {
       return one.second->run == owner && !one.second->awaits_background;
     });
-    if (!must_end) continue;
+    if (ended == ending_.end()) continue;
     ::kill(pid, SIGKILL);
+    ended->second->has_killed_background = true;
     left.emplace(owner, pid);
   }
   const auto now = clock::now();

@@ -47,9 +47,11 @@ class guardian {
     bool has_ended = false;   // the leader has, and its status is known
     bool owns_group = false;  // no other process can have the group's number
     bool holds_resources = false;
-    bool awaits_background = false;  // until nothing is left to wait for, or the run is told to stop
+    bool awaits_background = false;  // until nothing is left to wait for, or the run is killed
     bool has_killed_background = false;
-    clock::time_point report_wait_at;
+    clock::time_point wait_ends_at;    // for a leader that has failed
+    clock::time_point report_wait_at;  // when the worker is told what the run waits for
+    clock::time_point last_awaited_at;
     int status = 0;
     std::uint64_t peak_memory_bytes = 0;
     std::int64_t cpu_ms = 0;
@@ -65,6 +67,7 @@ class guardian {
   void start(slot_id id, slot& in, const order_header& header, char* body);
   void give_up(slot_id id);
   void expect_end(slot_id id, slot& of);
+  void signal_run(slot_id id, slot& of, int number);
   static void stop_waiting(slot& of);
   void reap();
   void wait_for_background(slot& of, const std::vector<pid_t>& adopted);

@@ -24,7 +24,7 @@ struct order_header {
   std::uint32_t awaits_background = 0;  // start: 1 if a run that succeeds lasts until its background processes end
 };
 
-/// What the guardian answers to each start: `refused` or `ended`, once. One `waiting` can come before `ended`.
+/// What the guardian answers to each start: `refused` or `ended`, once. A few `waiting` can come before `ended`.
 enum class answer_kind : std::uint32_t {
   refused = 1,  // `value`: errno
   waiting,      // `value`: a background process that the run has been waiting for
@@ -36,7 +36,7 @@ struct guardian_answer {
   std::int32_t left_pid = 0;  // a process that could not be ended; 0: none
   std::uint64_t peak_memory_bytes = 0;
   std::int64_t cpu_ms = 0;
-  std::uint64_t has_killed_background = 0;  // 1 if the leader's group had other members at its end
+  std::uint64_t has_killed_background = 0;  // 1 if processes that outlived the leader were killed
 };
 
 /// Sends all bytes, the files with the first; false if the other side is gone. Blocks.

@@ -79,6 +79,14 @@ bool has_variable(const std::string& environment, const std::string& variable) {
   return environment.find('\0' + variable + '\0') != std::string::npos;
 }
 
+bool is_daemon(pid_t pid) {
+  const auto is_discarded = [pid](const char* fd) {
+    std::error_code hidden;
+    return fs::read_symlink("/proc/" + std::to_string(pid) + "/fd/" + fd, hidden) == "/dev/null" || hidden;
+  };
+  return ::getsid(pid) != ::getsid(0) && is_discarded("1") && is_discarded("2");
+}
+
 void end_children(int patience_ms) {
   const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::milliseconds{patience_ms};
   while (true) {

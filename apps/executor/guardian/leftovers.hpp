@@ -17,6 +17,9 @@ std::vector<pid_t> children_of_this_thread();
 std::string environment_of(pid_t pid);
 bool has_variable(const std::string& environment, const std::string& variable);
 
+/// Whether the process has left this session, and writes its standard output and error to /dev/null or hides them.
+bool is_daemon(pid_t pid);
+
 /// Kills all children of this process, and what they leave, until there are none or `patience_ms` is over; reaps them.
 void end_children(int patience_ms);
 

@@ -11,6 +11,7 @@ from waiting_for import eventually
 
 # Ends only after the step's shell has been reaped, which is when a worker would kill it.
 OUTLIVE = "while kill -0 $$ 2>/dev/null; do sleep 0.01; done"
+DAEMON = "setsid sleep 1000 >/dev/null 2>&1 &"
 
 
 def plan_of(*, strict=True, **step):
@@ -39,6 +40,7 @@ def test_the_output_of_a_process_substitution_is_whole(rig):
         "(LATE) &",
         "( (LATE) &) &",
         "set -m; (LATE) &",
+        'setsid sh -c "LATE; sleep 0.3" &',
         f"({OUTLIVE}; (sleep 0.1; LATE) &) &",
     ],
 )
@@ -52,8 +54,8 @@ def test_a_strict_step_waits_for_its_background_processes(rig, code):
 @pytest.mark.parametrize(
     ("code", "state"),
     [
-        ("setsid sleep 1000 & echo $! > $RUNS", "completed"),
-        ('sleep 1000 & echo $! > $RUNS; trap "kill $!" EXIT', "completed"),
+        (f"{DAEMON} echo $! > $RUNS", "completed"),
+        ("""trap 'trap "" TERM; kill 0' EXIT; (sleep 1000; true) | cat & echo $! > $RUNS; sleep 0.1""", "completed"),
         ("sleep 1000 & echo $! > $RUNS; false", "failed"),
     ],
 )
@@ -62,25 +64,41 @@ def test_daemons_stopped_servers_and_failed_steps_are_not_waited_for(rig, code, 
     assert not Path("/proc", *rig.runs()).exists()
 
 
-def test_the_log_names_a_server_that_was_left_running_and_a_cancel_kills_it(rig):
-    plan = rig.submit(plan_of(run="sleep 1000 &"))
-    eventually(lambda: "waiting for the background process" in log_of(rig, plan), "the log names the process")
-    pid = re.search(r"background process (\d+) \(sleep\)", log_of(rig, plan))[1]
-    assert rig.steps(plan)["a"]["state"] == "running"
+def test_log_and_explanation_name_what_was_left_running_and_a_cancel_kills_it(rig):
+    plan = rig.submit(plan_of(run="sleep 1000 & tail -f /dev/null &"))
+    eventually(lambda: log_of(rig, plan).count("waits for its background process") == 2, "the log names both")
+    pids = re.findall(r"background process (\d+) \((?:sleep|tail)\)", log_of(rig, plan))
+    assert len(set(pids)) == 2
+    eventually(lambda: "waits for its background process" in rig.explain(plan, "a"), "explain says so")
     rig.ctl("task", "cancel", plan)
-    eventually(lambda: not Path("/proc", pid).exists(), "the process has gone")
     assert rig.wait(plan)["a"]["state"] == "canceled"
+    eventually(lambda: not any(Path("/proc", pid).exists() for pid in pids), "the processes have gone")
 
 
-def test_a_timeout_fails_a_step_that_waits(rig):
-    plan, steps = rig.run(plan_of(run="sleep 1000 &", timeouts={"run": "300ms"}, cache=True))
-    assert steps["a"]["state"] == "failed", log_of(rig, plan)
+@pytest.mark.parametrize("limit", [{"time_limit": "2s"}, {"timeouts": {"run": "2s"}}])
+def test_a_timeout_during_the_wait_is_no_success_and_allows_a_cleanup(rig, limit):
+    code = '(trap "sleep 0.2; echo saved >> $RUNS; exit" TERM; sleep 1000 & wait) &'
+    _, steps = rig.run(plan_of(run=code, on_exit={"0": "complete"}, **limit))
+    assert steps["a"]["state"] == "failed"
+    assert rig.runs() == ["saved"]
+
+
+def test_a_failed_step_keeps_the_message_that_it_logs_through_a_background_process(rig):
+    plan, steps = rig.run(plan_of(run=f"exec 2> >({OUTLIVE}; cat); ls /no/such/input"))
+    assert steps["a"]["state"] == "failed"
+    assert "/no/such/input" in log_of(rig, plan)
+
+
+def test_a_killed_daemon_gets_a_warning_if_work_is_kept(rig):
+    plan, _ = rig.run(plan_of(run=DAEMON, cache=True))
+    assert "its outputs may be incomplete]" in log_of(rig, plan)
 
 
 def test_other_plans_kill_background_processes_and_warn_if_work_is_kept(rig):
     for code, keys, is_warned in (
         ("sleep 1000 & touch o", {"outputs": {"o": "o"}}, True),
         ("sleep 1000 &", {"cache": True}, True),
+        ("setsid sleep 1000 & sleep 0.1", {"cache": True}, True),
         ("sleep 1000 &", {}, False),
         ("true & wait", {"cache": True}, False),
     ):
