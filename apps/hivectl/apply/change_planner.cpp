@@ -219,6 +219,7 @@ class change_planner {
     v1::StoredDefinition& next = new_versions_[tried.definition().name()];
     *next.mutable_definition() = tried.definition();
     *next.mutable_document() = asked.settings.document();
+    for (const std::string& line : asked.warnings) plan_.warnings.push_back(asked.place + ": " + line);
     for (int i = 0; const std::string& line : tried.warnings()) {
       const v1::WarningCode code = warning_code_of(tried, i++, line);
       // The schedules of the files are checked against the new version, and updated with it.

@@ -3,6 +3,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "apps/hivectl/files/local_files.hpp"
 #include "base/result.hpp"
@@ -16,7 +17,8 @@ namespace hive::hivectl {
 template <class Settings>
 struct wanted {
   Settings settings;
-  std::string place;  // "FILE" or "FILE:LINE", for errors
+  std::string place;                    // "FILE" or "FILE:LINE", for errors
+  std::vector<std::string> warnings{};  // those that only the file shows, and that the node cannot find
 };
 
 /// The things of one kind, by name. Not set if no file mentions the kind, which --prune then leaves alone.

@@ -29,8 +29,7 @@ std::string versioned_name(const std::string& name, std::uint32_t version) {
 }
 
 result<v1::DefinitionCall> read_definition_call(client& connection, const std::string& text,
-                                                const parameter_options& parameters, local_files& files,
-                                                bool warns_of_links) {
+                                                const parameter_options& parameters, local_files& files) {
   auto call = parse_definition_name(text);
   if (!call || parameters.empty()) return call;
   const auto stored = connection.get_definition(call->name(), call->version());
@@ -39,8 +38,7 @@ result<v1::DefinitionCall> read_definition_call(client& connection, const std::s
   v1::PlanDocument& head = plan.head();
   head.clear_number_spellings();  // those of the defaults stay with the definition
   if (const auto set = set_plan_arguments(parameters, files, plan); !set) return set.failure();
-  if (const auto checked = warns_of_links ? files.check_links(plan, /*warns=*/true) : result<void>{}; !checked)
-    return checked.failure();
+  if (const auto checked = files.check_links(plan, /*warns=*/true); !checked) return checked.failure();
   call->set_arguments(head.arguments());
   *call->mutable_number_spellings() = head.number_spellings();
   return call;

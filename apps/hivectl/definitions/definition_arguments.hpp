@@ -20,8 +20,7 @@ std::string versioned_name(const std::string& name, std::uint32_t version);
 
 /// Reads NAME[@VERSION] and the options -p, whose types it takes from the node's definition.
 result<v1::DefinitionCall> read_definition_call(client& connection, const std::string& text,
-                                                const parameter_options& parameters, local_files& files,
-                                                bool warns_of_links);
+                                                const parameter_options& parameters, local_files& files);
 
 /// The request that stores a plan which was read from `path`. It has the file's text too, unless that is too large or
 /// came from standard input.

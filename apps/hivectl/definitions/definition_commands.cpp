@@ -51,9 +51,11 @@ std::string versioned_name_of(const v1::Definition& definition) {
   return versioned_name(definition.name(), definition.version());
 }
 
-template <class Response>
-void print_warnings_of(const Response& response) {
-  for (const std::string& line : response.warnings()) std::cerr << "warning: " << one_line(line) << "\n";
+template <class Source>
+void print_warnings_of(const Source& source, const local_files& files) {
+  for (const std::string& line : source.warnings()) {
+    if (!files.has_warned(line)) std::cerr << "warning: " << one_line(line) << "\n";
+  }
 }
 
 result<v1::GetDefinitionResponse> fetch_definition(client& connection, const std::string& text) {
@@ -80,7 +82,8 @@ result<int> define_file(const session& context, client& connection, const defini
   }
   const auto defined = connection.define_plan(std::move(request));
   if (!defined) return defined.failure();
-  print_warnings_of(*defined);
+  print_warnings_of(source->plan, files);  // only the file shows these, and the node gets a document
+  print_warnings_of(*defined, files);
   const char* const outcome = defined->is_unchanged() ? "unchanged"
                               : options.is_dry_run    ? "valid; nothing was stored"
                                                       : "defined";
@@ -99,17 +102,25 @@ result<packed_plan> plan_of_call(client& connection, const v1::DefinitionCall& c
   return packed_plan{document};
 }
 
+/// Checks the definition's outputs against the folder, as `plan submit` does for a file.
+result<plan_waiter> prepare_definition_waiter(client& connection, const v1::DefinitionCall& call,
+                                              const std::string& output_dir) {
+  if (output_dir.empty()) return plan_waiter{};
+  const auto stored = connection.get_definition(call.name(), call.version());
+  if (!stored) return stored.failure();
+  return plan_waiter::prepare(output_dir, &stored->document());
+}
+
 result<int> start_definition(session& context, client& connection, const definition_options& options) {
   local_files files{options.parameters.follows_links};
-  const auto call =
-      read_definition_call(connection, options.name, options.parameters, files, /*warns_of_links=*/options.is_dry_run);
+  const auto call = read_definition_call(connection, options.name, options.parameters, files);
   if (!call) return call.failure();
   if (const auto checked = files.check_output_dir(options.output_dir); !checked) return fail(checked.failure(), {});
+  const auto waiter = prepare_definition_waiter(connection, *call, options.output_dir);
+  if (!waiter) return fail(waiter.failure(), {});
   if (!options.is_dry_run) {
     if (const auto sent = files.upload(connection); !sent) return sent.failure();
   }
-  const auto waiter = plan_waiter::prepare(options.output_dir);
-  if (!waiter) return fail(waiter.failure(), {});
   v1::RunDefinitionRequest request;
   request.set_name(call->name());
   request.set_version(call->version());
@@ -124,7 +135,7 @@ result<int> start_definition(session& context, client& connection, const definit
   request.set_is_dry_run(options.is_dry_run);
   const auto started = connection.run_definition(std::move(request));
   if (!started) return started.failure();
-  print_warnings_of(*started);
+  print_warnings_of(*started, files);
   const std::string what =
       versioned_name(call->name(), started->version()) + "  " + std::to_string(started->step_count()) + " steps";
   if (options.is_dry_run) {

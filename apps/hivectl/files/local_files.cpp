@@ -98,7 +98,7 @@ result<void> local_files::check_output_dir(const std::string& output_dir) const 
   return {};
 }
 
-result<void> local_files::check_links(const packed_plan& plan, bool warns) const {
+result<void> local_files::check_links(const packed_plan& plan, bool warns) {
   if (!has_links_) return {};
   auto valid = core::validate_plan(plan.document(), {});
   if (!valid) return {};  // the node decides, by its own limits
@@ -113,6 +113,7 @@ result<void> local_files::check_links(const packed_plan& plan, bool warns) const
   if (!lines) return lines.failure();
   if (!warns) return {};
   for (const std::string& line : *lines) std::cerr << "warning: " << one_line(line) << "\n";
+  warned_.insert(lines->begin(), lines->end());
   return {};
 }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,7 +37,9 @@ class local_files {
 
   /// Finds the links in these folders that a `foreach` of the plan would skip, as the node will after the upload. Fails
   /// for a strict plan, and otherwise prints warnings if `warns` is set.
-  [[nodiscard]] result<void> check_links(const packed_plan& plan, bool warns) const;
+  [[nodiscard]] result<void> check_links(const packed_plan& plan, bool warns);
+  /// Whether check_links() has printed this warning, which the node may repeat.
+  [[nodiscard]] bool has_warned(const std::string& line) const { return warned_.contains(line); }
 
   /// Shows its progress on stderr.
   [[nodiscard]] result<void> upload(const client& connection) const;
@@ -47,6 +50,7 @@ class local_files {
   std::vector<scanned_file> files_;
   std::map<std::string, std::size_t> by_path_;
   std::map<std::string, std::size_t> by_tree_;
+  std::set<std::string> warned_;
 };
 
 }  // namespace hive::hivectl

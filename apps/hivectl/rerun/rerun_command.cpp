@@ -93,9 +93,25 @@ result<v1::RerunPlanRequest> make_rerun_request(plan_id id, const plan_rerun_opt
   if (!options.file.empty()) {
     const auto read = plan_files::read_plan_file(options.file, files.finder());
     if (!read) return read.failure();
+    for (const std::string& line : read->warnings()) std::cerr << "warning: " << one_line(line) << "\n";
     *request.mutable_document() = read->document();
   }
   return request;
+}
+
+/// Checks the new plan's outputs against the folder, as `plan submit` does for a file.
+result<plan_waiter> prepare_rerun_waiter(client& connection, const v1::RerunPlanRequest& request,
+                                         const std::string& output_dir) {
+  if (output_dir.empty() || request.has_document()) return plan_waiter::prepare(output_dir, &request.document());
+  const auto earlier = connection.get_execution_plan_status(plan_id{request.plan_id()}, false);
+  if (!earlier) return earlier.failure();
+  const v1::PlanSpec& spec = earlier->plan().spec();
+  // A rerun that left steps out does not show its outputs, but the next one gets them back.
+  if (spec.outputs().empty() && spec.rerun_of_plan_id() != 0) return plan_waiter::prepare(output_dir);
+  v1::PlanDocument head;
+  head.set_name(spec.name());
+  *head.mutable_outputs() = spec.outputs();
+  return plan_waiter::prepare(output_dir, &head);
 }
 
 /// Prepares `waiter` once the local files are known, and before the plan starts.
@@ -104,7 +120,7 @@ result<v1::RerunPlanResponse> send_rerun(client& connection, v1::RerunPlanReques
   const parameter_options& parameters = options.parameters;
   const auto send = [&]() -> result<v1::RerunPlanResponse> {
     if (const auto checked = files.check_output_dir(options.output_dir); !checked) return checked.failure();
-    auto prepared = plan_waiter::prepare(options.output_dir);
+    auto prepared = prepare_rerun_waiter(connection, request, options.output_dir);
     if (!prepared) return prepared.failure();
     if (!request.dry_run()) {
       if (const auto sent = files.upload(connection); !sent) return sent.failure();

@@ -100,8 +100,10 @@ result<void> set_plan(const set_schedule_options& options, local_files& files, v
 }
 
 result<void> set_task(const set_schedule_options& options, v1::ScheduleSpec& spec) {
-  if (!options.parameters.empty())
-    return error{errc::invalid_argument, "applies only to a plan: add --plan or --definition", "--param"};
+  if (!options.parameters.empty()) {
+    return error{errc::invalid_argument, "applies only to a plan: add --plan or --definition",
+                 options.parameters.values.empty() ? "--params-file" : "--param"};
+  }
   if (!options.has_task_options && (spec.has_task() || spec.has_plan() || spec.has_definition())) return {};
   auto task = make_spec(options.task);
   if (!task) return task.failure();
@@ -116,7 +118,7 @@ result<void> set_definition(client& connection, const set_schedule_options& opti
   if (options.definition.empty()) return {};
   if (options.has_task_options || !options.plan_file.empty())
     return error{errc::invalid_argument, "cannot be combined with --plan, a command or task options", "--definition"};
-  auto call = read_definition_call(connection, options.definition, options.parameters, files, /*warns_of_links=*/true);
+  auto call = read_definition_call(connection, options.definition, options.parameters, files);
   if (!call) return call.failure();
   *spec.mutable_definition() = *std::move(call);
   spec.clear_task();

@@ -1,6 +1,7 @@
 """The local files that a plan file names, and the links in uploaded folders."""
 
 import pytest
+from file_rig import objects_in
 
 from hive_orchestration import HiveError
 
@@ -86,6 +87,24 @@ def test_skipped_links_are_named_and_a_strict_plan_is_refused(rig):
         ended = rig.try_ctl("plan", *command, "-p", "folder=@in")
         assert ended.returncode != 0
         assert 'skips the link "b"' in ended.stderr
+
+
+def test_a_run_of_a_definition_names_skipped_links_once_and_before_the_upload(bare_rig):
+    rig = bare_rig
+    rig.write("in/a", "a\n").with_name("b").symlink_to("a")
+    rig.ctl("plan", "define", rig.write("strict.yaml", "strict: true" + EACH))
+    assert "the plan is strict" in rig.try_ctl("plan", "run", "strict", "-p", "folder=@in").stderr
+    assert not objects_in(rig.store)
+    rig.ctl("plan", "define", rig.write("each.yaml", EACH))
+    for options in (["--dry-run"], [], ["--dry-run"]):
+        ended = rig.try_ctl("plan", "run", "each", "-p", "folder=@in", *options)
+        assert (ended.returncode, ended.stderr.count('skips the link "b"')) == (0, 1), ended.stderr
+
+
+def test_a_schedule_of_a_task_names_the_parameter_option_that_it_refuses(bare_rig):
+    for option, value in (("--param", "a=1"), ("--params-file", "v.yaml")):
+        ended = bare_rig.try_ctl("schedule", "create", "s", "--every", "300d", option, value, "--", "true")
+        assert f"add --plan or --definition (field: {option})" in ended.stderr
 
 
 def test_links_in_the_output_of_a_step_are_reported_when_foreach_starts(rig):

@@ -193,3 +193,18 @@ def test_a_folder_within_an_upload_is_refused_before_anything_is_created(rig):
             assert f"{out} is in the uploaded folder {data}" in ended.stderr
     assert [path.name for path in texts.iterdir()] == ["a"]
     assert len(rig.json("plan", "list")["plans"]) == 1
+
+
+def test_every_command_refuses_unfit_outputs_before_it_starts_a_plan(rig):
+    produce(rig, "echo 1 > out")
+    for text, message in {
+        "steps: [{name: a, wait: 1ms}]": "has no outputs",
+        plan_of("touch out", NOTICE): "reserved",
+        plan_of("touch out", "different"): "of another plan, 'test'",
+    }.items():
+        file = rig.write("other.yaml", text)
+        rig.ctl("plan", "define", file)
+        first = rig.json("plan", "submit", file, "--wait")["id"]
+        for command in (("run", "other"), ("rerun", first, "--all"), ("rerun", first, "--all", "--file", file)):
+            assert message in rig.try_ctl("plan", *command, "--output-dir", "results").stderr
+            assert rig.json("plan", "list")["plans"][0]["id"] == first, command
