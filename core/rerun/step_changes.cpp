@@ -13,6 +13,7 @@
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/process_template.hpp"
+#include "core/expr/spelling.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -146,7 +147,7 @@ named_values values_in_payload(const v1::PlannedStep& planned) {
   return names;
 }
 
-/// The values that a plan gives its expressions. A parameter is there as JSON, and as the text that a template makes.
+/// The values that a plan gives its expressions. A parameter is there as JSON, with the spellings of its numbers.
 std::map<std::string, std::string> given_values(const v1::BeginPlan& begin, plan_scope& scope) {
   expr::map labels;
   for (const v1::Label& label : begin.document().labels()) labels[label.key()] = label.value();
@@ -158,8 +159,10 @@ std::map<std::string, std::string> given_values(const v1::BeginPlan& begin, plan
   cost.widen();
   const auto all = scope.find(path, cost);
   if (!all) throw broken_invariant{"the arguments of a plan cannot be read: " + all.failure().message};
-  for (const auto& [name, value] : all->what.as_map())
-    values[std::string{parameter_prefix} + name] = expr::write_json(value) + expr::to_text(value);
+  for (const auto& [name, value] : all->what.as_map()) {
+    const auto form = expr::has_spelled_number(value) ? expr::whole_double::stored : expr::whole_double::plain;
+    values[std::string{parameter_prefix} + name] = expr::write_json(value, form);
+  }
   return values;
 }
 
