@@ -134,11 +134,12 @@ void note_lost_dependents(const plan_draft& earlier, const plan_draft& next, std
 
 /// A step of the new plan, beside the earlier step of its name. The defaults are those of a new step.
 struct step_choice {
-  task_id source;  // the earlier step, which the next four fields describe
+  task_id source;  // the earlier step, which the next five fields describe
   std::uint32_t earlier_index = 0;
   v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
   v1::Reason reason = v1::REASON_UNSPECIFIED;
   bool was_retried = false;
+  bool has_succeeded = false;  // or has failed, and was allowed to
   bool is_changed = true;
   bool is_stale = false;
   bool is_kept = false;                // an approval that is reused only because the request says so
@@ -227,6 +228,7 @@ class reuse_chooser {
     choice.state = status->state();
     choice.reason = status->reason();
     choice.was_retried = status->has_rerun();
+    choice.has_succeeded = end_of(*status) == need_end::good;
     if (request_.all()) return;
     const bool has_same_needs = have_same_needs(earlier_.draft, earlier_index, next_, index);
     const std::string change = has_same_needs ? changes_.find(earlier_index, index) : "its needs have changed";
@@ -283,7 +285,7 @@ class reuse_chooser {
       fate.is_reused = choice.action == rerun_step::ACTION_REUSE;
       fate.is_changed = choice.is_changed || is_newly_targeted || changes_.has_moved(choice.earlier_index, index) ||
                         (!fate.is_reused && changes_.may_differ(choice.earlier_index, index));
-      fate.has_new_result = !fate.is_reused && choice.state == v1::TASK_STATE_COMPLETED && !step.has_wait();
+      fate.has_new_result = !fate.is_reused && choice.has_succeeded && !step.has_wait();
       for (const std::uint32_t need : step.needs()) {
         if (choice.is_stale && steps_[need].was_retried) fates[need].has_new_result = true;
       }
