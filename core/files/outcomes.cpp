@@ -51,6 +51,13 @@ bool is_key_unreliable(const context& on, task_id id, const v1::TaskStatus& stat
   return !is_item(status) && status.attempt() != 0 && have_needs_changed(on.tables, id, status);
 }
 
+/// The rounds of a counted loop are a part of its work. How often a step had to poll is not.
+bool has_counted_rounds(const v1::PlanStep& step, const v1::TaskStatus& status) {
+  const std::string& until = step.repeat().until();
+  return status.reason() == v1::REASON_OUT_OF_ROUNDS || mentions_name(until, "round") ||
+         mentions_name(until, "attempt");
+}
+
 /// A task without declared outputs may have left its work anywhere, so what it was asked to do stands for that work.
 void add_own_key(context& on, task_id id, const v1::TaskStatus& status, lineage_digest& digest) {
   const bool was_passed_over = status.state() == v1::TASK_STATE_SKIPPED && status.attempt() == 0;
@@ -61,6 +68,7 @@ void add_own_key(context& on, task_id id, const v1::TaskStatus& status, lineage_
   if (!spec && is_item(status)) spec = views::read_shared_spec(on.tables, status.array_id());
   const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
   if (spec) digest.add_value(cache_key_of(on.tables, id, status, *spec, step).key());
+  if (has_counted_rounds(step, status)) digest.add_value(std::to_string(status.round()));
   if (status.sub_plan().plan_id() != 0) add_members(on, status.sub_plan().plan_id(), digest);
 }
 
