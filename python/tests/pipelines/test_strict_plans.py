@@ -127,6 +127,17 @@ def test_warnings_about_wrong_results_are_errors(bare_rig):
             assert all(part in strict.stderr for part in ("strict.yaml:1", problem, "the plan is strict"))
 
 
+@pytest.mark.parametrize("strict", ["true", "false"])
+def test_the_subject_of_a_case_does_not_choose_the_program(bare_rig, strict):
+    text = f"strict: {strict}\nparams: {{v: x}}\nsteps: [{{name: a, run: 'CODE'}}]"
+    case = bare_rig.try_submit(text.replace("CODE", "case ${{ params.v }} in a) true;; esac"))
+    assert case.returncode == 0
+    assert "params.v" not in case.stderr
+    if strict == "false":
+        branch = bare_rig.try_submit(text.replace("CODE", "case a in a) ${{ params.v }};; esac"))
+        assert "params.v chooses the program" in branch.stderr
+
+
 def test_memory_is_checked_when_its_expression_is_evaluated(rig):
     text = "strict: true\nparams: {m: x}\nsteps: [{name: a, run: 'true', resources: {memory: '${{ params.m }}'}}]"
     for amount, problem in (("4000", "has no unit"), ("500m", "write 500Mi")):
