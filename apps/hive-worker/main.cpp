@@ -19,6 +19,7 @@
 #include "apps/executor/resources/memory_groups.hpp"
 #include "apps/executor/secrets.hpp"
 #include "apps/executor/workplace.hpp"
+#include "apps/hive-worker/background_processes.hpp"
 #include "apps/hive-worker/failed_folders.hpp"
 #include "apps/hive-worker/memory_limit.hpp"
 #include "apps/hive-worker/task_files.hpp"
@@ -91,19 +92,6 @@ void warn_of_missing_outputs(task_context& task, const std::string& step, std::s
   if (missing == 0) return;
   task.log(v1::TaskLogChunk::STREAM_STDERR, "[hive: the input '" + step + "' has a null output for " +
                                                 std::to_string(missing) + " of its completed items: " + first + "]\n");
-}
-
-bool awaits_background(const task_context& task) {
-  return std::ranges::count(task.spec().worker_features(), worker_feature::background_wait) != 0;
-}
-
-void warn_of_killed_background(task_context& task, const executor::process_outcome& outcome) {
-  const bool keeps_work = !task.spec().outputs().empty() || task.spec().has_cache();
-  if (!keeps_work || !outcome.has_killed_background || !executor::is_success(outcome)) return;
-  const std::string hint = awaits_background(task) ? "" : "; a plan with 'strict: true' waits for them";
-  task.log(v1::TaskLogChunk::STREAM_STDERR,
-           "[hive: background processes were killed when the command ended, so its outputs may be incomplete" + hint +
-               "]\n");
 }
 
 /// Results of the steps that this one needs.
@@ -195,13 +183,6 @@ class output_log {
   std::array<redactor, 2> hidden_;
 };
 
-/// The log may be full, so the task's progress says it too.
-void report_wait(task_context& task, output_log& log, const std::string& process) {
-  const std::string text = "the command has ended, and the step waits for its background process " + process;
-  log.write(executor::output_stream::standard_error, "[hive: " + text + "]\n");
-  task.progress(0, text);
-}
-
 task_outcome run_payload(task_context& task, executor::workplace& place, const run_settings& settings,
                          executor::process_payload* payload) {
   const executor::run_identity identity = identity_of(task);
@@ -221,10 +202,10 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   payload->env.insert(payload->env.begin(), share.variables.begin(), share.variables.end());
   const auto group = apps::limit_memory(task, settings.memory_groups, share.memory_bytes);
   options.share = {!task.resources().shares().empty(), share.cores, group ? group->join_file() : ""};
-  options.awaits_background = awaits_background(task);
+  options.awaits_background = apps::awaits_background(task);
   output_log log{task, *secrets};
   options.on_output = [&log](executor::output_stream stream, std::string_view bytes) { log.write(stream, bytes); };
-  options.on_wait = [&](const std::string& process) { report_wait(task, log, process); };
+  options.on_wait = [&](const std::string& process) { apps::report_wait(task, process); };
   auto outcome = executor::run_process(place, *payload, identity, *inputs, options);
   log.finish();
   if (!outcome) return start_failure(outcome.failure());
@@ -244,7 +225,7 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   if (outcome->ending == executor::process_ending::canceled && !task.is_time_over()) return task_canceled{};
   if (std::string killed = group ? group->describe_kill() : ""; !killed.empty())
     return apps::out_of_memory(*std::move(outcome), std::move(killed));
-  warn_of_killed_background(task, *outcome);
+  apps::warn_of_killed_background(task, *outcome);
   std::string report = executor::to_json(*outcome);
   if (executor::is_success(*outcome)) return task_output{std::move(report), executor::process_result_type};
   return task_failure{executor::describe_failure(*outcome, *payload), executor::is_retryable(*outcome, *payload),
