@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -37,19 +38,33 @@ std::optional<item_lister> find_item_lister(const v1::FanOut& fan_out) {
   return item_lister{path[1], path[2]};
 }
 
-/// Whether the payload shows that each item reads the whole result of this need. A payload that reads its inputs
-/// without naming any need, as `grep -r x $HIVE_INPUTS_DIR` does, reads them all.
+/// For JSON text that begins with `HIVE_INPUTS_`: the name in `HIVE_INPUTS_DIR/NAME`, or nothing if it is not literal.
+std::string input_name_at(std::string_view text) {
+  constexpr std::string_view variable = "HIVE_INPUTS_DIR";
+  if (!text.starts_with(variable)) return {};
+  const std::size_t slash = text.find_first_not_of(R"(}\")", variable.size());
+  if (slash == std::string_view::npos || text[slash] != '/') return {};
+  text.remove_prefix(slash + 1);
+  return std::string{text.substr(0, text.find_first_of(R"( /\"';|&<>)`)"))};
+}
+
+/// Whether each item may read the whole result of this need. That is so unless each use of the inputs names another
+/// need: `grep -r x $HIVE_INPUTS_DIR` reads them all.
 bool reads_whole_need(const table_reader& tables, const v1::TaskSpec& spec, const v1::PlanStep& step,
                       const std::string& need) {
   if (has_marker_of(spec, need)) return true;
-  const std::string& payload = spec.payload();
-  if (payload.find("HIVE_INPUTS_") == std::string::npos) return false;
-  if (mentions_name(payload, need) || payload.find("/*") != std::string::npos) return true;
-  const auto last = step.needs().begin() + std::min(step.needs_size(), searched_needs_max);
-  return std::none_of(step.needs().begin(), last, [&](std::uint32_t index) {
-    const auto other = views::read_step(tables, spec.plan_id(), index);
-    return other && mentions_name(payload, other->name());
-  });
+  constexpr std::string_view inputs = "HIVE_INPUTS_";
+  const std::string_view payload = spec.payload();
+  std::size_t at = payload.find(inputs);
+  if (at == std::string_view::npos) return false;
+  if (mentions_name(payload, need) || payload.find("/*") != std::string_view::npos) return true;
+  std::set<std::string> names;
+  for (int i = 0; i < std::min(step.needs_size(), searched_needs_max); ++i) {
+    if (const auto other = views::read_step(tables, spec.plan_id(), step.needs(i))) names.insert(other->name());
+  }
+  while (at != std::string_view::npos && names.contains(input_name_at(payload.substr(at))))
+    at = payload.find(inputs, at + 1);
+  return at != std::string_view::npos;
 }
 
 /// The needs that the keys of an array's items leave out. Otherwise one changed item would make all of them run.

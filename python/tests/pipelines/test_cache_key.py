@@ -107,11 +107,14 @@ def test_items_that_read_all_their_inputs_cover_the_step_that_lists_them(rig: Ri
             {"name": "numbers", "argv": ["echo", items]},
             {"name": "settings", "run": "echo 1"},
             step("all", "grep -r . $HIVE_INPUTS_DIR", **listed),
+            step("both", "cat $HIVE_INPUTS_DIR/settings; grep -r . $HIVE_INPUTS_DIR", **listed),
+            step("computed", "echo settings; n=num; cat $HIVE_INPUTS_DIR/${n}bers", **listed),
             step("one", "cat $HIVE_INPUTS_DIR/settings", **listed),
+            step("quoted", 'cat "${HIVE_INPUTS_DIR}"/settings "$HIVE_INPUTS_DIR/settings"', **listed),
         )
 
     run("[2]")
-    assert run("[1,2]") == ["all", "all", "one"]
+    assert run("[1,2]") == ["all", "all", "both", "both", "computed", "computed", "one", "quoted"]
 
 
 def test_an_item_covers_the_key_of_its_own_earlier_item(rig: Rig) -> None:
