@@ -60,7 +60,9 @@ bool reads_whole_need(const table_reader& tables, const v1::TaskSpec& spec, cons
   if (mentions_name(payload, need) || payload.find("/*") != std::string_view::npos) return true;
   std::set<std::string> names;
   for (int i = 0; i < std::min(step.needs_size(), searched_needs_max); ++i) {
-    if (const auto other = views::read_step(tables, spec.plan_id(), step.needs(i))) names.insert(other->name());
+    const auto other = views::read_step(tables, spec.plan_id(), step.needs(i));
+    // The command can extend a name, as in `"$HIVE_INPUTS_DIR/part"*`.
+    if (other && !need.starts_with(other->name())) names.insert(other->name());
   }
   while (at != std::string_view::npos && names.contains(input_name_at(payload.substr(at))))
     at = payload.find(inputs, at + 1);

@@ -117,6 +117,22 @@ def test_items_that_read_all_their_inputs_cover_the_step_that_lists_them(rig: Ri
     assert run("[1,2]") == ["all", "all", "both", "both", "computed", "computed", "one", "quoted"]
 
 
+def test_a_name_that_the_command_can_extend_counts_as_the_listing_step(rig: Rig) -> None:
+    def run(items: str) -> list[str]:
+        listed = {"needs": ["numbers", "num"], "foreach": "${{ steps.numbers.json }}"}
+        return run_steps(
+            rig,
+            {"name": "numbers", "argv": ["echo", items]},
+            {"name": "num", "run": "echo 1"},
+            step("glob", 'cat "$HIVE_INPUTS_DIR/num"*', **listed),
+            step("suffix", 'x=bers; cat "$HIVE_INPUTS_DIR/num"$x', **listed),
+            step("variable", "f=$HIVE_INPUTS_DIR/num; cat ${f}bers", **listed),
+        )
+
+    run("[2]")
+    assert run("[1,2]") == ["glob", "glob", "suffix", "suffix", "variable", "variable"]
+
+
 def test_an_item_covers_the_key_of_its_own_earlier_item(rig: Rig) -> None:
     def run(changed: str) -> list[str]:
         load = {"name": "load", "foreach": ["a", "b"], "run": "true ${{ item == '" + changed + "' }}"}
