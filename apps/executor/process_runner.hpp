@@ -51,8 +51,10 @@ struct run_options {
   std::function<void(const std::string&)> on_wait;
 };
 
-/// Runs a process to its end and cleans up: its process group is killed as soon as its leader has ended (what it left
-/// in the background too), inputs and temporary files are removed. Blocks; one thread a process. The environment is the
+/// Runs a process to its end and cleans up. Its background processes are killed as soon as it has ended, or after the
+/// wait that `options.awaits_background` asks for. Inputs and temporary files are removed.
+///
+/// Blocks; one thread a process. The environment is the
 /// worker's, then the payload's, then HIVE_TASK_ID, HIVE_ATTEMPT, HIVE_FENCING_TOKEN, HIVE_STEP, HIVE_DEADLINE_UNIX_MS,
 /// HIVE_RUN_DIR, HIVE_INPUTS_DIR, HIVE_INPUTS_INDEX and HIVE_TEMP_DIR, and those of an item, of a schedule and of a
 /// trace. Errors: not_found (no such program or folder); unavailable (the system is out of something, or TMPDIR cannot

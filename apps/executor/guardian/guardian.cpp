@@ -30,13 +30,16 @@ constexpr std::chrono::milliseconds leftover_patience{1'000};
 /// A killed process can take long to free a GPU or much memory, and the next task must not start beside it.
 constexpr std::chrono::milliseconds release_patience{60'000};
 /// A shorter wait for background processes is not worth a line in the task's log.
-constexpr std::chrono::milliseconds quiet_wait{1'000};
+constexpr std::chrono::milliseconds wait_report_delay{1'000};
 constexpr std::size_t reported_waits_max = 8;
 /// After a failure, a process such as `tee` still has the error message to write.
 constexpr std::chrono::milliseconds wait_after_failure{1'000};
 /// A process that is exiting looks like a daemon until its children are adopted.
-constexpr std::chrono::milliseconds daemon_doubt{100};
-constexpr int look_again_ms = 20;
+constexpr std::chrono::milliseconds daemon_confirmation_time{100};
+constexpr std::chrono::milliseconds poll_interval_min{20};
+constexpr std::chrono::milliseconds poll_interval_max{1'000};
+/// A wait's poll interval is its age divided by this, so the backoff begins after one second.
+constexpr int poll_backoff_divisor = 50;
 constexpr int farewell_patience_ms = 10'000;
 constexpr std::size_t read_bytes = 64 << 10;
 
@@ -92,7 +95,18 @@ void guardian::run() {
   end_children(farewell_patience_ms);
 }
 
-int guardian::milliseconds_to_next_look() const { return ending_.empty() ? -1 : look_again_ms; }
+/// SIGCHLD announces the end of an awaited process, so the backoff delays only noticing that one has become a daemon.
+int guardian::milliseconds_to_next_look() const {
+  if (ending_.empty()) return -1;
+  const auto now = clock::now();
+  auto interval = poll_interval_max;
+  for (const auto& [id, one] : ending_) {
+    const auto& wait = one->wait;
+    const auto age = wait && !wait->idle_since ? now - wait->began_at : clock::duration::zero();
+    interval = std::min(interval, std::chrono::duration_cast<std::chrono::milliseconds>(age / poll_backoff_divisor));
+  }
+  return static_cast<int>(std::max(interval, poll_interval_min).count());
+}
 
 void guardian::accept_slots() {
   char letter = 0;
@@ -174,9 +188,9 @@ void guardian::start(slot_id id, slot& in, const order_header& header, char* bod
   in.leader = pid;
   in.has_ended = false;
   in.holds_resources = header.holds_resources != 0;
-  in.awaits_background = header.awaits_background != 0;
+  in.wait.reset();
+  if (header.awaits_background != 0) in.wait = background_wait{};
   in.has_killed_background = false;
-  in.wait_ends_at = clock::time_point::max();
   in.peak_memory_bytes = 0;
   in.cpu_ms = 0;
   in.owns_group = true;
@@ -196,21 +210,18 @@ void guardian::give_up(slot_id id) {
 }
 
 void guardian::expect_end(slot_id id, slot& of) {
-  if (!ending_.emplace(id, &of).second) return;
-  of.give_up_at = end_of_patience(of.holds_resources);
-  of.report_wait_at = clock::now() + quiet_wait;
-  of.last_awaited_at = clock::now();
+  if (ending_.emplace(id, &of).second) of.give_up_at = end_of_patience(of.holds_resources);
 }
 
 void guardian::signal_run(slot_id id, slot& of, int number) {
   if (!of.has_ended) {
     ::kill(-of.leader, number);
-  } else if (of.awaits_background) {
+  } else if (of.wait) {
     if (of.status == 0) of.status = number;  // the run has not succeeded after all
     // A group's number is safe to use only while it has a member that this process has not reaped.
     std::set<pid_t> groups;
-    for (const auto& [pid, owner] : adopted_) {
-      if (owner == of.run) groups.insert(::getpgid(pid));
+    for (const pid_t pid : update_adopted()) {
+      if (adopted_.at(pid) == of.run) groups.insert(::getpgid(pid));
     }
     for (const pid_t group : groups) {
       if (group > 1 && group != ::getpgrp()) ::kill(-group, number);
@@ -222,7 +233,9 @@ void guardian::signal_run(slot_id id, slot& of, int number) {
 }
 
 void guardian::stop_waiting(slot& of) {
-  if (std::exchange(of.awaits_background, false)) of.give_up_at = end_of_patience(of.holds_resources);
+  if (!of.wait) return;
+  of.wait.reset();
+  of.give_up_at = end_of_patience(of.holds_resources);
 }
 
 void guardian::reap() {
@@ -234,12 +247,8 @@ void guardian::reap() {
     if (::waitid(P_ALL, 0, &dead, WEXITED | WNOHANG | WNOWAIT) != 0 || dead.si_pid == 0) return;
     const pid_t pid = dead.si_pid;
     const auto found = leaders_.find(pid);
-    if (found != leaders_.end()) {
-      slot& of = slots_.at(found->second);
-      if (dead.si_code != CLD_EXITED || dead.si_status != 0) of.wait_ends_at = clock::now() + wait_after_failure;
-      // The leader is a zombie still, so its number cannot have become another group's.
-      if (!of.awaits_background) ::kill(-pid, SIGKILL);
-    }
+    // The leader is a zombie still, so its number cannot have become another group's.
+    if (found != leaders_.end() && !slots_.at(found->second).wait) ::kill(-pid, SIGKILL);
     int status = 0;
     rusage usage{};
     ::wait4(pid, &status, 0, &usage);
@@ -247,8 +256,12 @@ void guardian::reap() {
     if (found == leaders_.end()) continue;
     slot& of = slots_.at(found->second);
     of.has_ended = true;
-    of.has_killed_background = !of.awaits_background && ::kill(-pid, 0) == 0;
+    of.has_killed_background = !of.wait && ::kill(-pid, 0) == 0;
     of.status = status;
+    if (of.wait) {
+      of.wait->began_at = clock::now();
+      of.wait->has_leader_failed = status != 0;
+    }
     of.peak_memory_bytes = static_cast<std::uint64_t>(usage.ru_maxrss) << 10U;
     of.cpu_ms = ((usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * 1'000) +
                 ((usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1'000);
@@ -271,20 +284,34 @@ guardian::run_id guardian::owner_of(pid_t pid) const {
   return 0;
 }
 
+/// Lists the children that are no leaders, and records their runs in `adopted_`.
+std::vector<pid_t> guardian::update_adopted() {
+  std::vector<pid_t> adopted = children_of_this_thread();
+  std::erase_if(adopted, [this](pid_t pid) { return leaders_.contains(pid); });
+  for (const pid_t pid : adopted) {
+    if (run_id& owner = adopted_[pid]; owner == 0) owner = owner_of(pid);
+  }
+  return adopted;
+}
+
 /// Processes further down are adopted, and seen here, when their parents end.
 void guardian::wait_for_background(slot& of, const std::vector<pid_t>& adopted) {
+  if (!of.wait) return;
+  background_wait& wait = *of.wait;
   const auto now = clock::now();
+  if (wait.has_leader_failed && now >= wait.began_at + wait_after_failure) return stop_waiting(of);
   std::vector<pid_t> awaited = adopted;
   std::erase_if(awaited, [&](pid_t pid) { return adopted_.at(pid) != of.run; });
-  if (awaited.empty() || now >= of.wait_ends_at) return stop_waiting(of);
+  if (awaited.empty()) return stop_waiting(of);
   std::erase_if(awaited, is_daemon);
   if (awaited.empty()) {
-    if (now >= of.last_awaited_at + daemon_doubt) stop_waiting(of);
+    if (!wait.idle_since) wait.idle_since = now;
+    if (now >= *wait.idle_since + daemon_confirmation_time) stop_waiting(of);
     return;
   }
-  of.last_awaited_at = now;
-  if (now < of.report_wait_at || of.status != 0) return;
-  of.report_wait_at = clock::time_point::max();
+  wait.idle_since.reset();
+  if (wait.is_reported || now < wait.began_at + wait_report_delay || of.status != 0) return;
+  wait.is_reported = true;
   awaited.resize(std::min(awaited.size(), reported_waits_max));
   for (const pid_t pid : awaited) {
     const guardian_answer answer{answer_kind::waiting, pid};
@@ -296,20 +323,15 @@ void guardian::wait_for_background(slot& of, const std::vector<pid_t>& adopted) 
 void guardian::end_what_is_left() {
   if (ending_.empty()) return;
   std::unordered_map<run_id, pid_t> left;
-  std::vector<pid_t> adopted = children_of_this_thread();
-  std::erase_if(adopted, [this](pid_t pid) { return leaders_.contains(pid); });
-  for (const pid_t pid : adopted) {
-    if (run_id& owner = adopted_[pid]; owner == 0) owner = owner_of(pid);
-  }
+  const std::vector<pid_t> adopted = update_adopted();
   for (const auto& [id, one] : ending_) {
     if (!one->has_ended) left.emplace(one->run, one->leader);
-    if (one->awaits_background) wait_for_background(*one, adopted);
+    wait_for_background(*one, adopted);
   }
   for (const pid_t pid : adopted) {
     const run_id owner = adopted_.at(pid);
-    const auto ended = std::find_if(ending_.begin(), ending_.end(), [&](const auto& one) {
-      return one.second->run == owner && !one.second->awaits_background;
-    });
+    const auto ended = std::find_if(ending_.begin(), ending_.end(),
+                                    [&](const auto& one) { return one.second->run == owner && !one.second->wait; });
     if (ended == ending_.end()) continue;
     ::kill(pid, SIGKILL);
     ended->second->has_killed_background = true;
@@ -318,7 +340,7 @@ void guardian::end_what_is_left() {
   const auto now = clock::now();
   for (auto one = ending_.begin(); one != ending_.end();) {
     const auto found = left.find(one->second->run);
-    if (one->second->awaits_background || (found != left.end() && now < one->second->give_up_at)) {
+    if (one->second->wait || (found != left.end() && now < one->second->give_up_at)) {
       ++one;
       continue;
     }

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -35,6 +36,14 @@ class guardian {
   using clock = std::chrono::steady_clock;
   using run_id = std::uint64_t;
 
+  /// A run's wait for its background processes, which begins when its leader ends.
+  struct background_wait {
+    clock::time_point began_at = {};
+    bool has_leader_failed = false;
+    bool is_reported = false;                          // the worker has been told what the run waits for
+    std::optional<clock::time_point> idle_since = {};  // processes are left, but none to wait for
+  };
+
   /// A slot of the worker, and the run in it.
   struct slot {
     unique_fd socket;  // closed: the worker has given the run up
@@ -47,11 +56,8 @@ class guardian {
     bool has_ended = false;   // the leader has, and its status is known
     bool owns_group = false;  // no other process can have the group's number
     bool holds_resources = false;
-    bool awaits_background = false;  // until nothing is left to wait for, or the run is killed
     bool has_killed_background = false;
-    clock::time_point wait_ends_at;    // for a leader that has failed
-    clock::time_point report_wait_at;  // when the worker is told what the run waits for
-    clock::time_point last_awaited_at;
+    std::optional<background_wait> wait;  // from the start until nothing is left to wait for, or the run is killed
     int status = 0;
     std::uint64_t peak_memory_bytes = 0;
     std::int64_t cpu_ms = 0;
@@ -70,6 +76,7 @@ class guardian {
   void signal_run(slot_id id, slot& of, int number);
   static void stop_waiting(slot& of);
   void reap();
+  std::vector<pid_t> update_adopted();
   void wait_for_background(slot& of, const std::vector<pid_t>& adopted);
   void end_what_is_left();
   [[nodiscard]] run_id owner_of(pid_t pid) const;
