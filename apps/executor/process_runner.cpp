@@ -284,6 +284,7 @@ result<process_outcome> run_process(workplace& place, const process_payload& pay
   start_request request = make_request(payload, identity, *folder);
   request.share = options.share;
   request.awaits_background = options.awaits_background;
+  request.awaits_daemons = options.awaits_daemons;
   auto process = start_process(place, request);
   if (!process) return process.failure();
 

@@ -47,6 +47,8 @@ struct run_options {
   /// The run lasts until the process's background processes have ended, except for daemons. If the process has failed,
   /// they get one second. A run that is stopped while it waits counts as killed by that signal.
   bool awaits_background = false;
+  /// With `awaits_background`, the run waits for daemons too.
+  bool awaits_daemons = false;
   /// Called with the id and name of each process that the run has awaited for a second, for at most eight. Null: none.
   std::function<void(const std::string&)> on_wait;
 };
@@ -54,11 +56,10 @@ struct run_options {
 /// Runs a process to its end and cleans up. Its background processes are killed as soon as it has ended, or after the
 /// wait that `options.awaits_background` asks for. Inputs and temporary files are removed.
 ///
-/// Blocks; one thread a process. The environment is the
-/// worker's, then the payload's, then HIVE_TASK_ID, HIVE_ATTEMPT, HIVE_FENCING_TOKEN, HIVE_STEP, HIVE_DEADLINE_UNIX_MS,
-/// HIVE_RUN_DIR, HIVE_INPUTS_DIR, HIVE_INPUTS_INDEX and HIVE_TEMP_DIR, and those of an item, of a schedule and of a
-/// trace. Errors: not_found (no such program or folder); unavailable (the system is out of something, or TMPDIR cannot
-/// be written: the worker's trouble, not the task's).
+/// Blocks; one thread a process. The environment is the worker's, then the payload's, then HIVE_TASK_ID, HIVE_ATTEMPT,
+/// HIVE_FENCING_TOKEN, HIVE_STEP, HIVE_DEADLINE_UNIX_MS, HIVE_RUN_DIR, HIVE_INPUTS_DIR, HIVE_INPUTS_INDEX and
+/// HIVE_TEMP_DIR, and those of an item, of a schedule and of a trace. Errors: not_found (no such program or folder);
+/// unavailable (the system is out of something, or TMPDIR cannot be written: the worker's trouble, not the task's).
 result<process_outcome> run_process(workplace& place, const process_payload& payload, const run_identity& identity,
                                     const std::vector<step_input>& inputs, const run_options& options);
 

@@ -90,9 +90,12 @@ std::string make_start_order(const start_request& request, const std::string& pr
     bytes += '=';
     add_text(bytes, value);
   }
-  const order_header header{order_kind::start, static_cast<std::uint32_t>(request.argv.size()),
+  const order_header header{order_kind::start,
+                            static_cast<std::uint32_t>(request.argv.size()),
                             static_cast<std::uint32_t>(bytes.size() - sizeof(order_header)),
-                            request.share.holds_resources ? 1U : 0U, request.awaits_background ? 1U : 0U};
+                            request.share.holds_resources ? 1U : 0U,
+                            request.awaits_background ? 1U : 0U,
+                            request.awaits_daemons ? 1U : 0U};
   std::memcpy(bytes.data(), &header, sizeof header);
   return bytes;
 }

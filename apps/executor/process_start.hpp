@@ -19,6 +19,7 @@ struct start_request {
   std::string token;  // a variable of `env` ("NAME=value") that no other run has
   process_share share = {};
   bool awaits_background = false;  // see run_options
+  bool awaits_daemons = false;
 };
 
 /// A run in the hands of the guardian, which answers over the stream when it could not be started and when it is over.

@@ -203,6 +203,8 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   const auto group = apps::limit_memory(task, settings.memory_groups, share.memory_bytes);
   options.share = {!task.resources().shares().empty(), share.cores, group ? group->join_file() : ""};
   options.awaits_background = apps::awaits_background(task);
+  // Any process may yet write an output, even one that has none open now.
+  options.awaits_daemons = !task.spec().outputs().empty();
   output_log log{task, *secrets};
   options.on_output = [&log](executor::output_stream stream, std::string_view bytes) { log.write(stream, bytes); };
   options.on_wait = [&](const std::string& process) { apps::report_wait(task, process); };

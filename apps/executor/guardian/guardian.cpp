@@ -189,7 +189,7 @@ void guardian::start(slot_id id, slot& in, const order_header& header, char* bod
   in.has_ended = false;
   in.holds_resources = header.holds_resources != 0;
   in.wait.reset();
-  if (header.awaits_background != 0) in.wait = background_wait{};
+  if (header.awaits_background != 0) in.wait = background_wait{.includes_daemons = header.awaits_daemons != 0};
   in.has_killed_background = false;
   in.peak_memory_bytes = 0;
   in.cpu_ms = 0;
@@ -302,8 +302,10 @@ void guardian::wait_for_background(slot& of, const std::vector<pid_t>& adopted) 
   if (wait.has_leader_failed && now >= wait.began_at + wait_after_failure) return stop_waiting(of);
   std::vector<pid_t> awaited = adopted;
   std::erase_if(awaited, [&](pid_t pid) { return adopted_.at(pid) != of.run; });
-  if (awaited.empty()) return stop_waiting(of);
-  std::erase_if(awaited, is_daemon);
+  // A process shows no environment during an exec or an exit, so one without a known run may belong to this run.
+  const bool has_unknown = std::ranges::any_of(adopted, [this](pid_t pid) { return adopted_.at(pid) == 0; });
+  if (awaited.empty() && !has_unknown) return stop_waiting(of);
+  if (!wait.includes_daemons) std::erase_if(awaited, is_daemon);
   if (awaited.empty()) {
     if (!wait.idle_since) wait.idle_since = now;
     if (now >= *wait.idle_since + daemon_confirmation_time) stop_waiting(of);

@@ -38,6 +38,7 @@ class guardian {
 
   /// A run's wait for its background processes, which begins when its leader ends.
   struct background_wait {
+    bool includes_daemons = false;
     clock::time_point began_at = {};
     bool has_leader_failed = false;
     bool is_reported = false;                          // the worker has been told what the run waits for

@@ -22,6 +22,7 @@ struct order_header {
   std::uint32_t bytes = 0;
   std::uint32_t holds_resources = 0;    // start: 1 if others get the run's resources once its end is answered
   std::uint32_t awaits_background = 0;  // start: 1 if a run that succeeds lasts until its background processes end
+  std::uint32_t awaits_daemons = 0;     // start: 1 if that includes daemons
 };
 
 /// What the guardian answers to each start: `refused` or `ended`, once. A few `waiting` can come before `ended`.

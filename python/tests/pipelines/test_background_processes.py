@@ -94,11 +94,19 @@ def test_a_killed_daemon_gets_a_warning_if_work_is_kept(rig):
     assert "its outputs may be incomplete]" in log_of(rig, plan)
 
 
+def test_a_step_with_outputs_waits_for_a_daemon_even_if_it_has_none_open(rig):
+    code = f'echo half > o; setsid -f sh -c "cd /; {OUTLIVE}; sleep 0.3; echo whole >> $PWD/o" >/dev/null 2>&1'
+    plan, _ = rig.run(plan_of(run=code, outputs={"o": "o"}, cache=True))
+    assert rig.content(f"{plan}/a/o") == "half\nwhole\n"
+    assert "were killed" not in log_of(rig, plan)
+
+
 def test_other_plans_kill_background_processes_and_warn_if_work_is_kept(rig):
     for code, keys, is_warned in (
         ("sleep 1000 & touch o", {"outputs": {"o": "o"}}, True),
         ("sleep 1000 &", {"cache": True}, True),
         ("setsid sleep 1000 & sleep 0.1", {"cache": True}, True),
+        (f"{DAEMON} sleep 0.1; touch o", {"outputs": {"o": "o"}}, True),
         ("sleep 1000 &", {}, False),
         ("true & wait", {"cache": True}, False),
     ):
