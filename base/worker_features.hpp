@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,9 @@ inline constexpr std::string_view output_globs = "output_globs";
 /// No task needs this by itself. A memory request gets a warning if its workers lack it.
 inline constexpr std::string_view memory_limits = "memory_limits";
 }  // namespace worker_feature
+
+/// The most entries in a task's `worker_features`.
+inline constexpr std::uint32_t task_features_max = 16;
 
 /// The features that a worker needs to run the task, sorted: those that the spec lists, and those that follow from its
 /// other fields. They are stored in signatures, so a field of a released rules level must never begin to need one.

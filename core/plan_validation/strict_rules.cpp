@@ -18,12 +18,17 @@
 namespace hive::core {
 namespace {
 
-/// Keeps the list sorted, as validation has left it.
-void require_feature(v1::TaskSpec& task, const std::string& name) {
+/// Keeps the list sorted and within its limit, because the task is validated again later.
+result<void> require_feature(v1::TaskSpec& task, const std::string& name) {
   auto& names = *task.mutable_worker_features();
-  if (std::find(names.begin(), names.end(), name) != names.end()) return;
+  if (std::find(names.begin(), names.end(), name) != names.end()) return {};
+  if (std::cmp_greater_equal(names.size(), task_features_max)) {
+    return invalid("task.worker_features", "at most " + std::to_string(task_features_max - 1) +
+                                               " entries, because a strict plan adds '" + name + "'");
+  }
   task.add_worker_features(name);
   std::sort(names.begin(), names.end());
+  return {};
 }
 
 result<void> make_step_strict(v1::PlanStepSpec& step, const v1::PlanDocument& head, const expr::type_lookup& types,
@@ -47,8 +52,7 @@ result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits) {
                                        " bytes with the options of its strict shell");
   }
   task.set_payload(*std::move(payload));
-  require_feature(task, std::string{worker_feature::background_wait});
-  return {};
+  return require_feature(task, std::string{worker_feature::background_wait});
 }
 
 result<void> make_steps_strict(plan_steps& steps, const core_limits& limits) {

@@ -5,6 +5,7 @@
 #include "base/resources.hpp"
 #include "base/trace_context.hpp"
 #include "base/wording.hpp"
+#include "base/worker_features.hpp"
 #include "core/validation/annotation_rules.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/file_fields.hpp"
@@ -172,8 +173,8 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
                                path + "required_capabilities");
   if (!names) return names;
   if (!spec.worker_features().empty()) {
-    constexpr std::uint32_t features_max = 16;
-    auto features = normalize_names(*spec.mutable_worker_features(), features_max, limits, path + "worker_features");
+    auto features =
+        normalize_names(*spec.mutable_worker_features(), task_features_max, limits, path + "worker_features");
     if (!features) return features;
   }
   auto labels = normalize_labels(*spec.mutable_labels(), limits.labels_max, limits, path + "labels");

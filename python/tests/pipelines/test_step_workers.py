@@ -4,9 +4,11 @@ import json
 import re
 import stat
 import subprocess
+import urllib.error
 import urllib.request
 from pathlib import Path
 
+import pytest
 from file_rig import program
 from waiting_for import eventually
 
@@ -65,6 +67,23 @@ def test_a_task_can_list_the_features_that_it_needs(bare_rig):
     assert "feature 'b'" in bare_rig.ctl("task", "explain", task)
     session = post(bare_rig, "/sessions", {"name": "all", "features": ["c", "b", "a"], "grace_ms": 600_000})
     assert post(bare_rig, f"/sessions/{session['session_id']}/claim?wait=20s", {})["tasks"][0]["task_id"] == task
+
+
+def test_a_strict_command_must_leave_room_for_the_feature_that_it_gets(bare_rig):
+    def submit(*more, is_strict=True):
+        features = [*(f"f{number}" for number in range(15)), *more]
+        task = {"type": "process", "payload": {"argv": ["true"]}, "worker_features": features}
+        document = {"is_strict": is_strict, "steps": [{"name": "a", "task": task}]}
+        return post(bare_rig, "/plans", {"document": document})["plan_id"]
+
+    with pytest.raises(urllib.error.HTTPError) as refusal:
+        submit("last")
+    answer = refusal.value.read().decode()
+    assert "steps[0].task.worker_features" in answer
+    assert "at most 15 entries" in answer
+    for plan in (submit(), submit("background_wait"), submit("last", is_strict=False)):
+        bare_rig.ctl("task", "cancel", plan)
+        post(bare_rig, f"/plans/{plan}/reruns", {"failed": True})
 
 
 def test_a_request_for_no_gpus_hides_them_however_it_is_written(bare_rig):
