@@ -1,4 +1,6 @@
 // Cached functions, named items, globs and large folders.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type FileRef, PlanBuilder, type StepOptions, type TaskRef, task, workflow } from "hive-orchestration";
@@ -10,7 +12,7 @@ import { listChosen } from "../src/files/listing.js";
 import { amountOf } from "../src/worker/held_shares.js";
 import { collect, sharedNode, temporaryFolder, work } from "./scene.js";
 
-const { client, warnings } = await sharedNode();
+const { server, client, warnings } = await sharedNode();
 const template = (expression: string) => `\${{ ${expression} }}`;
 
 function planOf(target: TaskRef<number, number>, cache: StepOptions["cache"] = true): PlanBuilder {
@@ -227,4 +229,19 @@ test("a worker warns once that it cannot hide GPUs", async () => {
   await work([double], { resources: { cpus: 1 } });
   for (const x of [1, 2]) await double.run(x, { resources: { gpus: 0 } });
   expect(warnings.filter((text) => text.startsWith("the worker cannot hide GPUs"))).toHaveLength(1);
+});
+
+test("a command in a strict plan waits for its background processes", async () => {
+  const { clients } = JSON.parse(readFileSync(join(server.folder, "data", "ports.json"), "utf8"));
+  const env = { PATH: process.env.PATH, HIVE_ENDPOINT: `127.0.0.1:${clients}`, TMPDIR: temporaryFolder() };
+  const worker = spawn(join(dirname(process.env.HIVED ?? ""), "hive-worker"), { env, stdio: "ignore" });
+  const exited = once(worker, "exit");
+  onTestFinished(async () => {
+    worker.kill();
+    await exited;
+  });
+  const plan = new PlanBuilder("late", { strict: true });
+  const code = "(while kill -0 $$ 2>/dev/null; do sleep 0.01; done; echo late) &";
+  plan.call("process", { argv: ["sh", "-c", code] }, { name: "a" });
+  expect(await (await client.submitPlan(plan)).result({ step: "a" })).toMatchObject({ stdout: "late\n" });
 });
