@@ -95,7 +95,7 @@ void note_item_shape(const table_reader& tables, plan_id plan, std::uint64_t fir
 /// What the needs of the step or item that runs a sub-plan may have left in a shared folder.
 std::string side_effects_above(const table_reader& tables, const v1::PlanSpec& plan) {
   const auto caller = plan.parent_step_id() == 0 ? std::nullopt : views::read_status(tables, plan.parent_step_id());
-  if (!caller) return {};
+  if (!caller) return plan.outer_side_effects();
   if (!is_item(*caller)) return caller->lineage().side_effects();
   lineage_digest digest;
   if (const auto head = views::read_status(tables, read_array(tables, caller->array_id()).task_id()))
@@ -170,6 +170,18 @@ bool needs_lineage(const v1::PlanDocuments& documents) {
     return std::any_of(plan.steps().begin(), plan.steps().end(),
                        [](const v1::PlannedStep& planned) { return needs_lineage(planned); });
   });
+}
+
+std::string side_effects_for_rerun(const table_reader& tables, plan_id earlier) {
+  const auto spec = views::read_plan(tables, earlier.value);
+  const auto status = views::read_plan_status(tables, earlier.value);
+  if (!spec || !status) return {};
+  if (spec->parent_step_id() == 0 || (status->tracks_lineage() && views::read_status(tables, spec->parent_step_id())))
+    return side_effects_above(tables, *spec);
+  // The calling step's needs are unknown, so only reruns of this sub-plan may share entries.
+  lineage_digest digest;
+  digest.add_value("sub-plan " + std::to_string(earlier.value));
+  return digest.finish();
 }
 
 void record_needs(context& on, const plan_record& plan, v1::TaskStatus& status) {

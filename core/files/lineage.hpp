@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "core/state/machine_state.hpp"
 #include "core/state/plan_record.hpp"
 
@@ -11,6 +13,10 @@ namespace hive::core {
 bool needs_lineage(const v1::PlannedStep& planned);
 /// The same for the steps of a plan's sub-plans.
 bool needs_lineage(const v1::PlanDocuments& documents);
+
+/// PlanSpec.outer_side_effects for a rerun of this plan. A rerun of a sub-plan has no calling step, but its steps still
+/// read what that step's needs have left in a shared folder.
+std::string side_effects_for_rerun(const table_reader& tables, plan_id earlier);
 
 /// Records the outcomes of the needs of a step that is being decided. Does not store the status.
 void record_needs(context& on, const plan_record& plan, v1::TaskStatus& status);

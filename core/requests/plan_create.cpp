@@ -175,6 +175,8 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
     plan.spec.set_rerun_of_plan_id(command.rerun_of_plan_id());
     plan.spec.set_has_documents(command.has_documents());
   }
+  if (command.rerun_of_plan_id() != 0 && on.has(feature::lineage_keys))
+    plan.spec.set_outer_side_effects(side_effects_for_rerun(on.tables, plan_id{command.rerun_of_plan_id()}));
   plan.spec.set_idempotency_key(command.idempotency_key());
   plan.spec.set_content_hash(command.content_hash());
   if (on.has_level_20()) {

@@ -157,6 +157,21 @@ def test_a_step_behind_reused_needs_has_the_key_of_a_fresh_plan(rig: Rig) -> Non
     assert rig.runs() == []
 
 
+def test_reruns_of_a_sub_plan_still_cover_the_needs_of_its_calling_step(rig: Rig) -> None:
+    def rerun(plan: str, number: int) -> str:
+        printed = rig.ctl("-o", "json", "plan", "rerun", plan, "--failed", "-p", f"n={number}", "--wait")
+        return json.loads(printed)["id"]
+
+    inner = {"params": {"n": 1}, "steps": [step("use", "true ${{ params.n }}")]}
+    for version in (1, 2):
+        steps = [{"name": "fetch", "run": f"true {version}"}, {"name": "inner", "needs": "fetch", "plan": inner}]
+        _, ended = rig.run("steps: " + json.dumps(steps))
+        last = rerun(rerun(ended["inner"]["sub_plan_id"], 2), 3)
+        assert rig.runs() == ["use", "use", "use"]
+        rerun(last, 1)
+        assert rig.runs() == []
+
+
 def test_of_many_equal_items_one_runs_and_the_status_counts_the_rest(rig: Rig) -> None:
     plan, steps = rig.run("steps: " + json.dumps([step("each", foreach=[1] * 1500)]))
     assert rig.runs() == ["each"]

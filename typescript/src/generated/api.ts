@@ -5461,6 +5461,8 @@ export interface components {
             large_arguments: components["schemas"]["LargeArgument"][];
             /** @description True if the plan's document is strict. */
             is_strict: boolean;
+            /** @description Internal. For a rerun of a sub-plan: what its keys cover of the enclosing plans. */
+            outer_side_effects?: unknown;
         };
         /**
          * @description The state of a plan. The final states are completed, failed and canceled.
