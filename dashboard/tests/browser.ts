@@ -22,8 +22,9 @@ function find(names: string[]): string {
 // except 127.0.0.1 fails inside the browser, before any DNS query.
 const loopbackOnly = ["--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server"];
 
+// The headless shell is the same engine without the browser's own windows, which cost a second for each new page.
 export const launch = (): Promise<Browser> =>
-  chromium.launch({ executablePath: process.env.CHROMIUM ?? find(["chromium", "chromium-browser", "google-chrome"]), args: ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic", "--no-first-run", ...loopbackOnly] });
+  chromium.launch({ executablePath: process.env.CHROMIUM ?? find(["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"]), args: ["--disable-background-networking", "--disable-component-update", "--disable-gpu", "--disable-sync", "--disable-quic", "--no-first-run", ...loopbackOnly] });
 
 /** HIVE_PAGE names the output of `vite build`, which is then served in place of the page inside hived. */
 async function serveBuild(page: Page, folder: string) {
