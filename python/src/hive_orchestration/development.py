@@ -27,7 +27,9 @@ class MissingModuleError(InvalidArgumentError):
 
 
 def develop(worker_arguments: Optional[List[str]], data_dir: Optional[str], listen: str, http_listen: str) -> int:
-    """Run until a signal comes, or the worker ends for good. Returns the exit status."""
+    """Run until a signal comes, or the worker ends for good. Returns the exit status.
+
+    ``worker_arguments`` are the arguments of ``python`` that run a worker; with None, only the node runs."""
     ending = threading.Event()
     server = _DevelopmentServer(environment={"HIVE_NODE_LISTEN": listen}, data_dir=data_dir)
     server.url = f"http://{http_listen}"
@@ -55,12 +57,11 @@ class _DevelopmentServer(Server):
 
 
 def _keep_worker(arguments: List[str], server: _DevelopmentServer, ending: threading.Event) -> int:
-    command = [sys.executable, "-B", "-m", "hive_orchestration", "worker", *arguments]
+    command = [sys.executable, "-B", *arguments]
     command += ["--exit-on-change", f"--url={server.url}", f"--drain-timeout={_DRAIN_SECONDS}"]
     # Credentials for another cluster would be refused here.
-    inherited = {
-        name: value for name, value in os.environ.items() if not name.startswith(("HIVE_CLIENT_", "HIVE_TOKEN"))
-    }
+    credentials = ("HIVE_CLIENT_", "HIVE_TOKEN", "HIVE_SUBMITTER_TOKEN")
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith(credentials)}
     while True:
         worker = subprocess.Popen(command, env={**inherited, "HIVE_URL": server.url})
 

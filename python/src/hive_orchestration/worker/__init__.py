@@ -165,7 +165,12 @@ class Worker:
         for function in functions:
             known = function if isinstance(function, TaskFunction) else TaskFunction(function)
             if known.task_type in self._functions:
-                raise InvalidArgumentError(f"two functions are registered for {known.task_type!r}", field="tasks")
+                modules = " and ".join(sorted({self._functions[known.task_type].__module__, known.__module__}))
+                raise InvalidArgumentError(
+                    f"two functions are registered for {known.task_type!r}",
+                    field="tasks",
+                    next_step=f'they are in {modules}; give one another type with @task("NAME")',
+                )
             self._functions[known.task_type] = known
 
     @overload

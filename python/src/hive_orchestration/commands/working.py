@@ -1,0 +1,53 @@
+"""Runs a worker with the options of a command line."""
+
+from __future__ import annotations
+
+import logging
+import os
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ..development import ChangeWatcher
+from ..errors import HiveError, InvalidArgumentError
+from ..worker import LOG_FORMAT, Worker
+from .flags import worker_options
+
+
+def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any]) -> int:
+    """Runs the worker that ``find`` imports, with the parsed flags applied, and returns the exit status."""
+    options = worker_options(chosen)
+    level = options.pop("log_level", None)
+    watcher = ChangeWatcher() if options.pop("exit_on_change", False) else None
+    if "url" in options:
+        os.environ["HIVE_URL"] = options["url"]  # for the tasks that the functions create
+    if "labels" in options:
+        options["labels"] = dict(options["labels"])
+    resources, is_detecting = dict(options.pop("resources", ())), options.pop("detect", False)
+    if "slots" in options:
+        options = {"processes": 0, "tasks_per_process_max": 0, "process_memory_max": 0, "cgroup": "none", **options}
+        options.setdefault("start_method", "fork")
+    elif options.get("processes"):
+        options["slots"] = 1
+
+    def load() -> Worker:
+        worker = find()
+        logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)  # does nothing if the module has configured logging
+        if level:
+            logging.root.setLevel(level.upper())
+        worker.name = options.pop("name", worker.name)
+        worker._override(**options, resources={**worker._options.resources, **resources})
+        return worker
+
+    if is_detecting:
+        pools = sorted(load()._options.spec()["resources"].items())
+        print(*(f"{name}={pool}" for name, pool in pools if pool not in ("0", "[]")), sep="\n")
+        return 0
+    if watcher is not None:
+        return watcher.run(load)
+    load().run()
+    return 0
+
+
+def exit_status_of(failure: HiveError) -> int:
+    """2 for wrong usage, and 1 for any other failure."""
+    return 2 if isinstance(failure, InvalidArgumentError) else 1
