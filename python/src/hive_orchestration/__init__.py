@@ -45,6 +45,7 @@ from .client.functions import (
 )
 from .client.handles import Handle, wait_all, wait_first, wait_first_async
 from .client.plan_results import PlanCreated
+from .client.submit_timeout import set_submit_timeout
 from .context import Context, TaskError, TaskStoppedError, current_context
 from .durable.outcomes import Approval, DivergedError, Restarted, StepFailed, Suspended
 from .errors import (
@@ -204,6 +205,7 @@ __all__ = [
     "mark_plan_execution_started",
     "register_worker",
     "set_client",
+    "set_submit_timeout",
     "submit_plan",
     "task",
     "unregister_worker",

@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING, Any, Callable, Optional, Set, TypeVar, overloa
 from ..base.forks import renew_in_children
 from ..base.loop_thread import LoopThread
 from ..client import Client, get_client
+from ..client.submit_timeout import SubmitClock
 from ..errors import HiveError
+from ..messages.answers import TaskChange
 from ..messages.specs import Spec
 from .tasks import TaskFunction
 
@@ -54,14 +56,16 @@ class HiveExecutor(concurrent.futures.Executor):
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> concurrent.futures.Future[Any]:
         """Creates a task of the call; returns at once. Arguments that do not fit are a TypeError here and now."""
         function: TaskFunction[..., Any, Any] = fn if isinstance(fn, TaskFunction) else TaskFunction(fn)
-        spec = function.spec_of(args, kwargs)
+        clock = SubmitClock(function.submit_timeout)
+        with clock:
+            spec = function.spec_of(args, kwargs)
         with self._lock:
             if self._is_shut_down:
                 raise RuntimeError("cannot schedule new futures after shutdown")
             if self._thread is None:
                 self._thread = LoopThread("hive-executor")
                 _working.add(self)
-            future = asyncio.run_coroutine_threadsafe(self._call(function, spec), self._thread.loop)
+            future = asyncio.run_coroutine_threadsafe(self._call(function, spec, clock), self._thread.loop)
             self._futures.add(future)
         future.add_done_callback(self._futures.discard)
         return future
@@ -81,11 +85,15 @@ class HiveExecutor(concurrent.futures.Executor):
         if wait:
             self._thread.join()
 
-    async def _call(self, function: TaskFunction[..., Any, Any], spec: Spec) -> Any:
+    async def _create(self, spec: Spec, clock: SubmitClock) -> TaskChange:
+        with clock:
+            return await self._client.here().creator.create(spec)
+
+    async def _call(self, function: TaskFunction[..., Any, Any], spec: Spec, clock: SubmitClock) -> Any:
         call = asyncio.current_task()
         assert call is not None
         self._calls.add(call)
-        creating = asyncio.ensure_future(self._client.here().creator.create(spec))
+        creating = asyncio.ensure_future(self._create(spec, clock))
         try:
             created = await asyncio.shield(creating)
             return await function.handle(created.task_id, self._client)

@@ -14,9 +14,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import IO, Any
 
+from ..base.time_limit import current_deadline, seconds_until
 from ..client import Client, get_client
 from ..context import current_context
-from ..errors import InvalidArgumentError
+from ..errors import InvalidArgumentError, UnavailableError
 from ..files.renewal import Upload, upload_and_watch, watch
 from ..files.transfer import Progress, Transfer
 from ..values.references import Referable, Reference, is_reference
@@ -61,7 +62,10 @@ class File(Referable):
 
     def reference(self, progress: Progress | None = None) -> Reference:
         """The JSON form. Uploads a local file, once. ``progress`` gets the bytes that are done, and the total."""
-        with self._lock:
+        deadline = current_deadline()
+        if not self._lock.acquire(timeout=-1 if deadline is None else seconds_until(deadline)):
+            raise UnavailableError(f"another thread is still transferring {self!r}")
+        try:
             if self._reference is None:
                 assert self._path is not None
                 if tasks.submit_hook is not None:  # inside eager(), without a node
@@ -72,6 +76,8 @@ class File(Referable):
                     self._reference, self._upload = upload_and_watch(transfer, self._path)
             watch(self._reference["$file"], self._upload)
             return dict(self._reference)
+        finally:
+            self._lock.release()
 
     def path(self, progress: Progress | None = None) -> Path:
         """Where the content is on this machine. A download is removed when its task, or else the program, ends."""

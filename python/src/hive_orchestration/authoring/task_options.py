@@ -13,7 +13,7 @@ from .durable_options import DURABLE_OPTIONS
 
 _EXCEPTION_OPTIONS = ("retry_on", "no_retry_on")
 _WORKER_OPTIONS = frozenset(("strict", *DURABLE_OPTIONS, *_EXCEPTION_OPTIONS))
-_KNOWN = TASK_OPTIONS | _WORKER_OPTIONS | {"needs", *RULE_KEYS}
+_KNOWN = TASK_OPTIONS | _WORKER_OPTIONS | {"needs", "submit_timeout", *RULE_KEYS}
 
 
 class UnknownOptionError(InvalidArgumentError, TypeError):

@@ -27,6 +27,7 @@ from typing import (
 
 from ..client import Client, client_at, get_client
 from ..client.handles import Handle, handles_of
+from ..client.submit_timeout import SubmitClock, checked_timeout
 from ..client.task_calls import task_spec
 from ..context import Context, context_for_call
 from ..context.tracing import traced
@@ -73,6 +74,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.is_default_type = not task_type
         self.type_module = "" if task_type else _module_of(function)
         """The module that tells this function from others of its name; empty if it matches any."""
+        self.submit_timeout = checked_timeout(options.pop("submit_timeout", None), "submit_timeout")
+        """In seconds; None for the default."""
         self.options, self._own_options = split_options(options)
         self.durable = DurableOptions.among(self._own_options)
         self.signature = Signature(function, self._own_options.get("strict", False))
@@ -99,35 +102,53 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def submit(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
         """Creates a task of this call. Blocks until it is on disk; in ``async def`` use :meth:`submit_async`."""
-        spec = self.spec_of(args, kwargs)
-        if submit_hook is not None:
-            return submit_hook(self, spec)
-        client = self._client or get_client()
-        return self.handle(client.blocking_creator.create(spec).task_id, client)
+        clock = SubmitClock(self.submit_timeout)
+        with clock:
+            spec = self.spec_of(args, kwargs)
+        return self.submit_spec(spec, clock)
 
     async def submit_async(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
         """The same for ``async def``."""
-        spec = self.spec_of(args, kwargs)
+        clock = SubmitClock(self.submit_timeout)
+        with clock:
+            spec = self.spec_of(args, kwargs)
+        return await self.submit_spec_async(spec, clock)
+
+    def submit_spec(self, spec: Spec, clock: Optional[SubmitClock] = None) -> Handle[Result]:
+        """Creates a task that :meth:`spec_of` has prepared. ``clock`` has counted the time of its uploads."""
+        if submit_hook is not None:
+            return submit_hook(self, spec)
+        client = self._client or get_client()
+        with clock or SubmitClock(self.submit_timeout):
+            return self.handle(client.blocking_creator.create(spec).task_id, client)
+
+    async def submit_spec_async(self, spec: Spec, clock: Optional[SubmitClock] = None) -> Handle[Result]:
+        """The same for ``async def``."""
         if submit_hook_async is not None:
             return await submit_hook_async(self, spec)
         client = self._client or get_client()
-        return self.handle((await client.here().creator.create(spec)).task_id, client)
+        with clock or SubmitClock(self.submit_timeout):
+            return self.handle((await client.here().creator.create(spec)).task_id, client)
 
     def map(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """A task for each element, as the builtin ``map`` makes a call for each; all are created together."""
-        specs = self._specs(iterables)
+        clock = SubmitClock(self.submit_timeout)
+        specs = self._specs(iterables, clock)
         if submit_hook is not None:
             return [submit_hook(self, spec) for spec in specs]
         client = self._client or get_client()
-        return client.blocking.run(handles_of(specs, client, self.signature.result_codec))
+        with clock:
+            return client.blocking.run(handles_of(specs, client, self.signature.result_codec))
 
     async def map_async(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """The same for ``async def``."""
-        specs = self._specs(iterables)
+        clock = SubmitClock(self.submit_timeout)
+        specs = self._specs(iterables, clock)
         if submit_hook_async is not None:
             return [await submit_hook_async(self, spec) for spec in specs]
         client = self._client or get_client()
-        return await client.here().run(handles_of(specs, client, self.signature.result_codec))
+        with clock:
+            return await client.here().run(handles_of(specs, client, self.signature.result_codec))
 
     def handle(self, task_id: str, client: Optional[Client] = None) -> Handle[Result]:
         """The handle of an existing task of this function, whose result has the annotated type."""
@@ -138,7 +159,9 @@ class TaskFunction(Generic[P, Returned, Result]):
     ) -> TaskFunction[P, Returned, Result]:
         """This function with other settings for its tasks: ``priority``, ``labels`` and what else ``create_task``
         takes, or another ``client`` than the default one. ``name`` names the journal entry of ``ctx.call`` or
-        ``ctx.start``, or a plan's step, which are otherwise named after the task type."""
+        ``ctx.start``, or a plan's step, which are otherwise named after the task type. ``submit_timeout`` is as in
+        :func:`task`."""
+        submit_timeout = checked_timeout(options.pop("submit_timeout", self.submit_timeout), "submit_timeout")
         options, own = split_options(options)
         if own:
             raise UnknownOptionError(
@@ -148,6 +171,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             )
         other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
         vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
+        other.submit_timeout = submit_timeout
         if name is not None:
             check_name(name)
             other.call_name = name
@@ -194,14 +218,18 @@ class TaskFunction(Generic[P, Returned, Result]):
         source = named if isinstance(named, TaskFunction) and named.function is self.function else self.function
         task_type = "" if self.is_default_type else self.task_type
         urls = self._client.settings.urls if self._client else ()
-        state = {"call_name": self.call_name} if self.call_name else None
+        state = {name: vars(self)[name] for name in ("call_name", "submit_timeout") if vars(self)[name]} or None
         return _unpickled, (source, task_type, {**self.options, **self._own_options}, urls), state
 
     def __copy__(self) -> TaskFunction[P, Returned, Result]:
         return self.with_options()
 
-    def _specs(self, iterables: Iterable[Iterable[Any]]) -> List[Spec]:
-        return [self.spec_of(args, {}) for args in zip(*iterables)]
+    def _specs(self, iterables: Iterable[Iterable[Any]], clock: SubmitClock) -> List[Spec]:
+        specs = []
+        for args in zip(*iterables):  # The caller's generators run outside the time limit.
+            with clock:
+                specs.append(self.spec_of(args, {}))
+        return specs
 
 
 def _module_of(function: Callable[..., Any]) -> str:
@@ -268,6 +296,9 @@ def task(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> An
     The type is the function's name unless given. ``options``: what its tasks have unless told otherwise, as for
     ``create_task``: ``priority``, ``max_attempts``, ``run_timeout``, ... They apply to ``submit`` and plans, but not to
     ``create_task("name")``, which never sees the function. An unknown option raises here.
+
+    ``submit_timeout`` limits how long ``submit`` or ``map`` takes, with all uploads and retries. They then raise
+    UnavailableError, and the task may have been created. :func:`set_submit_timeout` sets the default.
 
     These options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
     are not. ``strict``: plain JSON arguments and results are checked against their annotations too, and a

@@ -8,8 +8,9 @@ import copy
 import threading
 from collections import deque
 from contextlib import suppress
-from typing import Any, Awaitable, Callable, Deque, Iterator, List, Mapping, Optional, Sequence, Set, Union
+from typing import Any, Awaitable, Callable, Deque, Dict, Iterator, List, Mapping, Optional, Sequence, Set, Union
 
+from ..base.time_limit import current_deadline
 from ..errors import HiveError, InvalidArgumentError, UnavailableError, error_of
 from ..messages.answers import TaskChange
 from ..messages.exchange import API, Reply, Request, Steps, encode, new_call_id
@@ -17,6 +18,7 @@ from ..messages.specs import Spec
 
 _BATCH_MAX = 1000
 _BATCH_BYTES_MAX = 1024 * 1024
+_SAME_DEADLINE_SECONDS = 0.02
 
 Outcome = Union[TaskChange, HiveError]
 
@@ -116,6 +118,9 @@ class BlockingCreator:
     A signal handler or gevent can raise in a caller at any point. So the line is the only shared state, each change to
     it is one atomic list operation, and leaving it can be repeated. A create stays in line until it has an outcome: if
     its sender is interrupted, the next one sends it again, which its idempotency key makes safe.
+
+    A create under a time limit is sent alone. In the line, the caller with the least time left would send for all, so
+    after an outage every request could be cut off before its answer.
     """
 
     def __init__(self, run: Callable[[Steps[None]], None]) -> None:
@@ -126,7 +131,8 @@ class BlockingCreator:
     def create(self, spec: Spec) -> TaskChange:
         """Blocks until the task is on disk. Raises what the node refuses it for."""
         creation, thread = Creation(spec), threading.get_ident()
-        if thread in self._threads:  # A signal handler must not wait behind the call that it has interrupted.
+        # A signal handler must not wait behind the call that it has interrupted.
+        if thread in self._threads or current_deadline() is not None:
             self._run(send_batch([creation]))
             return _value_of(creation)
         creation.told = threading.Lock()  # A semaphore is Python code, which an exception can leave locked.
@@ -171,25 +177,54 @@ def _wake(creation: Creation) -> None:
 
 
 class AsyncCreator:
-    """The same for the coroutines of an event loop."""
+    """The same for the coroutines of an event loop.
+
+    Creates under a time limit stay out of the line. Those that start together with nearly the same deadline have a
+    sender of their own, which inherits the limit of the first.
+    """
 
     def __init__(self, run: Callable[[Steps[None]], Awaitable[None]]) -> None:
         self._run = run
         self._line: Deque[Creation] = deque()
         self._sender: Optional[asyncio.Task[None]] = None
+        self._groups: Dict[float, List[Creation]] = {}
+        self._group_senders: Set[asyncio.Task[None]] = set()  # a loop holds its tasks only weakly
 
     async def create(self, spec: Spec) -> TaskChange:
         """Returns when the task is on disk. Raises what the node refuses it for."""
         creation = Creation(spec)
         creation.told = asyncio.get_running_loop().create_future()
-        self._line.append(creation)
-        self._start_sender()
+        if (deadline := current_deadline()) is None:
+            self._line.append(creation)
+            self._start_sender()
+        else:
+            self._group_at(deadline // _SAME_DEADLINE_SECONDS).append(creation)
         await creation.told
         return _value_of(creation)
 
+    def _group_at(self, slot: float) -> List[Creation]:
+        """The group that gathers for this slot of deadlines until the loop's next round."""
+        if slot in self._groups:
+            return self._groups[slot]
+        group: List[Creation] = []
+
+        async def send() -> None:
+            await self._send_line(deque(group))
+
+        def end(sender: asyncio.Task[None]) -> None:
+            self._group_senders.discard(sender)
+            _tell(group)  # in case the sender was canceled
+
+        self._groups[slot] = group
+        asyncio.get_running_loop().call_soon(self._groups.pop, slot)
+        sender = asyncio.Task(send())  # create_task may have an eager factory, which would send an empty group
+        self._group_senders.add(sender)
+        sender.add_done_callback(end)
+        return group
+
     def _start_sender(self) -> None:
         if self._sender is None or self._sender.done():
-            self._sender = asyncio.get_running_loop().create_task(self._send_line())
+            self._sender = asyncio.get_running_loop().create_task(self._send_line(self._line))
             self._sender.add_done_callback(self._replace_sender)
 
     def _replace_sender(self, _ended: asyncio.Task[None]) -> None:
@@ -197,13 +232,17 @@ class AsyncCreator:
         if any(not creation.told.done() for creation in self._line):
             self._start_sender()
 
-    async def _send_line(self) -> None:
+    async def _send_line(self, line: Deque[Creation]) -> None:
         """Sends what gathers until nothing more does. A task of its own, so that no caller's end ends the others."""
-        while self._line:
-            batch = take_batch(self._line)
+        while line:
+            batch = take_batch(line)
             try:
                 await self._run(send_batch(batch))
             finally:
-                for creation in batch:
-                    if not creation.told.done():
-                        creation.told.set_result(None)
+                _tell(batch)
+
+
+def _tell(creations: Sequence[Creation]) -> None:
+    for creation in creations:
+        if not creation.told.done():
+            creation.told.set_result(None)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import hashlib
 import itertools
 import os
@@ -15,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from ..base.time_limit import current_deadline, seconds_until
 from ..context import Context, TaskStoppedError
 from ..errors import (
     DataLossError,
@@ -29,7 +31,7 @@ from ..errors import (
 )
 from ..messages.exchange import API, Reply, Request, change, get
 from ..transport.blocking import BlockingConnections
-from ..transport.retries import Nodes
+from ..transport.retries import Nodes, check_deadline
 from ..transport.settings import Settings
 from ..values.references import Reference
 from .listing import PIECE_BYTES, Entry, check_listing, is_single_file, list_local
@@ -62,7 +64,10 @@ class _Piece:
 
 
 class Transfer:
-    """A context manager for transfers. For a ``task``, they wait for the store until the task is stopped."""
+    """A context manager for transfers. For a ``task``, they wait for the store until the task is stopped.
+
+    One that is created under a time limit ends with that limit, also for a task.
+    """
 
     def __init__(
         self,
@@ -73,7 +78,8 @@ class Transfer:
     ) -> None:
         self.urls = settings.urls
         self._seconds = settings.timeout
-        self._waits_forever = task is not None
+        self._deadline = current_deadline()
+        self._waits_forever = task is not None and self._deadline is None
         self._nodes = Nodes(settings.urls)
         self._connections = BlockingConnections(settings, self._nodes, allows_slow_link=True)
         self._turn: contextlib.AbstractContextManager[object] = contextlib.nullcontext()
@@ -229,7 +235,8 @@ class Transfer:
             while True:
                 self._raise_if_canceled()
                 window.extend(
-                    (threads.submit(move, one), one.size) for one in itertools.islice(waiting, _THREADS - len(window))
+                    (threads.submit(contextvars.copy_context().run, move, one), one.size)
+                    for one in itertools.islice(waiting, _THREADS - len(window))
                 )
                 if self._progress:
                     self._progress(done, total)
@@ -248,7 +255,7 @@ class Transfer:
         return self._send(get(path, query))
 
     def _send(self, request: Request) -> Reply:
-        ends_at, pause = time.monotonic() + self._seconds, 0.05
+        ends_at, pause = self._deadline or time.monotonic() + self._seconds, 0.05
         while True:
             url = self._nodes.current
             try:
@@ -271,13 +278,22 @@ class Transfer:
         with self._turn:
             began_at = time.monotonic()
             try:
-                return self._connections.send_to(url, request, min(self._seconds, _REQUEST_SECONDS))
+                return self._connections.send_to(url, request, self._seconds_for(request))
             except PASSING_ERRORS:
                 if time.monotonic() - began_at >= _SLOW_SECONDS:
                     self._turn = self._one_at_a_time
                 raise
 
+    def _seconds_for(self, request: Request) -> float:
+        if self._deadline is None:
+            return min(self._seconds, _REQUEST_SECONDS)
+        if request.method == "PUT":  # Another node would have to get the piece from its start.
+            return seconds_until(self._deadline)
+        return min(self._nodes.seconds_per_try(self._deadline), _REQUEST_SECONDS)
+
     def _raise_if_canceled(self) -> None:
+        if self._deadline is not None:
+            check_deadline(self._deadline)
         try:
             if self._task is not None:
                 self._task.raise_if_canceled()

@@ -12,6 +12,7 @@ from urllib.parse import quote, urlencode
 
 from ..errors import HiveError, InternalError, InvalidArgumentError, error_of
 from ..values.references import Referable
+from .durations import Duration, seconds_of
 
 API = "/api/v1"
 CALL_ID_HEADER = "hive-call-id"
@@ -149,17 +150,18 @@ def once(request: Request) -> Steps[Any]:
     return reply.json()
 
 
-def milliseconds(seconds: float, field: str) -> int:
+def milliseconds(seconds: Duration, field: str) -> int:
     """A duration for a node. What is more than nothing does not become nothing, which has a meaning of its own."""
+    seconds = seconds_of(seconds)
     if not isinstance(seconds, (int, float)) or not math.isfinite(seconds):
         raise InvalidArgumentError(
             f"must be a number of seconds, got {seconds!r}",
             field=field,
-            next_step="for a timedelta, pass total_seconds(); for no limit, omit the argument",
+            next_step="a timedelta works too; for no limit, omit the argument",
         )
     return math.ceil(seconds * 1000 - _ROUNDING)
 
 
-def seconds_text(seconds: float, field: str) -> str:
+def seconds_text(seconds: Duration, field: str) -> str:
     """A duration for a query: 1.5 is ``1500ms``."""
     return f"{milliseconds(seconds, field)}ms"

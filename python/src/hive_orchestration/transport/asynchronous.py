@@ -9,6 +9,7 @@ from typing import Any, AsyncGenerator, AsyncIterator, Callable, Dict, Optional,
 import aiohttp
 from yarl import URL
 
+from ..base.time_limit import current_deadline, seconds_until
 from ..errors import HiveError, UnavailableError
 from ..messages.event_models import Event
 from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
@@ -23,6 +24,7 @@ T = TypeVar("T")
 
 _CONNECTIONS_MAX = 256
 _CONNECT_SECONDS = 10.0
+_LATE_SECONDS = 0.05  # lets the last try fail first, because its error says more
 _ROUNDS_TO_NOTICE = 3
 """After so many rounds a loop that was held up knows which connections have ended: it reads the end, closes, and
 tells. What must not be sent twice should not go out on one of those."""
@@ -69,6 +71,18 @@ class AsyncConnections:
         """One request with all its tries. Raises :class:`HiveError`."""
         if in_process.answer is not None and (reply := in_process.answer(request)) is not None:
             return reply
+        deadline = current_deadline()
+        if deadline is None:
+            return await self._send_with_tries(request)
+        # aiohttp rounds long timeouts up to a whole second, and the preparation may have to wait for a thread.
+        try:
+            return await asyncio.wait_for(self._send_with_tries(request), seconds_until(deadline) + _LATE_SECONDS)
+        except HiveError:  # DeadlineExceededError is a TimeoutError too
+            raise
+        except asyncio.TimeoutError:
+            raise UnavailableError(f"no answer from {self._nodes.current} in time") from None
+
+    async def _send_with_tries(self, request: Request) -> Reply:
         if self._preparation and (prepare := self._preparation(self._settings, request)):
             await asyncio.to_thread(prepare)
         tries = Tries(self._nodes, request, self._settings.timeout)

@@ -9,6 +9,7 @@ from collections import deque
 from contextlib import suppress
 from typing import Deque, Dict, Optional, Set, Tuple, TypeVar
 
+from ..base.time_limit import current_deadline, seconds_until
 from ..errors import HiveError, UnavailableError
 from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
 from .calls import Preparation
@@ -18,6 +19,7 @@ from .event_stream import SILENCE_SECONDS, EventConnection
 from .http_connection import HttpConnection
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
+from .timed_connect import connect_within
 
 T = TypeVar("T")
 
@@ -91,14 +93,18 @@ class BlockingConnections:
     def send_to(self, url: str, request: Request, timeout: float, sent: Optional[Opened] = None) -> Reply:
         """One try at one node, within ``timeout`` seconds."""
         connection, credentials = sent or self._connect(url, timeout)
-        if self._allows_slow_link and request.body:
+        deadline = current_deadline()
+        if deadline is not None:
+            timeout = min(timeout, seconds_until(deadline))
+        elif self._allows_slow_link and request.body:
             timeout += len(request.body) / _SLOW_BYTES_PER_SECOND
         self._busy.add(connection)
         try:
             if self._is_aborted:
                 connection.interrupt()
             text = b"" if sent else _text(url, request, credentials)
-            status, headers, body = connection.exchange(text, timeout, is_total=not self._allows_slow_link)
+            is_total = deadline is not None or not self._allows_slow_link
+            status, headers, body = connection.exchange(text, timeout, is_total=is_total)
         except OSError as failure:
             connection.close()
             raise UnavailableError(f"lost the connection to {url}: {failure}") from None
@@ -169,8 +175,9 @@ class BlockingConnections:
         if opened := self._take_idle(url):
             return opened
         current = self._settings.credentials.reread()
+        connect = HttpConnection if current_deadline() is None else connect_within
         try:
-            return HttpConnection(url, current.tls, min(timeout, self._connect_timeout)), current
+            return connect(url, current.tls, min(timeout, self._connect_timeout)), current
         except ssl.CertificateError as failure:
             raise untrusted_node(url, failure) from None
         except OSError as failure:

@@ -19,6 +19,7 @@ from ..base.forks import renew_in_children
 
 _HEAD_BYTES_MAX = 64 * 1024
 _RECEIVE_BYTES = 64 * 1024  # malloc keeps buffers of this size, and maps larger ones anew each time
+_UNBLOCKED_BYTES_MAX = 8 * 1024  # sending more can block, and use up part of the time
 _PORTS = {"http": 80, "https": 443}
 
 Headers = Dict[str, str]
@@ -85,6 +86,8 @@ class HttpConnection:
         self._socket.settimeout(silence)
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
             self._socket.sendall(request)  # who refuses a large body may say so and hang up before it has all
+        if self._ends_at is not None and len(request) > _UNBLOCKED_BYTES_MAX:
+            self._socket.settimeout(max(self._ends_at - time.monotonic(), 0.001))
         status = 0
         while status < 200:  # 100 Continue and the like come before the answer
             lines = self._receive_until(b"\r\n\r\n", _HEAD_BYTES_MAX).decode("latin-1").split("\r\n")

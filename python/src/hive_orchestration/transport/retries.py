@@ -8,6 +8,7 @@ import logging
 import time
 from typing import Sequence
 
+from ..base.time_limit import current_deadline, seconds_until
 from ..errors import (
     DeadlineExceededError,
     HiveError,
@@ -40,6 +41,12 @@ class NotReachedError(UnavailableError):
     """The request did not leave this process: no connection."""
 
 
+def check_deadline(deadline: float) -> None:
+    """Raises UnavailableError if the deadline of a time limit has passed."""
+    if time.monotonic() >= deadline:
+        raise UnavailableError("the time ran out before everything was sent")
+
+
 def untrusted_node(url: str, failure: Exception) -> HiveError:
     """For a node whose certificate does not hold: another try would find the same one."""
     return PermissionDeniedError(
@@ -68,6 +75,10 @@ class Nodes:
         if self.current == url:
             self._current = (self._current + 1) % len(self.urls)
 
+    def seconds_per_try(self, deadline: float) -> float:
+        """Under a time limit, a frozen node must leave time to ask another one."""
+        return seconds_until(deadline) / min(len(self.urls), 2)
+
 
 class Tries:
     """The tries of one request within ``timeout`` seconds, and within the time of its caller. Each sends
@@ -79,6 +90,13 @@ class Tries:
         self._nodes = nodes
         self.request = request
         self._timeout = timeout + request.wait
+        self._try_timeout = _TRY_TIMEOUT
+        self._pause_max = _PAUSE_MAX
+        if (deadline := current_deadline()) is not None:
+            check_deadline(deadline)
+            self._timeout = round(seconds_until(deadline), 3)
+            self._try_timeout = min(_TRY_TIMEOUT, nodes.seconds_per_try(deadline))
+            self._pause_max = min(_PAUSE_MAX, max(self._timeout / 10, _PAUSE_FIRST))  # or it would give up early
         self._ends_at = min(time.monotonic() + self._timeout, request.ends_at + _LATE_SECONDS)
         self._failures = 0
         self._warns_at = time.monotonic() + request.wait + _WARN_AFTER
@@ -90,7 +108,7 @@ class Tries:
     def seconds(self) -> float:
         """How long this try may take: never 0, and not all that is left if another node could be asked instead."""
         left = max(self._ends_at - time.monotonic(), 0.001)
-        return min(left, _TRY_TIMEOUT + self.request.wait) if self.request.is_repeatable else left
+        return min(left, self._try_timeout + self.request.wait) if self.request.is_repeatable else left
 
     def pause_after(self, failure: HiveError) -> float:
         """Chooses the node for the next try and returns the seconds to wait before it.
@@ -112,7 +130,7 @@ class Tries:
         self.url = self._nodes.current
         self._failures += 1
         rounds = self._failures // len(self._nodes.urls)
-        pause = min(_PAUSE_FIRST * 2.0 ** min(rounds - 1, 10), _PAUSE_MAX) if rounds else 0.0
+        pause = min(_PAUSE_FIRST * 2.0 ** min(rounds - 1, 10), self._pause_max) if rounds else 0.0
         pause = max(pause, failure.retry_after)
         if time.monotonic() + pause >= self._ends_at:
             if self._ends_at > self.request.ends_at:

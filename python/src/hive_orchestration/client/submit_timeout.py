@@ -1,0 +1,72 @@
+"""The option ``submit_timeout``: its default, its clock and its error."""
+
+from __future__ import annotations
+
+import time
+from types import TracebackType
+
+from ..base.time_limit import time_limit
+from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, NotLeaderError, UnavailableError
+from ..messages.durations import Duration, seconds_of
+
+_SECONDS_MAX = 86_400
+_NO_ANSWER = (UnavailableError, NotLeaderError, DeadlineExceededError)
+_MAY_EXIST = "the task may have been created, so submit it again only if it has an idempotency_key or can run twice"
+
+_default: float | None = None
+
+
+def set_submit_timeout(timeout: Duration | None) -> None:
+    """Sets this process's default for the option ``submit_timeout``, and for a handle's ``status`` and ``progress``.
+
+    With None, each of their requests has the client's timeout again, which is 60 s unless it was changed.
+    """
+    global _default
+    _default = checked_timeout(timeout, "submit_timeout")
+
+
+def checked_timeout(timeout: Duration | None, field: str) -> float | None:
+    """The timeout in seconds. Raises InvalidArgumentError."""
+    seconds = seconds_of(timeout)
+    if seconds is None:
+        return None
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not 0 < seconds <= _SECONDS_MAX:
+        raise InvalidArgumentError(
+            f"must be more than 0 and at most {_SECONDS_MAX:,} seconds, got {timeout!r}",
+            field=field,
+            next_step="pass a number or a timedelta, or None for the default",
+        )
+    return seconds
+
+
+def or_default(seconds: float | None) -> float | None:
+    """``seconds``, or else the process's default."""
+    return _default if seconds is None else seconds
+
+
+class SubmitClock:
+    """The time of one ``submit`` or ``map``. All ``with`` blocks share it, and it stands still between them."""
+
+    def __init__(self, seconds: float | None) -> None:
+        self._seconds = or_default(seconds)
+        self._spent = 0.0
+
+    def __enter__(self) -> None:
+        if self._seconds is not None:
+            self._entered_at = time.monotonic()
+            self._limit = time_limit(self._seconds - self._spent)
+            self._limit.__enter__()
+
+    def __exit__(
+        self, kind: type[BaseException] | None, failure: BaseException | None, where: TracebackType | None
+    ) -> None:
+        if self._seconds is not None:
+            self._limit.__exit__(None, None, None)
+            self._spent += time.monotonic() - self._entered_at
+            if isinstance(failure, _NO_ANSWER):
+                raise UnavailableError(
+                    f"no node confirmed the task within the submit_timeout of {self._seconds:g} s: {failure.message}",
+                    next_step=_MAY_EXIST,
+                ) from failure
+        if isinstance(failure, HiveError) and (isinstance(failure, _NO_ANSWER) or failure.follows_lost_answer):
+            failure.next_step = f"{_MAY_EXIST}; {failure.next_step}" if failure.next_step else _MAY_EXIST
