@@ -10,9 +10,10 @@ from ..client.plan_document import RULE_KEYS
 from ..client.task_calls import TASK_OPTIONS
 from ..errors import InvalidArgumentError
 from .durable_options import DURABLE_OPTIONS
+from .schedule_options import SCHEDULE_OPTIONS
 
 _EXCEPTION_OPTIONS = ("retry_on", "no_retry_on")
-_WORKER_OPTIONS = frozenset(("strict", *DURABLE_OPTIONS, *_EXCEPTION_OPTIONS))
+_WORKER_OPTIONS = frozenset(("strict", *DURABLE_OPTIONS, *SCHEDULE_OPTIONS, *_EXCEPTION_OPTIONS))
 _KNOWN = TASK_OPTIONS | _WORKER_OPTIONS | {"needs", "submit_timeout", *RULE_KEYS}
 
 

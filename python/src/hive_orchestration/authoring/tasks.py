@@ -38,6 +38,7 @@ from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from ..values.set_order import with_sorted_sets
 from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
 from .function_source import FunctionSource
+from .schedule_options import ScheduleOptions
 from .signatures import ITEM_MARKER, Signature
 from .task_options import UnknownOptionError, split_options
 
@@ -78,6 +79,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         """In seconds; None for the default."""
         self.options, self._own_options = split_options(options)
         self.durable = DurableOptions.among(self._own_options)
+        self.schedule = ScheduleOptions.among(self._own_options)
+        """The schedule that it declares, if any."""
         self.signature = Signature(function, self._own_options.get("strict", False))
         self.no_retry_on = self._own_options.get("no_retry_on", ())
         self.has_used_journal = False
@@ -299,6 +302,9 @@ def task(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> An
 
     ``submit_timeout`` limits how long ``submit`` or ``map`` takes, with all uploads and retries. They then raise
     UnavailableError, and the task may have been created. :func:`set_submit_timeout` sets the default.
+
+    ``cron`` (with ``time_zone``) or ``every`` declares a schedule, which workers create or update when they start.
+    ``schedule`` is a dict of its other settings; see docs/use/schedules.md.
 
     These options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
     are not. ``strict``: plain JSON arguments and results are checked against their annotations too, and a
