@@ -1,6 +1,5 @@
 """Calls that are wrong: each is refused with the class of its code and the field to blame, and harms nothing."""
 
-from datetime import timedelta
 from typing import Any, Callable, Dict, Tuple, Type
 
 import pytest
@@ -315,8 +314,8 @@ CASES: Dict[str, Case] = {
     "cluster: number is a text": (lambda c: c.change_cluster("add", "2"), InvalidArgumentError, "node_id"),
     "cluster: endpoint is bytes": (lambda c: c.change_cluster("add", 2, b"[::1]:5"), InvalidArgumentError, "endpoint"),
     "token: name is bytes": (lambda c: c.create_token(b"a", "reader"), InvalidArgumentError, "name"),
-    "token: lifetime is a timedelta": (
-        lambda c: c.create_token("a", "reader", lifetime=timedelta(hours=1)),
+    "token: lifetime is a text": (
+        lambda c: c.create_token("a", "reader", lifetime="1h"),
         InvalidArgumentError,
         "lifetime",
     ),

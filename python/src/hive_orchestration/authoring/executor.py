@@ -7,7 +7,7 @@ import concurrent.futures
 import concurrent.futures.thread
 import contextlib
 import threading
-from typing import TYPE_CHECKING, Any, Callable, Optional, Set, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Optional, Set, TypeVar, overload
 
 from ..base.forks import renew_in_children
 from ..base.loop_thread import LoopThread
@@ -15,6 +15,7 @@ from ..client import Client, get_client
 from ..client.submit_timeout import SubmitClock
 from ..errors import HiveError
 from ..messages.answers import TaskChange
+from ..messages.durations import Duration, seconds_of
 from ..messages.specs import Spec
 from .tasks import TaskFunction
 
@@ -69,6 +70,12 @@ class HiveExecutor(concurrent.futures.Executor):
             self._futures.add(future)
         future.add_done_callback(self._futures.discard)
         return future
+
+    def map(
+        self, fn: Callable[..., T], *iterables: Iterable[Any], timeout: Optional[Duration] = None, **options: Any
+    ) -> Iterator[T]:
+        """As in the standard library, but ``timeout`` can also be a ``timedelta``."""
+        return super().map(fn, *iterables, timeout=seconds_of(timeout), **options)
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         """Takes no more calls. ``wait``: returns when all that were taken have their results. ``cancel_futures``:

@@ -8,6 +8,7 @@ from ..client import Client, get_client
 from ..client.plan_document import Document, PlanLike, plan_document
 from ..client.plan_results import PlanCreated
 from ..errors import InvalidArgumentError
+from ..messages.durations import Duration
 from ..messages.exchange import milliseconds, text_of
 from ..messages.type_modules import StepModules, with_step_modules
 from ..values.codec import Codec
@@ -46,7 +47,7 @@ class PlanBuilder:
         name: str = "",
         *,
         failure_policy: str = "fail_fast",
-        deadline: float = 0.0,
+        deadline: Duration = 0.0,
         strict: bool = False,
         **document: Any,
     ) -> None:
@@ -163,7 +164,7 @@ class PlanBuilder:
         name: str,
         signal: str = "",
         *,
-        timeout: float = 0.0,
+        timeout: Duration = 0.0,
         on_timeout: str = "",
         needs: Union[str, Iterable[str]] = (),
         **options: Any,

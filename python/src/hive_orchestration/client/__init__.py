@@ -13,6 +13,7 @@ from ..base.lazy_call import LazyCall
 from ..base.running_loop import running_loop
 from ..files.renewal import renewal_for
 from ..messages.answers import TaskChange
+from ..messages.durations import Duration
 from ..messages.exchange import Request, Steps, once
 from ..messages.specs import Spec
 from ..transport.blocking import BlockingConnections
@@ -61,7 +62,7 @@ class Client(
         url: Union[str, Sequence[str], None] = None,
         *,
         token: Optional[str] = None,
-        timeout: float = DEFAULT_TIMEOUT,
+        timeout: Duration = DEFAULT_TIMEOUT,
         is_blocking: bool = False,
     ) -> None:
         """``url``: one or more of ``http://HOST:PORT``, as a list or separated by commas; default: ``HIVE_URL``, then

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Dict, Mapping, Optional
 
+from ..messages.durations import Duration
 from ..messages.exchange import change, get, milliseconds, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.records import Items, Record
@@ -30,10 +31,10 @@ class BulkCalls(Calls):
         finished_after: Time = "",
         finished_before: Time = "",
         message: str = "",
-        grace: Optional[float] = None,
+        grace: Optional[Duration] = None,
         to_queue: str = "",
         priority: Optional[int] = None,
-        delay: Optional[float] = None,
+        delay: Optional[Duration] = None,
         rate: int = 0,
         is_dry_run: bool = False,
         is_parked: bool = False,

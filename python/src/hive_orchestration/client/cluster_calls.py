@@ -7,6 +7,7 @@ from urllib.parse import urlencode
 
 from ..errors import InvalidArgumentError
 from ..messages.answers import Token
+from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import (
     API,
     Request,
@@ -44,8 +45,8 @@ class ClusterCalls(Calls):
         resources: Optional[Mapping[str, Any]] = None,
         slots: int = 1,
         grants_max: int = 0,
-        lifetime: float = 0.0,
-        due_within: float = 30.0,
+        lifetime: Duration = 0.0,
+        due_within: Duration = 30.0,
         with_unmatched: bool = False,
         version: str = "",
     ) -> Record:
@@ -71,7 +72,7 @@ class ClusterCalls(Calls):
         }
         return self.ask(get("/demand?" + urlencode(query, doseq=True)), Record)
 
-    def check(self, *, wait: float = 0.0) -> Record:
+    def check(self, *, wait: Duration = 0.0) -> Record:
         """Proves the tables of the node that is asked consistent: ``violations`` is empty then.
 
         Takes seconds on a large node; ``wait``: how many it may take, 600 at most, if not a minute.
@@ -83,7 +84,7 @@ class ClusterCalls(Calls):
         return self.ask(get("/cluster"), Record)
 
     def change_cluster(
-        self, action: str, node_id: int = 0, endpoint: str = "", *, is_forced: bool = False, wait: float = 0.0
+        self, action: str, node_id: int = 0, endpoint: str = "", *, is_forced: bool = False, wait: Duration = 0.0
     ) -> Record:
         """Changes the members or who leads, and returns when that is in force. Needs the role operator.
 
@@ -110,7 +111,7 @@ class ClusterCalls(Calls):
             member["is_forced"] = True
         return self.ask(_patient("/cluster", {action: member}, wait), Record)
 
-    def create_token(self, name: str, role: str, *, lifetime: float = 0.0) -> Token:
+    def create_token(self, name: str, role: str, *, lifetime: Duration = 0.0) -> Token:
         """Makes a token for the HTTP API. Its ``secret`` is in this answer and nowhere else. Needs the role admin.
 
         ``role``: reader, submitter, worker, operator or admin. ``lifetime``: seconds; 0: until it is revoked. Sent
@@ -135,7 +136,7 @@ class ClusterCalls(Calls):
         return self.ask(change("DELETE", f"/tokens/{in_path(name, 'name')}"), lambda answer: Token.of(answer["token"]))
 
 
-def _patient(path: str, body: Any, wait: float) -> Request:
+def _patient(path: str, body: Any, wait: Duration) -> Request:
     """A request that is sent once, since the node may need long for it."""
     query = query_text({"timeout": seconds_text(wait, "wait")} if wait else {})
-    return Request("POST", API + path + query, encode(body), wait=wait)
+    return Request("POST", API + path + query, encode(body), wait=seconds_of(wait))

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optio
 from ..base import providers
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
 from ..messages.answers import Task, TaskChange
+from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import Steps, get, in_path, once
 from ..messages.records import Id, Items, Record
 from ..messages.specs import Spec
@@ -33,7 +34,7 @@ class Handle(Generic[T]):
         self.ended: Optional[Task] = None
         """The task as it ended, once this process has seen that."""
 
-    def result(self, timeout: Optional[float] = None) -> T:
+    def result(self, timeout: Optional[Duration] = None) -> T:
         """Blocks until the task has ended and returns what its function returned. The result of an array is a list
         with the result of each item, or None for an item that did not complete.
 
@@ -46,8 +47,9 @@ class Handle(Generic[T]):
             self.client.blocking.run(_add_items(self.ended, self._codec))
         return self._value(self.ended)
 
-    async def result_async(self, timeout: Optional[float] = None) -> T:
+    async def result_async(self, timeout: Optional[Duration] = None) -> T:
         """The same for ``async def``; ``await handle`` is short for it."""
+        timeout = seconds_of(timeout)
         if self.ended is None:
             try:
                 self.ended = await asyncio.wait_for(self.client.here().waiter.end_of(self.task_id), timeout)
@@ -76,7 +78,7 @@ class Handle(Generic[T]):
         """The task's journal; see :meth:`Client.get_journal`. This and the next three block, or are awaited."""
         return self.client.get_journal(self.task_id)
 
-    def wait_until_asked(self, name: Optional[str] = None, timeout: Optional[float] = None) -> Record:
+    def wait_until_asked(self, name: Optional[str] = None, timeout: Optional[Duration] = None) -> Record:
         """Waits until the task asks for an approval or a signal; see :meth:`Client.wait_until_asked`."""
         return self.client.wait_until_asked(self.task_id, name, timeout)
 
@@ -155,7 +157,7 @@ def handles_of(specs: Sequence[Spec], client: Client, codec: Optional[Codec] = N
     return handles
 
 
-def wait_first(handles: Iterable[Handle[T]], timeout: Optional[float] = None) -> Handle[T]:
+def wait_first(handles: Iterable[Handle[T]], timeout: Optional[Duration] = None) -> Handle[T]:
     """Blocks until one of ``handles`` has ended, well or not, and returns it.
 
     Raises :class:`DeadlineExceededError` after ``timeout`` seconds.
@@ -164,13 +166,13 @@ def wait_first(handles: Iterable[Handle[T]], timeout: Optional[float] = None) ->
     return _client_of(waiting).blocking.run(_first(waiting, timeout))
 
 
-async def wait_first_async(handles: Iterable[Handle[T]], timeout: Optional[float] = None) -> Handle[T]:
+async def wait_first_async(handles: Iterable[Handle[T]], timeout: Optional[Duration] = None) -> Handle[T]:
     """The same for ``async def``."""
     waiting = list(handles)
     return await _client_of(waiting).here().run(_first(waiting, timeout))
 
 
-def wait_all(handles: Iterable[Handle[T]], timeout: Optional[float] = None) -> List[T]:
+def wait_all(handles: Iterable[Handle[T]], timeout: Optional[Duration] = None) -> List[T]:
     """Blocks until all have ended and returns their results, in order. They are fetched together, which is faster than
     ``result()`` for each. Raises as that does; in ``async def`` use ``asyncio.gather(*handles)``."""
     waiting = list(handles)
@@ -185,13 +187,13 @@ def _client_of(handles: Sequence[Handle[Any]]) -> Client:
     return handles[0].client
 
 
-def _first(handles: Sequence[Handle[T]], timeout: Optional[float]) -> Steps[Handle[T]]:
+def _first(handles: Sequence[Handle[T]], timeout: Optional[Duration]) -> Steps[Handle[T]]:
     if all(handle.ended is None for handle in handles):
         yield from _note_ends(handles, timeout)
     return next(handle for handle in handles if handle.ended is not None)
 
 
-def _all(handles: Sequence[Handle[Any]], timeout: Optional[float]) -> Steps[None]:
+def _all(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[None]:
     deadline = Deadline(timeout)
     while True:
         waiting = [handle for handle in handles if handle.ended is None]
@@ -200,7 +202,7 @@ def _all(handles: Sequence[Handle[Any]], timeout: Optional[float]) -> Steps[None
         yield from _note_ends(waiting, deadline.seconds_left())
 
 
-def _note_ends(handles: Sequence[Handle[Any]], timeout: Optional[float]) -> Steps[None]:
+def _note_ends(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[None]:
     by_id = {handle.task_id: handle for handle in handles}
     for task in (yield from any_end_of(by_id, timeout)):
         by_id[task.id].ended = task

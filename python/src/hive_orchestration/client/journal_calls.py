@@ -8,6 +8,7 @@ from typing import Any
 
 from ..errors import DeadlineExceededError, FailedPreconditionError
 from ..messages.answers import Task
+from ..messages.durations import Duration
 from ..messages.entries import Key, SavedJournal, check_name, page_request, with_later_pages
 from ..messages.exchange import Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from ..messages.node_warnings import log_warnings
@@ -39,7 +40,7 @@ class JournalCalls(Calls):
         in_path(task_id, "task_id")
         return self.run(journal_of(task_id))
 
-    def wait_until_asked(self, task_id: str, name: str | None = None, timeout: float | None = None) -> Record:
+    def wait_until_asked(self, task_id: str, name: str | None = None, timeout: Duration | None = None) -> Record:
         """Waits until a durable function has an open approval or is suspended for a signal, and returns that entry.
         With a ``name``, only an approval or signal of that name counts.
 
@@ -126,7 +127,7 @@ def _entry_of(fields: Mapping[str, Any]) -> Record:
     return Record({**_ENTRY_DEFAULTS, **fields}, kind=fields["key"]["kind"], name=str(Key.of(fields["key"])))
 
 
-def _question_of(task_id: str, name: str, timeout: float | None) -> Steps[Record]:
+def _question_of(task_id: str, name: str, timeout: Duration | None) -> Steps[Record]:
     deadline = Deadline(timeout)
     what = repr(name) if name else "an approval or a signal"
     while True:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import Any, Dict, Mapping, Optional, Tuple
 
+from ..messages.durations import Duration
 from ..messages.exchange import change, get, in_path, milliseconds, text_of
 from ..messages.records import Items, Record
 from ..transport.calls import Calls
 
-Rate = Optional[Tuple[int, float]]
+Rate = Optional[Tuple[int, Duration]]
 """So many in so many seconds."""
 
 
@@ -24,7 +25,7 @@ class LimitCalls(Calls):
         burst: int = 0,
         keys: Optional[Mapping[str, Mapping[str, Any]]] = None,
         total: int = 0,
-        reserve_after: Optional[float] = None,
+        reserve_after: Optional[Duration] = None,
     ) -> Record:
         """Makes a limit, or replaces all its settings. What runs goes on.
 
@@ -44,7 +45,7 @@ class LimitCalls(Calls):
         """The limit holds up nothing any more. Raises NotFoundError if nobody has set it."""
         return self.ask(change("DELETE", f"/limits/{in_path(name, 'name')}"), _limit_of)
 
-    def hold_limit(self, name: str, key: str = "", *, seconds: float, message: str = "") -> Record:
+    def hold_limit(self, name: str, key: str = "", *, seconds: Duration, message: str = "") -> Record:
         """Nothing that asks for this key starts for so long; 0 ends that. The hold that ends last counts."""
         body = {"key": key, "duration_ms": milliseconds(seconds, "seconds"), "message": message}
         return self.ask(change("POST", f"/limits/{in_path(name, 'name')}/hold", body, is_repeatable=True), Record)
@@ -66,14 +67,14 @@ class LimitCalls(Calls):
         burst: int = 0,
         max_queued: int = 0,
         weight: int = 0,
-        aging: float = 0.0,
+        aging: Duration = 0.0,
         max_attempts: int = 0,
-        backoff: float = 0.0,
-        queue_timeout: float = 0.0,
-        run_timeout: float = 0.0,
-        total_timeout: float = 0.0,
-        retention: float = 0.0,
-        reserve_after: float = 0.0,
+        backoff: Duration = 0.0,
+        queue_timeout: Duration = 0.0,
+        run_timeout: Duration = 0.0,
+        total_timeout: Duration = 0.0,
+        retention: Duration = 0.0,
+        reserve_after: Duration = 0.0,
     ) -> Record:
         """Makes a queue, or replaces its settings, as of :meth:`set_limit`. Whether it is paused stays.
 

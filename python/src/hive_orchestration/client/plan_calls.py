@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union,
 
 from ..context.tracing import traced
 from ..messages.answers import Dependencies, Explanation, Plan, Step, Task
+from ..messages.durations import Duration
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, once, seconds_text, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.records import Id, Items, Record
@@ -66,7 +67,7 @@ class PlanCalls(RerunCalls):
             document["limits"] = [*document.get("limits", ()), *limit_uses(limits)]
         return self._submit({"parent_spec": parent} if parent else {}, document, idempotency_key)
 
-    def get_execution_plan_status(self, parent_task_id: str, *, wait: float = 0.0) -> Plan:
+    def get_execution_plan_status(self, parent_task_id: str, *, wait: Duration = 0.0) -> Plan:
         """How far the plan is: ``status``, counts of steps, ``progress``.
 
         With ``wait`` it answers when the plan has ended, or after so many seconds as it is then.

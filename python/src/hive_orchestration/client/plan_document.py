@@ -11,6 +11,7 @@ from typing import Any, Dict, List, Mapping, Protocol, Sequence, Tuple, Union
 
 from ..errors import InvalidArgumentError
 from ..messages import planner_document as planner
+from ..messages.exchange import with_milliseconds
 from ..values.step_refs import source_names
 from .task_calls import TASK_OPTIONS, task_spec
 
@@ -62,7 +63,7 @@ def plan_document(plan: PlanLike) -> Document:
     head, steps = _split(plan)
     if planner.is_from_planner(head, steps):
         head, steps = planner.converted_head(head), [planner.converted_step(one, head, STEP_KEYS) for one in steps]
-    return {**head, "steps": [_step(step, f"steps[{place}]") for place, step in enumerate(steps)]}
+    return {**with_milliseconds(head), "steps": [_step(step, f"steps[{place}]") for place, step in enumerate(steps)]}
 
 
 def planner_fields(plan: PlanLike) -> Dict[str, Any]:
@@ -95,7 +96,10 @@ def _step(step: Mapping[str, Any], path: str) -> Dict[str, Any]:
     name = _first(step, _NAMES)
     if name in (None, ""):
         raise InvalidArgumentError("is missing", field=f"{path}.name", next_step="give each step a unique name")
-    rules = {key: step[key] for key in RULE_KEYS if key in step}
+    rules = with_milliseconds({key: step[key] for key in RULE_KEYS if key in step})
+    for key in ("wait", "repeat"):
+        if isinstance(rules.get(key), Mapping):
+            rules[key] = with_milliseconds(rules[key])
     task = _task(step, path)
     if any(key in step for key in _NO_WORK_KEYS):
         task = {key: task[key] for key in ("title", "fan_out") if key in task}

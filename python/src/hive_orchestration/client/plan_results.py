@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Optional
 from ..base import providers
 from ..errors import InvalidArgumentError
 from ..messages.answers import Step, Task
+from ..messages.durations import Duration
 from ..messages.exchange import Steps, get, once
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Items, Record
@@ -55,7 +56,7 @@ class PlanCreated(Record):
             created._last_step = next(reversed(document.get("targets") or names), "")
         return created
 
-    def result(self, timeout: Optional[float] = None, *, step: str = "") -> Any:
+    def result(self, timeout: Optional[Duration] = None, *, step: str = "") -> Any:
         """Blocks until the plan has ended, and returns the result of ``step``.
 
         The default is the plan's ``result`` expression if it has one, or else its last step, not counting ``finally``
@@ -64,7 +65,7 @@ class PlanCreated(Record):
         """
         return self._connected().blocking.run(self._outcome(timeout, step)).result()
 
-    async def result_async(self, timeout: Optional[float] = None, *, step: str = "") -> Any:
+    async def result_async(self, timeout: Optional[Duration] = None, *, step: str = "") -> Any:
         """The same for ``async def``."""
         return await (await self._connected().here().run(self._outcome(timeout, step)))
 
@@ -75,7 +76,7 @@ class PlanCreated(Record):
         client: Client = self._client or providers.find_client(self._urls)
         return client
 
-    def _outcome(self, timeout: Optional[float], step: str) -> Steps[Handle[Any]]:
+    def _outcome(self, timeout: Optional[Duration], step: str) -> Steps[Handle[Any]]:
         """Waits for the plan, and returns the handle that has the wanted result or the plan's failure."""
         plan = yield from end_of(self.plan_id, timeout)
         name = str(step) or self._last_step

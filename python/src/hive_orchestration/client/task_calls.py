@@ -11,6 +11,7 @@ from uuid import UUID
 from ..context.tracing import traced
 from ..errors import FailedPreconditionError, HiveError, InvalidArgumentError, NotFoundError
 from ..messages.answers import Explanation, Task, TaskChange, TaskCounts, by_priority
+from ..messages.durations import Duration
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, seconds_text, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.platform_fields import annotations_of, with_title_first
@@ -42,9 +43,9 @@ class TaskCalls(Calls):
         prefer: Optional[Mapping[str, str]] = None,
         labels: Optional[Mapping[str, str]] = None,
         max_attempts: int = 0,
-        delay: float = 0.0,
-        run_timeout: float = 0.0,
-        total_timeout: float = 0.0,
+        delay: Duration = 0.0,
+        run_timeout: Duration = 0.0,
+        total_timeout: Duration = 0.0,
         idempotency_key: str = "",
         queue: str = "",
         limits: Limits = (),
@@ -54,12 +55,12 @@ class TaskCalls(Calls):
         items: ArrayItems = None,
         max_parallel: int = 0,
         max_failures: Union[int, str, None] = None,
-        backoff: float = 0.0,
+        backoff: Duration = 0.0,
         backoff_multiplier: float = 0.0,
-        backoff_max: float = 0.0,
+        backoff_max: Duration = 0.0,
         backoff_jitter: float = 0.0,
         start_at: Union[datetime, str, None] = None,
-        queue_timeout: float = 0.0,
+        queue_timeout: Duration = 0.0,
         content_type: str = "",
         trace_parent: str = "",
         trace_state: str = "",
@@ -78,7 +79,8 @@ class TaskCalls(Calls):
 
         ``task_type`` names the handler. ``payload``: anything that JSON can hold, or bytes; at most 1 MiB. Higher
         ``priority`` goes first. Only a worker with all of ``required_capabilities``, and with the labels of
-        ``worker_selector``, gets it. Times are seconds: ``delay`` before it may start, ``run_timeout`` for one attempt,
+        ``worker_selector``, gets it. Times are seconds or a ``timedelta``:
+        ``delay`` before it may start, ``run_timeout`` for one attempt,
         ``total_timeout`` for all. ``max_attempts``: 1 to 1000, default 3. The same ``idempotency_key`` creates once; by
         default each call has its own. The options of ``@task`` do not apply here, only to ``submit``.
 
@@ -115,7 +117,7 @@ class TaskCalls(Calls):
         """
         return self.run(_create_tasks([traced(task_spec(**task)) for task in tasks]))
 
-    def get_task(self, task_id: str, *, wait: float = 0.0) -> Union[Task, Any]:
+    def get_task(self, task_id: str, *, wait: Duration = 0.0) -> Union[Task, Any]:
         """The task with payload and result; None if there is none of that id.
 
         With ``wait`` it answers when the task has ended, or after so many seconds as it is then.
@@ -274,7 +276,7 @@ class TaskCalls(Calls):
         task_id: str,
         message: str = "",
         *,
-        grace: Optional[float] = None,
+        grace: Optional[Duration] = None,
         expected_revision: str = "",
         now: bool = False,
     ) -> TaskChange:
@@ -301,7 +303,7 @@ class TaskCalls(Calls):
         *,
         queue: str = "",
         priority: Optional[int] = None,
-        delay: Optional[float] = None,
+        delay: Optional[Duration] = None,
         expected_revision: str = "",
         to_version: Optional[str] = None,
     ) -> TaskChange:
@@ -402,7 +404,7 @@ def _create_tasks(specs: Sequence[Spec]) -> Steps[Items[Id]]:
     return ids
 
 
-def _get_or_none(path: str, query: Mapping[str, QueryValue], wait: float) -> Steps[Optional[Task]]:
+def _get_or_none(path: str, query: Mapping[str, QueryValue], wait: Duration) -> Steps[Optional[Task]]:
     try:
         return Task.of((yield from once(get(path, query, wait))))
     except NotFoundError:

@@ -10,6 +10,7 @@ from typing import Any, Awaitable, Callable, Collection, Deque, Dict, List, Opti
 
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, error_of
 from ..messages.answers import Task
+from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import API, QueryValue, Request, Steps, encode, get, in_path, once, seconds_text
 
 _WAIT_SECONDS = 30.0
@@ -21,9 +22,9 @@ _LONG_POLLS_MAX = 8  # the others come back soon, so that what joins the line me
 class Deadline:
     """Of a wait: ``timeout`` seconds from now; None: never."""
 
-    def __init__(self, timeout: Optional[float]) -> None:
-        self._timeout = timeout
-        self.ends_at = math.inf if timeout is None else time.monotonic() + timeout
+    def __init__(self, timeout: Optional[Duration]) -> None:
+        self._timeout = seconds_of(timeout)
+        self.ends_at = math.inf if self._timeout is None else time.monotonic() + self._timeout
 
     def seconds_left(self) -> float:
         """0 once it has passed."""
@@ -39,7 +40,7 @@ class Deadline:
             raise DeadlineExceededError(f"not finished within {self._timeout:g} s; the work itself continues")
 
 
-def end_of(task_id: str, timeout: Optional[float] = None) -> Steps[Task]:
+def end_of(task_id: str, timeout: Optional[Duration] = None) -> Steps[Task]:
     """The task, once it has ended. Raises DeadlineExceededError after ``timeout`` seconds."""
     path = f"/tasks/{in_path(task_id, 'task_id')}"
     deadline = Deadline(timeout)
@@ -84,7 +85,7 @@ def _ask_for_ends(task_ids: Sequence[str], wait: float, ends_at: float) -> Steps
     return ends
 
 
-def any_end_of(task_ids: Collection[str], timeout: Optional[float] = None) -> Steps[List[Task]]:
+def any_end_of(task_ids: Collection[str], timeout: Optional[Duration] = None) -> Steps[List[Task]]:
     """Those of any number of tasks that have ended, as soon as there is one.
 
     Raises DeadlineExceededError after ``timeout`` seconds, and NotFoundError for a task that does not exist.

@@ -14,6 +14,7 @@ from typing import Any, Dict, Iterable, Mapping, Optional, Union
 from ..base import providers
 from ..base.forks import lock_of_module
 from ..messages.answers import JSON_TYPE, decoded, result_of
+from ..messages.durations import Duration, seconds_of
 from ..messages.records import Id
 from ..resources import Share, shares_of
 from .durable_calls import DurableCalls
@@ -61,8 +62,8 @@ class _StopEvent(threading.Event):
             self.was_seen = True
         return is_set
 
-    def wait(self, timeout: Optional[float] = None) -> bool:
-        is_set = super().wait(timeout)
+    def wait(self, timeout: Optional[Duration] = None) -> bool:
+        is_set = super().wait(seconds_of(timeout))
         if is_set:
             self.was_seen = True
         return is_set

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import AbstractContextManager
-from datetime import datetime, timedelta
-from typing import Any, Callable, NoReturn, Union
+from datetime import datetime
+from typing import Any, Callable, NoReturn
 
+from ..messages.durations import Duration
 from .interfaces import Front
-
-Duration = Union[float, timedelta]
 
 
 class _StepKey:

@@ -10,14 +10,14 @@ import threading
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
 from ..base.running_loop import running_loop
 from ..context import Context, TaskStoppedError
-from ..context.durable_calls import Duration
 from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..files.renewal import renew_for_journal
+from ..messages.durations import Duration
 from ..messages.entries import APPROVAL, CALL, SLEEP, STEP, TIMEOUT, Key, check_name, derived_name
 from ..messages.exchange import encode, milliseconds
 from ..messages.specs import _names, _put_payload, _retry, _time_text
@@ -480,7 +480,7 @@ def _timeout_seconds(timeout: Duration | None) -> float:
 
 
 def _milliseconds(duration: Duration, field: str) -> int:
-    return max(milliseconds(duration.total_seconds() if isinstance(duration, timedelta) else duration, field), 0)
+    return max(milliseconds(duration, field), 0)
 
 
 def _snapshot(body: Mapping[str, Any], journal: Journal | None = None) -> dict[str, Any]:

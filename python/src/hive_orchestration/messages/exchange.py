@@ -7,6 +7,7 @@ import json
 import math
 import os
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any, Dict, Generator, Mapping, Optional, Sequence, TypeVar, Union
 from urllib.parse import quote, urlencode
 
@@ -78,9 +79,10 @@ carried by blocking and by asynchronous connections alike."""
 
 
 def get(
-    path: str, query: Optional[Mapping[str, QueryValue]] = None, wait: float = 0.0, ends_at: float = math.inf
+    path: str, query: Optional[Mapping[str, QueryValue]] = None, wait: Duration = 0.0, ends_at: float = math.inf
 ) -> Request:
     """A read of ``path`` below the API. Empty values of ``query`` are left out."""
+    wait = seconds_of(wait)
     return Request("GET", API + path + query_text(query or {}), is_repeatable=True, wait=wait, ends_at=ends_at)
 
 
@@ -160,6 +162,15 @@ def milliseconds(seconds: Duration, field: str) -> int:
             next_step="a timedelta works too; for no limit, omit the argument",
         )
     return math.ceil(seconds * 1000 - _ROUNDING)
+
+
+def with_milliseconds(fields: Mapping[str, Any]) -> Dict[str, Any]:
+    """A copy of fields in the API's own form, in which durations such as ``every_ms`` may be a ``timedelta``."""
+    converted = dict(fields)
+    for name, value in converted.items():
+        if isinstance(value, timedelta) and name.endswith("_ms") and not name.endswith("_unix_ms"):
+            converted[name] = milliseconds(value, name)
+    return converted
 
 
 def seconds_text(seconds: Duration, field: str) -> str:

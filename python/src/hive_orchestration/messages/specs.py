@@ -13,7 +13,7 @@ from ..errors import InvalidArgumentError
 from ..resources import request_fields
 from ..values.references import Referable, file_refs_in, input_files, output_specs
 from ..values.step_refs import StepRef, StepResult, source_names
-from .exchange import milliseconds
+from .exchange import milliseconds, with_milliseconds
 from .platform_fields import FIRST_PHASE, annotations_of
 
 Spec = Dict[str, Any]
@@ -92,7 +92,7 @@ def _put_scheduling(spec: Spec, take: _Take) -> None:
     if fair_key:
         spec["fairness"] = {"key": fair_key, "weight": fair_weight}
     if unique := take("unique", ""):
-        spec["unique"] = {"key": unique} if isinstance(unique, str) else dict(unique)
+        spec["unique"] = {"key": unique} if isinstance(unique, str) else with_milliseconds(unique)
 
 
 def _put_array(spec: Spec, take: _Take) -> None:
@@ -138,7 +138,7 @@ def _put_files(spec: Spec, files: Any, outputs: Any, cache: Any) -> None:
     if outputs:
         spec["outputs"] = output_specs(outputs)
     if cache:
-        policy = spec["cache"] = {} if cache is True else dict(cache)
+        policy = spec["cache"] = {} if cache is True else with_milliseconds(cache)
         if "ttl" in policy:
             policy["ttl_ms"] = milliseconds(policy.pop("ttl"), "cache.ttl")
         if vary := policy.pop("vary", None):

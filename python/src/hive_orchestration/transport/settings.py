@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Optional, Sequence, Tuple, Union
 
 from ..errors import InvalidArgumentError
+from ..messages.durations import Duration, seconds_of
 from .credentials import CredentialSource
 
 DEFAULT_URL = "http://127.0.0.1:7119"
@@ -39,7 +40,7 @@ class Settings:
 
 
 def read_settings(
-    url: Union[str, Sequence[str], None] = None, token: Optional[str] = None, timeout: float = DEFAULT_TIMEOUT
+    url: Union[str, Sequence[str], None] = None, token: Optional[str] = None, timeout: Duration = DEFAULT_TIMEOUT
 ) -> Settings:
     """Fills what is not given from ``HIVE_URL``, ``HIVE_TOKEN`` (or the file ``HIVE_CLIENT_TOKEN_FILE``) and, for
     https, ``HIVE_CLIENT_TLS_AUTHORITY``, ``HIVE_CLIENT_TLS_CERTIFICATE`` and ``HIVE_CLIENT_TLS_KEY`` (PEM files) and
@@ -48,6 +49,7 @@ def read_settings(
     Raises :class:`InvalidArgumentError` for what is no URL of a node, and for files that cannot be used.
     """
     urls = read_urls(url)
+    timeout = seconds_of(timeout)
     if timeout <= 0:
         raise InvalidArgumentError("must be more than 0 seconds", field="timeout")
     return Settings(urls, CredentialSource(token, has_tls=any(one.startswith("https:") for one in urls)), timeout)
