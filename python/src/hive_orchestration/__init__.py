@@ -45,6 +45,7 @@ from .client.functions import (
 )
 from .client.handles import Handle, wait_all, wait_first, wait_first_async
 from .client.plan_results import PlanCreated
+from .client.progress import Progress
 from .client.submit_timeout import set_submit_timeout
 from .context import Context, TaskError, TaskStoppedError, current_context
 from .durable.outcomes import Approval, DivergedError, Restarted, StepFailed, Suspended
@@ -152,6 +153,7 @@ __all__ = [
     "PlanCreated",
     "PlanStarted",
     "PlanStatus",
+    "Progress",
     "Record",
     "ResourceExhaustedError",
     "Restarted",

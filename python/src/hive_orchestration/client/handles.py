@@ -6,6 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, Tuple, TypeVar, cast
 
 from ..base import providers
+from ..base.time_limit import time_limit
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
 from ..messages.answers import Task, TaskChange
 from ..messages.durations import Duration, seconds_of
@@ -14,6 +15,8 @@ from ..messages.records import Id, Items, Record
 from ..messages.specs import Spec
 from .creating import create_all
 from .journal_calls import rerun_of
+from .progress import Progress, progress_of
+from .submit_timeout import checked_timeout, or_default
 from .waiting import Deadline, any_end_of, end_of, first_failed_item, item_results
 
 if TYPE_CHECKING:
@@ -70,6 +73,27 @@ class Handle(Generic[T]):
             self.ended = task if task.is_final else None
         return self.ended is not None
 
+    def status(self, timeout: Optional[Duration] = None) -> str:
+        """One of pending, queued, running, completed, failed and canceled. Blocks to ask the node.
+
+        Raises :class:`NotFoundError` for an unknown task, and :class:`UnavailableError` if no node answers within
+        ``timeout``. The default is that of :func:`set_submit_timeout`, or else the client's timeout.
+        """
+        return self._current(timeout).status
+
+    async def status_async(self, timeout: Optional[Duration] = None) -> str:
+        """The same for ``async def``."""
+        return (await self._current_async(timeout)).status
+
+    def progress(self, timeout: Optional[Duration] = None) -> Progress:
+        """The fraction and message that the task last passed to ``ctx.progress``. Blocks and raises like
+        :meth:`status`. The fraction is 1 for a completed task, and for an array the share of items that have ended."""
+        return progress_of(self._current(timeout))
+
+    async def progress_async(self, timeout: Optional[Duration] = None) -> Progress:
+        """The same for ``async def``."""
+        return progress_of(await self._current_async(timeout))
+
     def cancel(self) -> TaskChange:
         """Asks the task to stop. Blocks until the node knows, or is awaited in ``async def``."""
         return self.client.cancel_task(self.task_id)
@@ -108,6 +132,14 @@ class Handle(Generic[T]):
         """Pickles the id and the nodes' URLs, but no token."""
         return _unpickled, (str(self.task_id), self.client.settings.urls, self._codec), {"ended": self.ended}
 
+    def _current(self, timeout: Optional[Duration]) -> Task:
+        with time_limit(or_default(checked_timeout(timeout, "timeout"))):
+            return self.ended or self.client.blocking.run(_without_data(self.task_id))
+
+    async def _current_async(self, timeout: Optional[Duration]) -> Task:
+        with time_limit(or_default(checked_timeout(timeout, "timeout"))):
+            return self.ended or await self.client.here().run(_without_data(self.task_id))
+
     def _value(self, task: Task) -> T:
         if task.state == "completed":
             value: T = task.result
@@ -129,6 +161,11 @@ class Handle(Generic[T]):
 
 def _unpickled(task_id: str, urls: Sequence[str], codec: Optional[Codec]) -> Handle[Any]:
     return Handle(task_id, providers.find_client(urls), codec)
+
+
+def _without_data(task_id: str) -> Steps[Task]:
+    query = {"with_payload": "false", "with_result": "false"}
+    return Task.of((yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}", query))))
 
 
 def _lacks_items(task: Task) -> bool:

@@ -51,6 +51,7 @@ class _EagerRun(Run):
 
     def progress(self, fraction: float, message: str = "") -> None:
         self.status.update(progress_ppm=round(min(max(fraction, 0.0), 1.0) * 1e6), progress_message=sendable(message))
+        _store.set_status(self.task_id, self.status)
 
     def failed(self, failure: BaseException) -> Report:
         if isinstance(failure, KeyboardInterrupt):
@@ -179,7 +180,7 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
             assignment["journal"] = page
         run = _EagerRun(assignment, function, 0.0, lambda *_: None, lambda _: [])
         run.link, run.status = link, task["status"]
-        run.status["attempt"] = attempt
+        run.status.update(attempt=attempt, progress_ppm=0, progress_message="")
         _store.update(task)
         report = json.loads((yield run).encode(run.name))
         if "restarted" in report:

@@ -36,12 +36,14 @@ class _Kept:
     """One task. Its parts are stored as bytes, so that callers cannot change them and their size is known."""
 
     task: bytes = b""
+    status: bytes = b""
+    """Set while it is newer than the status in ``task``."""
     journal: bytes = b""
     log: bytearray = field(default_factory=bytearray)
     item_ids: list[str] = field(default_factory=list)
 
     def size(self) -> int:
-        return len(self.task) + len(self.journal) + len(self.log)
+        return len(self.task) + len(self.status) + len(self.journal) + len(self.log)
 
 
 class EagerStore:
@@ -88,8 +90,14 @@ class EagerStore:
         """Replaces a task and its journal, unless it has been dropped."""
         with self._changing(task["id"]) as kept:
             if kept is not None:
-                kept.task = encode(task)
+                kept.task, kept.status = encode(task), b""
                 kept.journal = kept.journal if journal is None else encode(journal)
+
+    def set_status(self, task_id: str, status: Mapping[str, Any]) -> None:
+        """Replaces the status of a running task, without the cost of encoding its payload again."""
+        with self._changing(task_id) as kept:
+            if kept is not None:
+                kept.status = encode(status)
 
     def add_log(self, task_id: str, text: str) -> None:
         """Appends to a task's log, of which the end is kept."""
@@ -139,6 +147,8 @@ class EagerStore:
         if part == "logs":
             return Reply(200, "text/plain", bytes(kept.log))
         task = _ended(json.loads(kept.task)) if request.wait else json.loads(kept.task)
+        if (status := kept.status) and task["status"]["state"] == "running":
+            task["status"] = json.loads(status)
         if part == "journal":
             return _reply({"journal": json.loads(kept.journal or b"{}"), "state": task["status"]["state"]})
         return _reply(task)
