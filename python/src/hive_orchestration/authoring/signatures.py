@@ -23,6 +23,7 @@ from ..values.set_order import with_sorted_sets
 from ..values.step_refs import ITEM, check_stdout, with_values
 from ..values.step_refs import RESULT_OF as RESULT_OF  # noqa: PLC0414
 from ..values.value_types import is_union
+from .call_errors import keyword_hint, name_and_place
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -64,7 +65,7 @@ class Signature:
         for name, kind in kinds.items():
             if kind not in (*_BY_NAME, inspect.Parameter.VAR_KEYWORD):
                 raise InvalidArgumentError(
-                    "cannot be passed as a keyword argument",
+                    f"cannot be passed as a keyword argument to {name_and_place(function)}",
                     field=name,
                     next_step="a task function cannot have positional-only parameters or *args",
                 )
@@ -76,7 +77,7 @@ class Signature:
     def payload_of(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any], *, is_step: bool = False) -> Any:
         """The payload of a call. Raises TypeError as the call itself would, and InvalidArgumentError for an argument
         that does not fit its annotation."""
-        fields = self._fields_of(self._signature.bind(*args, **kwargs).arguments)
+        fields = self._fields_of(self._bind(args, kwargs))
         if self._codecs:
             fields = {name: self.encode(name, value, is_step=is_step) for name, value in fields.items()}
         return fields.get(_WHOLE) if self.is_whole else fields
@@ -85,7 +86,7 @@ class Signature:
         """The payload of this call with its sets sorted."""
         if not self._codecs:
             return payload
-        fields = self._fields_of(self._signature.bind_partial(*args, **kwargs).arguments)
+        fields = self._fields_of(self._bind(args, kwargs, is_partial=True))
         if self.is_whole:
             return with_sorted_sets(payload, fields.get(_WHOLE))
         return {name: with_sorted_sets(plain, fields.get(name)) for name, plain in payload.items()}
@@ -96,7 +97,7 @@ class Signature:
         It is the only required one that the call leaves out. A default is never replaced, because the item may be meant
         for something else. Logs a warning if nothing seems to use the item.
         """
-        left_out = self._names.difference(self._signature.bind_partial(*args, **kwargs).arguments)
+        left_out = self._names.difference(self._bind(args, kwargs, is_partial=True))
         if missing := left_out & self._required:
             return min(missing) if len(missing) == 1 else ""
         if not left_out or self._reads_item or options.get("items_of") or _has_item_template(args, kwargs, options):
@@ -131,7 +132,7 @@ class Signature:
             return function(*args, **kwargs)
         if self._is_context_first:
             return function(context, *args, **kwargs)
-        fields = self._fields_of(self._signature.bind(*args, **kwargs).arguments)
+        fields = self._fields_of(self._bind(args, kwargs))
         return function(**fields, **{self._context.name: context})
 
     def call_arguments(self, context: Context, payload: Any, inputs: Mapping[str, Any]) -> Dict[str, Any]:
@@ -206,6 +207,18 @@ class Signature:
             return bool(_CONTEXT_TEXT.fullmatch(text_of_annotation(parameter.annotation)))
         return Context in (get_args(hint) if is_union(hint) else (hint,))
 
+    def _bind(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any], *, is_partial: bool = False) -> Dict[str, Any]:
+        bind = self._signature.bind_partial if is_partial else self._signature.bind
+        try:
+            return bind(*args, **kwargs).arguments
+        except TypeError as failure:
+            message = f"{failure}, in a call of {name_and_place(self._function)}"
+            hint = keyword_hint(name for name in kwargs if not self.accepts(name))
+            raise TypeError(f"{message}; {hint}" if hint else message) from None
+
+    def _mismatch(self, message: str, field: str) -> InvalidArgumentError:
+        return InvalidArgumentError(f"{message}, in a call of {name_and_place(self._function)}", field=field)
+
     def _fields_of(self, arguments: Dict[str, Any]) -> Dict[str, Any]:
         arguments.update(arguments.pop(self._rest, ()))
         return arguments
@@ -225,13 +238,13 @@ class Signature:
             return {_WHOLE: self._codecs[_WHOLE].from_content(payload) if self._codecs else payload}
         fields = {} if payload is None else payload
         if not isinstance(fields, dict):
-            raise InvalidArgumentError(
+            raise self._mismatch(
                 f"must be an object with the fields {', '.join(sorted(self._names)) or '(none)'}", field="payload"
             )
         if not self._required <= fields.keys():
-            raise InvalidArgumentError("is missing", field=f"payload.{min(self._required - fields.keys())}")
+            raise self._mismatch("is missing", field=f"payload.{min(self._required - fields.keys())}")
         if not self._rest and not fields.keys() <= self._names:
-            raise InvalidArgumentError(
+            raise self._mismatch(
                 "is not a parameter of the task function", field=f"payload.{min(fields.keys() - self._names)}"
             )
         return fields

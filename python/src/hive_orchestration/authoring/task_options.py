@@ -9,6 +9,7 @@ from typing import Any
 from ..client.plan_document import RULE_KEYS
 from ..client.task_calls import TASK_OPTIONS
 from ..errors import InvalidArgumentError
+from ..messages.celery_hints import OPTIONS, celery_hint
 from .durable_options import DURABLE_OPTIONS
 from .schedule_options import SCHEDULE_OPTIONS
 
@@ -26,7 +27,9 @@ def split_options(options: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str,
     for name in sorted(options.keys() - _KNOWN):
         similar = difflib.get_close_matches(name, _KNOWN, n=1, cutoff=0.5)
         hint = f"did you mean {similar[0]}?" if similar else "see help(create_task) for the options"
-        raise UnknownOptionError("unknown task option", field=name, next_step=hint)
+        if name == "name":
+            hint = 'pass the task type first, as in @task("resize")'
+        raise UnknownOptionError("unknown task option", field=name, next_step=celery_hint(name, OPTIONS) or hint)
     of_task = {name: value for name, value in options.items() if name not in _WORKER_OPTIONS}
     if isinstance(of_task.get("items"), Iterator):  # It would be empty from the second call on.
         of_task["items"] = list(of_task["items"])

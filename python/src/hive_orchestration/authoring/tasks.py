@@ -32,6 +32,7 @@ from ..client.task_calls import task_spec
 from ..context import Context, context_for_call
 from ..context.tracing import traced
 from ..errors import InvalidArgumentError
+from ..messages.celery_hints import FUNCTION_ATTRIBUTES, missing_attribute
 from ..messages.entries import check_name
 from ..messages.specs import Spec
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
@@ -210,6 +211,11 @@ class TaskFunction(Generic[P, Returned, Result]):
                 encoded = [self.signature.encode(name, item) for item in items]
                 options = {**options, "items": with_sorted_sets(encoded, list(items)) if is_step else encoded}
         return self.signature.payload_of(args, kwargs, is_step=is_step), options
+
+    if not TYPE_CHECKING:  # A type checker would accept every attribute.
+
+        def __getattr__(self, name: str) -> Any:
+            raise missing_attribute(self, name, FUNCTION_ATTRIBUTES)
 
     def __reduce__(self) -> Union[str, Tuple[Any, ...]]:
         """Pickles by module and name, as a function does, with the options that were changed since."""

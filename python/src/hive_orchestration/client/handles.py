@@ -9,6 +9,7 @@ from ..base import providers
 from ..base.time_limit import time_limit
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
 from ..messages.answers import Task, TaskChange
+from ..messages.celery_hints import HANDLE_ATTRIBUTES, missing_attribute
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import Steps, get, in_path, once
 from ..messages.records import Id, Items, Record
@@ -127,6 +128,11 @@ class Handle(Generic[T]):
 
     def __repr__(self) -> str:
         return f"Handle({self.task_id})"
+
+    if not TYPE_CHECKING:  # A type checker would accept every attribute.
+
+        def __getattr__(self, name: str) -> Any:
+            raise missing_attribute(self, name, HANDLE_ATTRIBUTES)
 
     def __reduce__(self) -> Tuple[Any, ...]:
         """Pickles the id and the nodes' URLs, but no token."""
