@@ -17,7 +17,8 @@ export type ErrorCode =
   | "task_canceled"
   | "step_failed";
 
-interface Details extends ErrorOptions {
+interface Details {
+  cause?: unknown;
   field?: string;
   nextStep?: string;
   retryAfter?: number;

@@ -1,12 +1,14 @@
 // Turns the error of a task or step into a failure report.
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode } from "../base/errors.js";
 
 const MESSAGE_MAX = 4000;
 const TRACE_MAX = 8000;
 
-export interface TaskErrorOptions extends ErrorOptions {
+export interface TaskErrorOptions {
+  /** The error that has led to this one. */
+  cause?: unknown;
   /** Default: true. */
   isRetryable?: boolean;
   /** The pause before the next attempt, instead of the backoff. At most 30 days. */
@@ -58,11 +60,12 @@ function isFinal(error: unknown): boolean {
 /** Does not throw, whatever was thrown. */
 export function failureOf(error: unknown, retryIf?: (error: unknown) => boolean): Failure {
   try {
-    const type =
-      error instanceof Error ? (error.name === "Error" && error.constructor.name) || error.name : typeof error;
+    // Under Jest, the errors of Node.js itself belong to another realm.
+    const isError = error instanceof Error || types.isNativeError(error);
+    const type = isError ? (error.name === "Error" && error.constructor.name) || error.name : typeof error;
     const details = { error: { type: type.toWellFormed(), traceback: traceOf(error) } };
     if (!(error instanceof TaskError)) {
-      const message = error instanceof Error ? `${type}: ${error.message}` : inspect(error);
+      const message = isError ? `${type}: ${error.message}` : inspect(error);
       return {
         ...finalFailure(message),
         ...details,

@@ -6,6 +6,9 @@ import { Bell } from "../reports/bell.js";
 import { TooSlowError } from "../reports/outbox.js";
 import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
 
+/** session_thread.ts with all its imports. The build inserts it as text, so that a bundled worker needs no other file. */
+declare const SESSION_THREAD_SOURCE: string;
+
 const ANSWER_MS = 5000;
 const ANSWER_MS_MAX = 320_000;
 const TOO_SLOW_MS = 55_000; // a node stops reading a request after 60 s
@@ -103,11 +106,10 @@ export class Registration {
     const workerData: ThreadData = { ...worker, settings: connection.settings, memory: this.#shared.memory };
     // The thread needs none of the program's loaders and preloaded modules.
     const options = { workerData, execArgv: [], env: { ...process.env, NODE_OPTIONS: "" } };
-    this.#thread = new Thread(new URL("./session_thread.js", import.meta.url), options);
+    this.#thread = new Thread(SESSION_THREAD_SOURCE, { ...options, eval: true });
     this.#thread.on("message", (message: ThreadMessage) => this.#heed(message));
-    this.#thread.on("error", (cause: NodeJS.ErrnoException) => {
-      const nextStep = cause.code?.includes("MODULE_NOT_FOUND") ? "do not bundle hive-orchestration" : undefined;
-      listener.onFailure(new HiveError("internal", `the session thread failed: ${cause.message}`, { cause, nextStep }));
+    this.#thread.on("error", (cause) => {
+      listener.onFailure(new HiveError("internal", `the session thread failed: ${cause.message}`, { cause }));
     });
   }
 
