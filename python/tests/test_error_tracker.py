@@ -10,7 +10,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-MANUAL = Path(__file__).parents[2] / "docs" / "clients" / "python-workers.md"
+MANUAL = Path(__file__).parents[2] / "docs" / "clients" / "sentry.md"
 APP = """
 from hive_orchestration import Worker
 
@@ -21,7 +21,7 @@ def fail(number: int):
     raise KeyError(number)
 """
 SUBMIT = """
-from app import fail
+from app import fail, worker
 from hive_orchestration import get_task
 
 with worker:

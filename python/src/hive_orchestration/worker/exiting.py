@@ -10,6 +10,8 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 
+from . import sentry
+
 _log = logging.getLogger("hive_orchestration.worker")
 
 THREADS_SECONDS = 5.0
@@ -39,6 +41,7 @@ def finish_process(threads_seconds: float, on_slow: Callable[[], None]) -> None:
         finally:
             os._exit(0)
 
+    sentry.flush(threads_seconds)  # a forked child does not run the exit handler that it inherits from the SDK
     if threading.active_count() > 1:
         threading.Thread(target=watch, name="hive-exit", daemon=True).start()
         with suppress(RuntimeError):  # an inherited executor tries to join the thread that forked

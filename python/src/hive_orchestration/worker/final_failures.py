@@ -16,6 +16,7 @@ from contextlib import suppress
 
 from ..base.running_loop import separate_loop
 from ..context import TaskError
+from . import sentry
 from .hooks import OnFailure
 from .remote_failures import unpack_failure
 from .run import SHUT_DOWN, Run
@@ -38,14 +39,17 @@ class FinalFailures:
         self._waiting: deque[tuple[Run, Callable[[], BaseException]]] = deque()
         self._thread_count = 0
 
-    def add(self, run: Run) -> None:
-        """The node has failed the task of ``run``."""
+    def add(self, run: Run, *, was_bug: bool = False) -> None:
+        """The node has failed the task of ``run``. ``was_bug``: Sentry has the failure already, as a workflow's bug."""
         is_timeout = run.stop_reason and run.stop_reason != SHUT_DOWN
         why = "the task exceeded its timeout" if is_timeout else "the node failed the task after this attempt"
         message = run.failure_message or why
         failure = TaskError(message) if run.failure is None else run.failure
         if not run.is_failure_final:
-            with suppress(Exception):  # an exception class can override anything, and must not end the worker
+            if not was_bug:
+                sentry.capture(run, failure)
+            # An exception class can override anything, and must not end the worker.
+            with suppress(Exception), sentry.without_events():
                 _log.error("a task failed and is not retried %s: %s", run.describe(), message, exc_info=failure)
         if self._on_failure is None:
             return

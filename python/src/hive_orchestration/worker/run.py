@@ -21,6 +21,7 @@ from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import failure_report, sendable, traceback_of
+from . import sentry
 from .durable_runs import STOPS, finish, finish_async, is_parking, watch, watch_for_stalls
 from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, enter_hooks, enter_hooks_async
@@ -130,6 +131,7 @@ class Run(Context):
         self._log_bytes = 0
         self._log_lock = threading.Lock()
 
+    @sentry.in_own_scope
     def execute(self) -> Report:
         """Runs a plain function and returns the report of its end. Does not raise."""
         self.thread_id = threading.get_ident()
@@ -153,6 +155,7 @@ class Run(Context):
             os._exit(0 if report.kind == "completed" else 1)
         return report
 
+    @sentry.in_own_scope
     async def execute_async(self) -> Report:
         """The same for an async function."""
         self.task = asyncio.current_task()
@@ -410,17 +413,23 @@ class Run(Context):
         self.failure, self.remote_failure, self.failure_message = failure, None, message
         if parks:  # the node fails a task instead that has never used its journal
             self.is_failure_final = False
-            _log.error("a workflow has met a bug %s: %s", self.describe(), message, exc_info=failure)
+            self._log_error("a workflow has met a bug %s: %s", message, failure)
             return Report("parked", body)
         # Only the node knows what follows a request to stop, or the death of a process that may have used its journal.
         is_last = failure is not None and 1 in (self._attempts_left_by_node(), self._attempts_allowed())
         self.is_failure_final = not self.stop_reason and (is_last or not body.get("is_retryable"))
         if self.is_failure_final:
-            shown = TaskError(message) if failure is None else failure
-            _log.error("a task failed %s: %s", self.describe(), message, exc_info=shown)
+            self._log_error("a task failed %s: %s", message, TaskError(message) if failure is None else failure)
         else:
             _log.warning("a task failed %s: %s", self.describe(), message, exc_info=None if is_expected else failure)
         return Report("failed", body)
+
+    def _log_error(self, template: str, message: str, failure: Optional[BaseException]) -> None:
+        sentry.capture(self, TaskError(message) if failure is None else failure)
+        with sentry.without_events():
+            _log.error(template, self.describe(), message, exc_info=failure)
+        if self._services is None:  # in a child process, which its next task may get killed
+            sentry.flush(self.seconds_left)
 
     def stopped(self) -> Report:
         """The report of a function that ended because it was asked to."""
