@@ -1,4 +1,4 @@
-"""``python -m hive_orchestration``: runs a worker, a rehearsal, or a node and a worker for development."""
+"""``python -m hive_orchestration``: runs a worker, a rehearsal, an outbox relay, or a development node."""
 
 from __future__ import annotations
 
@@ -7,29 +7,32 @@ import os
 import sys
 import traceback
 from contextlib import redirect_stdout
-from typing import Any, Optional, Sequence
+from typing import Any, Mapping, Optional, Sequence
 
 from .commands.flags import add_node_flags, add_shared_flags, add_worker_flags, parse_seconds, worker_arguments
 from .commands.loading import find_worker
 from .commands.working import exit_status_of, run_worker
 from .development import develop
-from .errors import HiveError
+from .errors import HiveError, InvalidArgumentError
+from .outbox.commands import add_commands as add_outbox_commands
+from .worker import Worker
 
 _MODULE_HELP = "module or file with a Worker or with @task functions, such as app.tasks; MODULE:NAME selects a Worker"
 
 
 def main(arguments: Sequence[str]) -> int:
     """Run the command, and return its exit status."""
-    chosen = vars(_parser().parse_args(arguments))
+    parsed = _parser().parse_args(arguments)
+    chosen = dict(vars(parsed))
     command = chosen.pop("command")
     if command == "rehearse":
         return _rehearse(**chosen)
     try:
         if command == "dev":
-            worker = ["-m", "hive_orchestration", "worker", *chosen["modules"], *worker_arguments(chosen)]
-            node = chosen["data_dir"], chosen["listen"], chosen["http_listen"]
-            return develop(worker if chosen["modules"] else None, *node)
-        return run_worker(lambda: find_worker(chosen["modules"]), chosen)
+            return _develop(chosen)
+        if command == "worker":
+            return run_worker(lambda: _load(chosen["modules"], chosen["outbox"]), chosen)
+        return int(parsed.run_outbox_command(parsed))
     except HiveError as failure:
         print(f"error: {failure}", file=sys.stderr)
         return exit_status_of(failure)
@@ -49,7 +52,11 @@ def _parser() -> argparse.ArgumentParser:
     dev.add_argument("modules", metavar="MODULE", nargs="*", help=_MODULE_HELP)
     add_shared_flags(dev)
     add_node_flags(dev)
+    outbox_help = "relay the outbox of this database: postgresql://USER@HOST/NAME or sqlite:///PATH"
+    for command in (worker, dev):
+        command.add_argument("--outbox", metavar="URL", help=outbox_help)
     _add_rehearse(commands)
+    add_outbox_commands(commands)
     return parser
 
 
@@ -75,6 +82,22 @@ def _add_rehearse(commands: Any) -> None:
         help="time for the replay of one run (default: 2m)",
     )
     add("-o", "--output", choices=("text", "json"), default="text", help="output format (default: text)")
+
+
+def _develop(chosen: Mapping[str, Any]) -> int:
+    worker = ["-m", "hive_orchestration", "worker", *chosen["modules"], *worker_arguments(chosen)]
+    if chosen["outbox"] is not None:
+        if not chosen["modules"]:
+            raise InvalidArgumentError("needs a worker to run in", field="--outbox", next_step="name a MODULE")
+        worker.append(f"--outbox={chosen['outbox']}")
+    return develop(worker if chosen["modules"] else None, chosen["data_dir"], chosen["listen"], chosen["http_listen"])
+
+
+def _load(modules: Sequence[str], outbox: Optional[str]) -> Worker:
+    worker = find_worker(modules)
+    if outbox is not None:
+        worker._override(outbox=outbox)
+    return worker
 
 
 def _rehearse(modules: Sequence[str], url: Optional[str], output: str, **options: Any) -> int:

@@ -41,7 +41,8 @@ class ScheduleOptions:
             return None
         more = _checked_settings(given.pop("schedule", {}))
         _check_times(given)
-        return cls(text_of(more.pop("name", ""), "schedule.name"), more.pop("arguments", None), {**given, **more})
+        name = text_of(more.pop("name"), "schedule.name") if "name" in more else ""
+        return cls(name, more.pop("arguments", None), {**given, **more})
 
 
 def _check_times(given: Mapping[str, Any]) -> None:

@@ -6,7 +6,8 @@ from typing import Any, Dict, Mapping, Optional, Protocol, Sequence, Tuple, Unio
 
 from ..errors import InvalidArgumentError
 from ..messages.answers import Schedule
-from ..messages.exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, text_of, texts_of
+from ..messages.durations import Duration
+from ..messages.exchange import QueryValue, Request, Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.records import Id, Items
 from ..messages.type_modules import with_module
@@ -40,14 +41,14 @@ class ScheduleCalls(Calls):
         *,
         cron: Union[str, Sequence[str]] = (),
         time_zone: str = "",
-        every: float = 0.0,
-        offset: float = 0.0,
+        every: Duration = 0.0,
+        offset: Duration = 0.0,
         plan: Union[PlanLike, PlanSource, None] = None,
         overlap: str = "",
         catch_up: str = "",
-        catch_up_window: float = 0.0,
+        catch_up_window: Duration = 0.0,
         catch_up_max: int = 0,
-        jitter: float = 0.0,
+        jitter: Duration = 0.0,
         end: Time = "",
         max_firings: int = 0,
         is_new: bool = False,
@@ -73,17 +74,19 @@ class ScheduleCalls(Calls):
         With ``is_new`` a different schedule of this name is an AlreadyExistsError, and an identical one counts as a
         replay. With ``expected_revision`` a change since is a FailedPreconditionError.
         """
-        spec: Dict[str, Any] = {
-            **texts_of(time_zone=time_zone, overlap=overlap, catch_up=catch_up),
-            "name": text_of(name, "name"),
-            "cron": [cron] if isinstance(cron, str) else list(cron),
-            "every_ms": milliseconds(every, "every"),
-            "offset_ms": milliseconds(offset, "offset"),
-            "catch_up_window_ms": milliseconds(catch_up_window, "catch_up_window"),
-            "catch_up_max": catch_up_max,
-            "jitter_ms": milliseconds(jitter, "jitter"),
-            "max_firings": max_firings,
-        }
+        spec = schedule_spec(
+            name,
+            cron=cron,
+            time_zone=time_zone,
+            every=every,
+            offset=offset,
+            overlap=overlap,
+            catch_up=catch_up,
+            catch_up_window=catch_up_window,
+            catch_up_max=catch_up_max,
+            jitter=jitter,
+            max_firings=max_firings,
+        )
         if end:
             spec["end_at"] = life_query(end=end)["end"]
         if document_with_modules := getattr(plan, "_document_with_modules", None):
@@ -94,14 +97,9 @@ class ScheduleCalls(Calls):
             spec["definition"] = definition_call(definition, params)
         elif params is not None:
             raise InvalidArgumentError("applies only to a definition", field="params")
-        module = getattr(task_type, "type_module", "")
-        if hasattr(task_type, "parts_of"):
-            task_type, payload, task_options = _call_of(task_type.with_options(**task_options), payload)  # type: ignore[union-attr]
         if task_type or (plan is None and not definition):
-            spec["task"] = with_module(task_spec(task_type, payload, **task_options), module)
-            del spec["task"]["idempotency_key"]  # each time makes a task of its own
-        body = {"spec": spec, "is_new": is_new, **texts_of(expected_revision=expected_revision)}
-        return self.ask(change("POST", "/schedules", body, is_repeatable=True), Schedule.of)
+            spec["task"] = scheduled_task(task_type, payload, task_options)
+        return self.ask(set_schedule_request(spec, is_new=is_new, expected_revision=expected_revision), Schedule.of)
 
     def get_schedule(self, name: str, *, next_count: int = 10) -> Schedule:
         """A schedule with its next times, and what became of the last ones. Raises NotFoundError if there is none."""
@@ -131,6 +129,50 @@ class ScheduleCalls(Calls):
         times = life_query(**{key: time for key, time in (("from_at", after), ("to_at", before)) if time})
         path = f"/schedules/{in_path(name, 'name')}/trigger"
         return self.ask(change("POST", path, times), lambda answer: Items(map(Id, answer["task_ids"])))
+
+
+def schedule_spec(
+    name: str,
+    *,
+    cron: Union[str, Sequence[str]] = (),
+    time_zone: str = "",
+    every: Duration = 0.0,
+    offset: Duration = 0.0,
+    overlap: str = "",
+    catch_up: str = "",
+    catch_up_window: Duration = 0.0,
+    catch_up_max: int = 0,
+    jitter: Duration = 0.0,
+    max_firings: int = 0,
+) -> Dict[str, Any]:
+    """A ScheduleSpec with its times and policies, but without the work to start."""
+    return {
+        **texts_of(time_zone=time_zone, overlap=overlap, catch_up=catch_up),
+        "name": text_of(name, "name"),
+        "cron": [cron] if isinstance(cron, str) else list(cron),
+        "every_ms": milliseconds(every, "every"),
+        "offset_ms": milliseconds(offset, "offset"),
+        "catch_up_window_ms": milliseconds(catch_up_window, "catch_up_window"),
+        "catch_up_max": catch_up_max,
+        "jitter_ms": milliseconds(jitter, "jitter"),
+        "max_firings": max_firings,
+    }
+
+
+def scheduled_task(task_type: Union[str, Schedulable], payload: Any, options: Mapping[str, Any]) -> Dict[str, Any]:
+    """The TaskSpec of a schedule's runs."""
+    module = getattr(task_type, "type_module", "")
+    if hasattr(task_type, "parts_of"):
+        task_type, payload, options = _call_of(task_type.with_options(**options), payload)  # type: ignore[union-attr]
+    spec = with_module(task_spec(task_type, payload, **options), module)
+    del spec["idempotency_key"]  # each time makes a task of its own
+    return spec
+
+
+def set_schedule_request(spec: Mapping[str, Any], *, is_new: bool, expected_revision: str) -> Request:
+    """The request that stores a ScheduleSpec."""
+    body = {"spec": spec, "is_new": is_new, **texts_of(expected_revision=expected_revision)}
+    return change("POST", "/schedules", body, is_repeatable=True)
 
 
 def _call_of(function: Schedulable, payload: Any) -> Tuple[str, Any, Dict[str, Any]]:

@@ -50,6 +50,8 @@ def add_shared_flags(parser: argparse.ArgumentParser) -> None:
     check_help = "fail an attempt that was submitted for another module's function of the same name"
     add("--check-modules", action="store_true", help=check_help)
     add("--capture-output", action="store_true", help="copy print and logging to the task's log")
+    add("--app", metavar="NAME", help="prefix for the names of declared schedules, if applications share a cluster")
+    add("--no-schedules", dest="schedules", action="store_false", help="do not create or update declared schedules")
     levels = ("debug", "info", "warning", "error")
     add("--log-level", choices=levels, help="lowest level to log (default: info)")
 

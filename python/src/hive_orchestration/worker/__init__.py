@@ -30,6 +30,7 @@ from ..authoring.tasks import TaskFunction, TaskMaker
 from ..client.worker_calls import own_name
 from ..context import Context
 from ..errors import InvalidArgumentError
+from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import milliseconds
 from ..resources import amount_texts
 from .engine import Engine
@@ -44,6 +45,7 @@ from .stderr_logging import logging_to_stderr
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
 
+    from ..outbox import Database, Relay
     from .rehearsal import Rehearsal
 
     P = ParamSpec("P")
@@ -85,22 +87,26 @@ class Worker:
         tasks: Iterable[TaskFunction[Any, Any, Any]] = (),
         url: Union[str, Sequence[str], None] = None,
         token: Optional[str] = None,
-        drain_timeout: float = 30.0,
+        drain_timeout: Duration = 30.0,
         prefetch_max: int = 1000,
-        grace: float = 0.0,
+        grace: Duration = 0.0,
         processes: int = 0,
         tasks_per_process_max: int = 0,
         process_memory_max: int = 0,
-        kill_grace: float = 2.0,
+        kill_grace: Duration = 2.0,
         capture_output: bool = False,
         replay_always: bool = False,
         resources: Optional[Mapping[str, Any]] = None,
-        idle_exit: float = 0.0,
-        lifetime: float = 0.0,
+        idle_exit: Duration = 0.0,
+        lifetime: Duration = 0.0,
         cgroup: str = "auto",
         start_method: str = "fork",
         check_modules: bool = False,
         version: str = "",
+        submitter_token: Optional[str] = None,
+        outbox: Optional[Database] = None,
+        app: str = "",
+        schedules: bool = True,
     ) -> None:
         """``name``: the same name is the same worker; default: one of its own, which it gets at the start. ``slots``:
         tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions made
@@ -126,7 +132,12 @@ class Worker:
         process mode, a task's process is confined to its share. ``cgroup``: the folder of the cgroup below which
         memory limits are set; "auto" is the worker's own if no other process is in it, and "none" sets no limits.
         ``idle_exit``, ``lifetime``: drain after so many seconds without a task, or since the start; 0: never. Running
-        tasks may then finish. The worker gets no task whose run timeout ends after its lifetime."""
+        tasks may then finish. The worker gets no task whose run timeout ends after its lifetime.
+
+        ``outbox``: a database whose outbox the worker relays, as for :class:`hive_orchestration.outbox.Relay`.
+        ``schedules``: create and update the schedules that the functions declare. ``app``: a prefix for their names,
+        which keeps the applications of one cluster apart. ``submitter_token``: the token for the relay and the
+        schedules; default: ``HIVE_SUBMITTER_TOKEN``, else the worker's own credentials."""
         self.name = name
         self._generated_name = ""
         self._options = WorkerOptions(
@@ -137,23 +148,27 @@ class Worker:
             queues=tuple(queues),
             url=url,
             token=token,
-            drain_timeout=drain_timeout,
+            drain_timeout=seconds_of(drain_timeout),
             prefetch_max=prefetch_max,
-            grace=grace,
+            grace=seconds_of(grace),
             processes=processes,
             tasks_per_process_max=tasks_per_process_max,
             process_memory_max=process_memory_max,
-            kill_grace=kill_grace,
+            kill_grace=seconds_of(kill_grace),
             capture_output=capture_output,
             replay_always=replay_always,
             resources=amount_texts(resources or {}),
-            idle_exit=idle_exit,
-            lifetime=lifetime,
+            idle_exit=seconds_of(idle_exit),
+            lifetime=seconds_of(lifetime),
             cgroup=cgroup,
             start_method=start_method,
             check_modules=check_modules,
             version=version,
+            submitter_token=submitter_token,
+            app=app,
+            schedules=schedules,
         )
+        self._outbox = outbox  # not among the options, which are pickled for spawned children
         self._functions: Dict[str, TaskFunction[Any, Any, Any]] = {}
         self._hooks = Hooks()
         self._imports: List[str] = []  # for spawned children: the module that the command line names
@@ -268,7 +283,7 @@ class Worker:
         version: Optional[str] = None,
         *,
         with_hooks: bool = False,
-        timeout: float = 120.0,
+        timeout: Duration = 120.0,
         progress: Optional[Callable[[int, int], object]] = None,
     ) -> Rehearsal:
         """Replays every unfinished journal of this worker's task types against its functions, and returns the runs that
@@ -284,7 +299,7 @@ class Worker:
         if milliseconds(timeout, "timeout") <= 0:
             raise InvalidArgumentError(f"must be more than 0, got {timeout!r}", field="timeout")
         with started(self._hooks if with_hooks else Hooks()):
-            return Rehearser(self._functions, self._options.settings(), timeout).run(version, progress)
+            return Rehearser(self._functions, self._options.settings(), seconds_of(timeout)).run(version, progress)
 
     def _check_functions(self) -> None:
         if not self._functions:
@@ -309,25 +324,33 @@ class Worker:
         recipe = None
         if self._options.start_method == "spawn":
             recipe = Recipe(self, self._functions, self._hooks, self._options, self._imports)
-        self._engine = Engine(spec, self._functions, self._hooks, self._options, recipe)
+        self._engine = Engine(spec, self._functions, self._hooks, self._options, recipe, relay=self._new_relay())
         return self._engine
+
+    def _new_relay(self) -> Optional[Relay]:
+        if self._outbox is None:
+            return None
+        from ..outbox import Relay  # most workers do not need it
+
+        return Relay(self._outbox, client=self._options.submitter())
 
     def _override(self, **options: Any) -> None:
         """Replace options with those of the command line."""
+        self._outbox = options.pop("outbox", self._outbox)
         self._options = dataclasses.replace(self._options, **options)
 
-    def wait(self, timeout: Optional[float] = None) -> bool:
+    def wait(self, timeout: Optional[Duration] = None) -> bool:
         """Blocks until the worker has ended; False if it has not after ``timeout`` seconds. Raises as :meth:`run`."""
         engine = self._started()
-        is_done = engine.done.wait(timeout)
+        is_done = engine.done.wait(seconds_of(timeout))
         if engine.failure is not None:
             raise engine.failure
         return is_done
 
-    def wait_active(self, timeout: float) -> bool:
+    def wait_active(self, timeout: Duration) -> bool:
         """Whether the worker is registered, within ``timeout`` seconds."""
         engine = self._started()
-        deadline = time.monotonic() + timeout
+        deadline = time.monotonic() + seconds_of(timeout)
         while not engine.done.is_set() and deadline - time.monotonic() > _POLL_SECONDS:
             if engine.active.wait(_POLL_SECONDS):
                 break

@@ -10,7 +10,7 @@ import threading
 import time
 from concurrent.futures import Future
 from contextlib import ExitStack
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set
+from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set
 
 from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
@@ -21,6 +21,7 @@ from ..reports.advice import DROP, STOP_ATTEMPT
 from ..reports.encoding import Report, name_of
 from ..resources.held_shares import HeldShares
 from ..resources.unenforced import UnenforcedRequests
+from . import sentry
 from .capture import start_capture, stop_capture
 from .final_failures import FinalFailures
 from .hooks import Hooks
@@ -29,10 +30,14 @@ from .options import WorkerOptions
 from .outbox import Queued
 from .processes import Processes
 from .run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
+from .schedules.keeper import ScheduleKeeper
 from .sender import Sender
 from .session import Registration, Session
 from .slots import Slots
 from .spawning import Recipe
+
+if TYPE_CHECKING:
+    from ..outbox import Relay
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -60,6 +65,8 @@ class Engine:
         hooks: Hooks,
         options: WorkerOptions,
         recipe: Optional[Recipe] = None,
+        *,
+        relay: Optional[Relay] = None,
     ) -> None:
         """Runs the start hooks, and raises if one fails. With a ``recipe``, child processes are spawned."""
         settings = self._settings = options.settings()
@@ -72,6 +79,11 @@ class Engine:
         self._name = spec["name"]
         self._functions = dict(functions)
         self._options = options
+        self._relay = relay
+        self._schedules = None
+        if options.schedules:
+            self._schedules = ScheduleKeeper(self._functions, options, lambda: self.is_ending)
+            spec = {**spec, "labels": {**spec["labels"], **self._schedules.labels}}
         self._hooks = hooks.with_builtins(options)
         self._modules = ModuleCheck(functions, is_enforced=options.check_modules)
         self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
@@ -91,6 +103,9 @@ class Engine:
         self._around = self._hooks.around_on(self._slots.loop)
         self._final_failures = FinalFailures(self._hooks.failure_on(self._slots.loop), options.slot_count)
         self._cleanup.callback(self._final_failures.close, lambda: time.monotonic() < (self._stops_at or 0.0))
+        for part in (self._schedules, relay):
+            if part is not None:
+                self._cleanup.callback(part.stop)
         self._services = Services(
             self.ask,
             self.ask_soon,
@@ -110,6 +125,7 @@ class Engine:
                 undo.callback(stop_capture)
             processes = None
             if options.processes:
+                sentry.flush_before_fork()
                 processes = Processes(self._functions, self._hooks, options, self._fail, recipe)
                 if processes.limits_memory:
                     self._unenforced.warns_of_memory = False
@@ -125,6 +141,8 @@ class Engine:
 
     def start(self) -> None:
         """Begins to connect and work."""
+        if self._relay is not None:
+            self._relay.start()  # only now, so that no child process inherits its connections
         retiring = (self._retire,) if self._options.idle_exit or self._options.lifetime else ()
         for work in (self._take_tasks, self._tell, self._sender.send_large_ends, self._watch_node, *retiring):
             name = "hive_" + work.__name__.lstrip("_")
@@ -222,6 +240,8 @@ class Engine:
                 return
             if not self.active.is_set():
                 self._log_start(session.url)
+                if self._schedules is not None:
+                    self._schedules.start()
                 self.active.set()
             asked_at = time.monotonic()
             is_hurried = self.is_ending or self._registration.offer.seconds_to_retry() < _CLAIM_SECONDS
@@ -417,7 +437,7 @@ class Engine:
             self._heed_refusal(report, item)
         elif report.kind == "end":
             if not advice and item.get("state") == "failed":
-                self._final_failures.add(run)
+                self._final_failures.add(run, was_bug=report.end is not None and report.end.kind == "parked")
             self._release(run)
         elif report.kind == "confirm":
             run.arrived_at = time.monotonic()

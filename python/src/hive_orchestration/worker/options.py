@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import math
 import os
-from dataclasses import dataclass
+import re
+from dataclasses import dataclass, field
 from typing import Any, Dict, Optional, Sequence, Tuple, Union
 
-from ..client import chosen_client
+from ..client import Client, chosen_client
 from ..errors import InvalidArgumentError
 from ..messages.exchange import milliseconds
 from ..resources.detection import detect_resources
@@ -17,6 +18,8 @@ _SLOTS_MAX = 4096
 _PROCESSES_MAX = 256
 _PREFETCH_MAX = 1000
 _VERSION_BYTES_MAX = 64
+_APP_LENGTH_MAX = 64
+_SUBMITTER_SECONDS = 10.0
 
 
 @dataclass(frozen=True)
@@ -46,6 +49,9 @@ class WorkerOptions:
     start_method: str = "fork"
     check_modules: bool = False
     version: str = ""
+    submitter_token: Optional[str] = field(default=None, repr=False)
+    app: str = ""
+    schedules: bool = True
 
     def __post_init__(self) -> None:
         _check_range("slots", self.slots, 1, _SLOTS_MAX)
@@ -56,6 +62,12 @@ class WorkerOptions:
             if not isinstance(value, (int, float)) or not 0 <= value < math.inf:
                 raise InvalidArgumentError(f"must be a number from 0, got {value!r}", field=name)
         check_version(self.version)
+        _check_app(self.app)
+        _check_token(self.submitter_token or "", "submitter_token")
+        if not isinstance(self.schedules, bool):
+            raise InvalidArgumentError(
+                "must be True or False", field="schedules", next_step="declare schedules with @task(cron=...)"
+            )
         if self.url:
             read_urls(self.url)
         if self.processes and self.slots not in (1, self.processes):
@@ -107,6 +119,26 @@ class WorkerOptions:
         if client is None:
             return read_settings(self.url, self.token)
         return client.settings if self.token is None else read_settings(client.settings.urls, self.token)
+
+    def submitter(self) -> Client:
+        """A new client for schedules and the outbox, with the submitter token or else the worker's credentials."""
+        settings = self.settings()
+        token = os.environ.get("HIVE_SUBMITTER_TOKEN", "") if self.submitter_token is None else self.submitter_token
+        _check_token(token, "HIVE_SUBMITTER_TOKEN")
+        chosen = token.strip() or settings.credentials.fixed_token
+        return Client(settings.urls, token=chosen, timeout=_SUBMITTER_SECONDS, is_blocking=True)
+
+
+def _check_app(app: str) -> None:
+    if not isinstance(app, str) or not re.fullmatch(r"[\w-]*", app, re.ASCII) or len(app) > _APP_LENGTH_MAX:
+        raise InvalidArgumentError(
+            f"must be at most {_APP_LENGTH_MAX} letters, digits, '-' and '_', got {app!r:.200}", field="app"
+        )
+
+
+def _check_token(token: str, name: str) -> None:
+    if not isinstance(token, str) or not token.isascii() or not token.strip().isprintable():
+        raise InvalidArgumentError("must be one line of ASCII", field=name)
 
 
 def check_version(version: str) -> None:

@@ -1,0 +1,1 @@
+"""The schedules that task functions declare with ``cron`` or ``every``."""

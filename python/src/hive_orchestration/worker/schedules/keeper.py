@@ -1,0 +1,93 @@
+"""The thread that looks after a worker's declared schedules, so that no trouble with them holds up a task."""
+
+from __future__ import annotations
+
+import functools
+import logging
+import threading
+from collections.abc import Callable, Mapping
+from contextlib import closing
+
+from ...errors import HiveError, PermissionDeniedError
+from ...messages.exchange import get
+from ..options import WorkerOptions
+from .declarations import Function, declarations_of, labels_of
+from .reconciler import Reconciler
+from .removed import is_removed
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_PAUSE_SECONDS_FIRST = 1.0
+_PAUSE_SECONDS_MAX = 60.0
+_STOP_SECONDS = 1.0
+
+
+class ScheduleKeeper:
+    """Stores the declarations, and then checks them at growing intervals, up to once a minute."""
+
+    def __init__(
+        self, functions: Mapping[str, Function], options: WorkerOptions, is_ending: Callable[[], bool]
+    ) -> None:
+        """Raises InvalidArgumentError for an invalid declaration or submitter token."""
+        self._declarations = declarations_of(functions.values(), options.app)
+        self.labels = labels_of(self._declarations)
+        """The worker must register with these before :meth:`start`."""
+        self._client = options.submitter()
+        self._reconciler = Reconciler(self._client, functools.partial(is_removed, functions=functions, options=options))
+        self._is_ending = is_ending
+        self._stopped = threading.Event()
+        self._thread = threading.Thread(target=self._keep, name="hive-schedules", daemon=True)
+
+    def start(self) -> None:
+        """Returns at once."""
+        self._thread.start()
+
+    def stop(self) -> None:
+        """Waits up to a second for a request that is under way."""
+        self._stopped.set()
+        if self._thread.is_alive():
+            self._thread.join(_STOP_SECONDS)
+
+    def _keep(self) -> None:
+        pause = _PAUSE_SECONDS_FIRST
+        logged: type[Exception] | None = None
+        with closing(self._client):
+            while True:
+                try:
+                    if not self._run_round():
+                        return
+                    logged = None
+                except Exception as failure:
+                    if not self._declarations or self._is_ending():
+                        _log.debug("the worker cannot check the schedules: %s", failure)
+                        return
+                    if type(failure) is not logged:
+                        logged = type(failure)
+                        self._log_failure(failure)
+                if self._stopped.wait(pause):
+                    return
+                pause = min(2 * pause, _PAUSE_SECONDS_MAX)
+
+    def _run_round(self) -> bool:
+        """Returns whether another round is needed."""
+        # A worker that declares nothing needs no submitter token, and must not cause a denial in the node's log.
+        if not self._declarations and "ListSchedules" not in self._client.ask(get("/whoami"), dict)["operations"]:
+            return False
+        self._reconciler.begin_round()
+        for declaration in self._declarations:
+            if self._is_ending():
+                return False
+            self._reconciler.reconcile(declaration)
+        return self._reconciler.report_removed(self._declarations) or bool(self._declarations)
+
+    def _log_failure(self, failure: Exception) -> None:
+        advice = "it keeps trying"
+        if isinstance(failure, PermissionDeniedError):
+            advice = "set HIVE_SUBMITTER_TOKEN to a token from: hivectl token create NAME --role submitter"
+        _log.warning(
+            "the worker runs tasks, but cannot create or update its declared schedules names=%s: %s; %s",
+            ",".join(one.mark.name for one in self._declarations),
+            failure.message if isinstance(failure, HiveError) else failure,
+            advice,
+            exc_info=None if isinstance(failure, HiveError) else failure,
+        )

@@ -1,0 +1,157 @@
+"""Brings the node's schedules in line with a worker's declarations.
+
+Every write is conditional on what was read, so any number of workers can do this at once. Two versions of the code run
+side by side during a deployment. The newer declaration replaces the older one at once, and the older one returns only
+when no running worker has the newer. So an old worker that restarts undoes nothing, and a rollback still takes effect.
+"""
+
+from __future__ import annotations
+
+import logging
+import shlex
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from ...client import Client
+from ...client.schedule_calls import set_schedule_request
+from ...errors import AlreadyExistsError, FailedPreconditionError, InvalidArgumentError, NotFoundError
+from ...messages.answers import Schedule
+from .declarations import APPLY_SET, Declaration, Mark, workers_by_digest
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_INCIDENTAL = ("apply_set", "type_module", "trace_parent", "trace_state")  # these can change without an edit
+
+
+class Reconciler:
+    """Remembers what one run of a worker has stored and logged. Its methods raise the client's errors."""
+
+    def __init__(self, client: Client, is_removed: Callable[[Mark], bool]) -> None:
+        self._client = client
+        self._is_removed = is_removed
+        self._settled: set[str] = set()  # the schedules that have matched the code at some time
+        self._logged: dict[str, str] = {}  # the last problem of each schedule
+        self._removed: list[Mark] | None = None  # not reported yet; None until the schedules have been listed
+        self._running: dict[str, str] | None = None
+
+    def begin_round(self) -> None:
+        """Forgets which workers run."""
+        self._running = None
+
+    def reconcile(self, declaration: Declaration) -> None:
+        """Creates or updates one schedule, or logs why not. Call it again later, in case another write came first."""
+        name = declaration.mark.name
+        try:
+            self._reconcile(declaration)
+        except (AlreadyExistsError, NotFoundError):
+            return
+        except (InvalidArgumentError, FailedPreconditionError) as refusal:
+            if refusal.field != "expected_revision":
+                details = f"{refusal}; it is declared by {declaration.mark.origin}"
+                self._log_once(logging.ERROR, "the node refuses a declared schedule", name, details)
+
+    def report_removed(self, declarations: Sequence[Declaration]) -> bool:
+        """Warns of schedules that have left the code. Returns whether some are still declared by other workers."""
+        if self._removed is None:
+            names = {one.mark.name for one in declarations}
+            marks = (Mark.of(one.spec) for one in self._client.list_schedules(limit=sys.maxsize))
+            self._removed = [mark for mark in marks if mark and mark.name not in names and self._is_removed(mark)]
+        waiting = []
+        for known in self._removed:
+            stored = self._read(known.name)
+            mark = None if stored is None else Mark.of(stored.spec)
+            if mark is None or not self._is_removed(mark):
+                continue
+            if self._worker_with(mark):
+                waiting.append(mark)
+                continue
+            command = f"hivectl schedule delete {shlex.quote(mark.name)}"
+            details = f"{mark.origin} declared it, and it stays until you run: {command}"
+            self._log_once(logging.WARNING, "a declared schedule is no longer in the code", mark.name, details)
+        self._removed = waiting
+        return bool(waiting)
+
+    def _reconcile(self, declaration: Declaration) -> None:
+        name = declaration.mark.name
+        stored = self._read(name)
+        if stored is None and name in self._settled:  # it may have been deleted ahead of a deployment that drops it
+            details = "the next worker that starts with this declaration creates it again"
+            self._log_once(logging.WARNING, "a declared schedule was deleted", name, details)
+        elif stored is None:
+            self._store(declaration, [declaration.mark.digest], None)
+            _log.info("a declared schedule was created name=%s", name)
+        elif (mark := Mark.of(stored.spec)) is None:
+            details = 'one of this name was made by hand; delete that, or choose a name with schedule={"name": ...}'
+            self._settled.discard(name)
+            self._log_once(logging.WARNING, "a declared schedule is not applied", name, details)
+        elif mark.digest != declaration.mark.digest:
+            self._replace(declaration, stored, mark)
+        elif name not in self._settled:
+            self._restore(declaration, stored, mark)
+
+    def _replace(self, declaration: Declaration, stored: Schedule, other: Mark) -> None:
+        own = declaration.mark
+        history = other.history_with(own.digest, is_newest=own.name not in self._settled)
+        is_same_code = (own.app, own.origin) == (other.app, other.origin)
+        is_newer = is_same_code and other.digest in history[: history.index(own.digest)]
+        advice = "if that is another application, give each its own name with --app or Worker(app=...)"
+        if not is_newer and (worker := self._worker_with(other)):
+            details = f"the worker {worker} still runs with another declaration, from {other.origin}; {advice}"
+            self._log_once(logging.WARNING, "a declared schedule is not in effect", own.name, details)
+            return
+        self._store(declaration, history, stored)
+        if is_same_code:
+            _log.info("a declared schedule was updated name=%s", own.name)
+        else:
+            _log.warning("a declared schedule was taken over name=%s: from %s; %s", own.name, other.origin, advice)
+
+    def _restore(self, declaration: Declaration, stored: Schedule, mark: Mark) -> None:
+        """The node changes nothing if the schedule is still as declared."""
+        if self._store(declaration, mark.history, stored).revision != stored.revision:
+            restored = self._read(mark.name)
+            if restored is not None and _essentials(restored.spec) != _essentials(stored.spec):
+                _log.warning("a declared schedule had been edited, and follows the code again name=%s", mark.name)
+        if stored.is_paused:
+            _log.info("a declared schedule stays paused name=%s", mark.name)
+
+    def _store(self, declaration: Declaration, history: Sequence[str], stored: Schedule | None) -> Schedule:
+        def send(spec: Mapping[str, Any]) -> Schedule:
+            revision = "" if stored is None else stored.revision
+            request = set_schedule_request(spec, is_new=stored is None, expected_revision=revision)
+            return self._client.ask(request, Schedule.of)
+
+        spec = declaration.marked_spec(history)
+        try:
+            schedule = send({**spec, "apply_set": APPLY_SET})
+        except (InvalidArgumentError, FailedPreconditionError) as refusal:
+            if not refusal.field.endswith("apply_set"):
+                raise
+            schedule = send(spec)  # a member of the cluster runs release 1.1.0, which has no sets
+        self._settled.add(schedule.name)
+        self._logged.pop(schedule.name, None)
+        return schedule
+
+    def _read(self, name: str) -> Schedule | None:
+        with suppress(NotFoundError):
+            return self._client.get_schedule(name, next_count=0)
+        return None
+
+    def _worker_with(self, mark: Mark) -> str:
+        """The name of a running worker with this declaration, or "". A list from before the schedule was read can
+        lack the worker that wrote it, so only a hit is taken from there."""
+        if self._running is None or mark.digest not in self._running:
+            self._running = workers_by_digest(self._client.get_active_workers())
+        return self._running.get(mark.digest, "")
+
+    def _log_once(self, level: int, problem: str, name: str, details: str) -> None:
+        if self._logged.get(name) != problem:
+            self._logged[name] = problem
+            _log.log(level, "%s name=%s: %s", problem, name, details)
+
+
+def _essentials(spec: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        key: _essentials(value) if key == "task" else value for key, value in spec.items() if key not in _INCIDENTAL
+    }

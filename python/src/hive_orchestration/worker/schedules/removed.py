@@ -1,0 +1,43 @@
+"""Tells a schedule that was removed from this program's code from one that belongs to other code."""
+
+from __future__ import annotations
+
+import importlib.util
+import itertools
+import sys
+from collections.abc import Mapping
+
+from ...authoring.tasks import TaskFunction
+from ..options import WorkerOptions
+from .declarations import Function, Mark, module_name, schedule_name
+
+
+def is_removed(mark: Mark, functions: Mapping[str, Function], options: WorkerOptions) -> bool:
+    """Whether this program should declare the schedule, but does not. Imports nothing."""
+    app, own = options.app, functions.get(mark.task_type)
+    if mark.app and mark.app != app:
+        return False
+    if options.queues and (mark.queue or "default") not in options.queues and not mark.app:
+        return False
+    if own is not None and module_name(own.__module__) == mark.module:
+        return schedule_name(own, app) != mark.name  # also finds the name from before the worker had an app
+    if mark.app != app:
+        return False
+    module = sys.modules.get("__main__" if mark.module == module_name("__main__") else mark.module)
+    if module is None:
+        is_known = bool(app) or own is not None or mark.module.partition(".")[0] in sys.modules
+        return is_known and _is_missing(mark.module)
+    # Another worker may run some of the module's functions.
+    declared = (one for one in list(vars(module).values()) if issubclass(type(one), TaskFunction))
+    return all(schedule_name(one, app) != mark.name for one in declared)
+
+
+def _is_missing(module: str) -> bool:
+    """Looks only below packages that are imported already, because ``find_spec`` would import the others."""
+    for name in itertools.accumulate(module.split("."), lambda package, part: f"{package}.{part}"):
+        if name not in sys.modules:
+            try:
+                return importlib.util.find_spec(name) is None
+            except (ImportError, ValueError):
+                return True
+    return False

@@ -1,0 +1,280 @@
+"""Schedules that task functions declare with cron= and every=."""
+
+import logging
+import sys
+from contextlib import ExitStack
+from datetime import timedelta
+
+import pytest
+from programs import hivectl
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import InvalidArgumentError, Worker, task, workflow
+from hive_orchestration.worker.schedules import keeper, reconciler
+
+OLD, NEW = "0 3 29 2 *", "0 4 29 2 *"
+
+
+@pytest.fixture
+def client(hive_server, monkeypatch, caplog):
+    monkeypatch.setattr(keeper, "_PAUSE_SECONDS_FIRST", 0.1)
+    monkeypatch.setattr(keeper, "_PAUSE_SECONDS_MAX", 0.1)
+    caplog.set_level(logging.INFO, "hive_orchestration")
+    return hive_server.client
+
+
+@pytest.fixture
+def logged(caplog):
+    return lambda text: eventually(lambda: text in caplog.text, f"the log has {text!r}")
+
+
+def declare(task_type="clean", module=__name__, **options):
+    def function(word: str = "done") -> str:
+        return word
+
+    function.__module__ = module
+    return task(task_type, **options)(function)
+
+
+def worker_with(**options):
+    return Worker(tasks=[declare(**options)])
+
+
+def checked(worker):
+    """Waits until a started worker has been through all schedules."""
+    schedules = worker._engine._schedules
+    assert worker.wait_active(SECONDS)
+    rounds, begin = [], schedules._reconciler.begin_round
+    schedules._reconciler.begin_round = lambda: rounds.append(begin())
+    eventually(lambda: rounds[1:] or not schedules._thread.is_alive(), "the worker has checked the schedules")
+
+
+def run_once(worker):
+    with worker:
+        checked(worker)
+
+
+def warnings_in(caplog):
+    return [record.getMessage() for record in caplog.records if record.levelno >= logging.WARNING]
+
+
+def test_many_workers_and_restarts_write_once_and_fire_each_time_once(client, hive_server, caplog):
+    times = []
+
+    @task(every=timedelta(seconds=1), schedule={"arguments": {"at": "${{ schedule.fire_time }}"}, "overlap": "allow"})
+    def tick(at: str) -> None:
+        times.append(at)
+
+    for _ in range(2):
+        with ExitStack() as running:
+            for worker in [running.enter_context(Worker(tasks=[tick], grace=SECONDS)) for _ in range(4)]:
+                checked(worker)
+            count = len(times)
+            eventually(lambda count=count: len(times) > count, "the schedule fires")
+    events = hivectl(hive_server, "events", "tail", "--name", "schedule.*", "--no-follow")
+    assert (events.count("schedule.created"), events.count("schedule.changed")) == (1, 0)
+    assert len(times) == len(set(times))
+    assert client.get_schedule("tick").skipped == 0
+    assert warnings_in(caplog) == []
+
+
+def test_an_update_keeps_the_pause_and_applies_all_options(client):
+    run_once(worker_with(cron=OLD))
+    client.pause_schedule("clean")
+    run_once(worker_with(cron=NEW, time_zone="Europe/Berlin", priority=7, schedule={"jitter": timedelta(minutes=1)}))
+    schedule = client.get_schedule("clean")
+    assert (schedule.cron, schedule.time_zone, schedule.is_paused) == ([NEW], "Europe/Berlin", True)
+    assert (schedule.spec["task"]["priority"], schedule.spec["jitter_ms"]) == (7, 60_000)
+
+
+def test_a_workflow_declares_a_schedule_too(client):
+    @workflow(cron=OLD)
+    def nightly(ctx) -> int:
+        return ctx.step("count", lambda: 3)
+
+    with Worker(tasks=[nightly]) as worker:
+        checked(worker)
+        assert client.get_task(client.trigger_schedule("nightly")[0], wait=SECONDS).result == 3
+
+
+def test_an_old_worker_does_not_undo_a_deployment_but_a_rollback_does(client, logged):
+    with worker_with(cron=OLD) as old:
+        checked(old)
+        with Worker(tasks=[declare(cron=NEW)], grace=SECONDS) as new:
+            checked(new)
+            updated = client.get_schedule("clean")
+            run_once(worker_with(cron=OLD))
+            checked(old)
+            assert (updated.cron, updated.revision) == ([NEW], client.get_schedule("clean").revision)
+            logged(f"the worker {new.name} still runs")
+        eventually(lambda: client.get_schedule("clean").cron == [OLD], "the rollback applies")
+        with worker_with(cron=NEW):
+            eventually(lambda: client.get_schedule("clean").cron == [NEW], "the second deployment applies")
+
+
+def test_a_schedule_made_by_hand_stays_until_it_is_deleted(client, caplog):
+    made = client.set_schedule("clean", "clean", cron=OLD)
+    with worker_with(cron=NEW) as worker:
+        checked(worker)
+        assert client.get_schedule("clean").revision == made.revision
+        assert caplog.text.count("made by hand") == 1
+        client.delete_schedule("clean")
+        checked(worker)
+    assert client.get_schedule("clean").cron == [NEW]
+
+
+@pytest.mark.parametrize("is_update", [False, True])
+def test_a_schedule_made_by_hand_between_the_read_and_the_write_stays(client, monkeypatch, logged, is_update):
+    if is_update:
+        run_once(worker_with(cron=OLD))
+    build = reconciler.set_schedule_request
+
+    def overtaken(spec, **conditions):
+        client.set_schedule("clean", "by_hand", cron=OLD)
+        return build(spec, **conditions)
+
+    monkeypatch.setattr(reconciler, "set_schedule_request", overtaken)
+    with worker_with(cron=NEW):
+        logged("made by hand")
+    assert client.get_schedule("clean").spec["task"]["type"] == "by_hand"
+
+
+def test_an_edit_or_a_deletion_lasts_until_the_next_start(client, hive_server, logged):
+    with worker_with(cron=OLD) as worker:
+        checked(worker)
+        hivectl(hive_server, "schedule", "update", "clean", "--cron", NEW)
+        checked(worker)
+        assert client.get_schedule("clean").cron == [NEW]
+    with worker:
+        logged("had been edited")
+        assert client.delete_schedule("clean").cron == [OLD]
+        logged("was deleted name=clean")
+        assert client.list_schedules() == []
+    run_once(worker)
+    assert client.get_schedule("clean").cron == [OLD]
+
+
+def test_a_removed_declaration_is_reported_when_its_last_worker_has_gone(client, caplog, logged):
+    with ExitStack() as later:
+        with Worker(tasks=[declare(cron=OLD)], grace=SECONDS) as old:
+            checked(old)
+            checked(later.enter_context(worker_with(cron=None)))
+            assert warnings_in(caplog) == []
+        logged("no longer in the code name=clean")
+    assert "hivectl schedule delete clean" in caplog.text
+    assert client.get_schedule("clean").next_fire_at
+
+
+def test_only_the_programs_own_schedules_are_reported_as_removed(client, caplog, monkeypatch):
+    modules = {"no_function": __name__, "no_module": "json.gone", "not_imported": "json.tool", "foreign": "other.tasks"}
+    kept = declare("for_another_worker", cron=OLD)
+    monkeypatch.setitem(globals(), "kept", kept)
+    monkeypatch.delitem(sys.modules, "json.tool", raising=False)
+    run_once(Worker(tasks=[kept, *(declare(name, module, cron=OLD) for name, module in modules.items())]))
+    run_once(Worker(tasks=[declare(cron=OLD)], app="other"))
+    client.set_schedule("by_hand", "clean", cron=OLD)
+    run_once(worker_with())
+    assert [line.split("name=")[1].partition(":")[0] for line in warnings_in(caplog)] == ["no_function", "no_module"]
+
+
+def test_applications_do_not_replace_each_others_schedules(client, logged):
+    shop, mail = declare(cron=OLD, queue="shop"), declare(cron=NEW, queue="mail")
+    with Worker(tasks=[shop], grace=SECONDS) as first:
+        checked(first)
+        with Worker(tasks=[mail]):
+            logged("give each its own name with --app")
+        run_once(Worker(tasks=[mail], app="mail"))
+    assert {one.name: one.cron for one in client.list_schedules()} == {"clean": [OLD], "mail.clean": [NEW]}
+
+
+def test_the_most_schedules_that_a_worker_can_have_fit_into_its_labels(client):
+    with Worker(tasks=[declare(f"type{number}", cron=OLD) for number in range(256)]) as worker:
+        assert worker.wait_active(SECONDS)
+        assert len(" ".join(client.get_worker(worker.name).labels.values()).split()) == 256
+
+
+def test_a_schedule_is_stored_on_a_node_without_sets_and_later_survives_a_prune(
+    client, hive_server, monkeypatch, tmp_path, caplog
+):
+    build = reconciler.set_schedule_request
+
+    def with_unknown_field(spec, **conditions):
+        return build({key.replace("apply_set", "unknown_apply_set"): one for key, one in spec.items()}, **conditions)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(reconciler, "set_schedule_request", with_unknown_field)
+        run_once(worker_with(cron=OLD))
+    assert not client.get_schedule("clean").spec.get("apply_set")
+    run_once(worker_with(cron=OLD))
+    client.set_schedule("by_hand", "clean", cron=OLD)
+    (tmp_path / "hive.yaml").write_text("schedules: {}\n")
+    output = hivectl(hive_server, "apply", "-f", str(tmp_path / "hive.yaml"), "--prune")
+    assert [one.name for one in client.list_schedules()] == ["clean"], output
+    assert warnings_in(caplog) == []
+
+
+def test_a_worker_token_runs_tasks_and_a_submitter_token_stores_schedules(client, caplog, logged, monkeypatch):
+    token, clean = client.create_token("works", "worker").secret, declare(cron=OLD)
+    run_once(Worker(tasks=[declare()], token=token))
+    assert warnings_in(caplog) == []
+    with Worker(tasks=[clean], token=token) as worker:
+        checked(worker)
+        assert clean.submit().result(SECONDS) == "done"
+    assert caplog.text.count("set HIVE_SUBMITTER_TOKEN") == 1
+    assert client.list_schedules() == []
+    monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", client.create_token("submits", "submitter").secret)
+    run_once(worker)
+    assert client.get_schedule("clean").cron == [OLD]
+
+
+def test_a_refused_schedule_holds_up_no_other(client, caplog):
+    run_once(Worker(tasks=[declare("broken", cron="61 * * * *"), declare(cron=OLD)]))
+    (line,) = warnings_in(caplog)
+    assert "refuses a declared schedule name=broken" in line
+    assert [one.name for one in client.list_schedules()] == ["clean"]
+
+
+def test_a_worker_that_starts_before_its_node_declares_later(client, hive_server, logged):
+    hive_server.kill()
+    with worker_with(cron=OLD):
+        hive_server.start()
+        logged("was created name=clean")
+
+
+def test_schedules_can_be_turned_off(client):
+    clean = declare(cron=OLD)
+    with Worker(tasks=[clean], schedules=False) as worker:
+        assert clean.submit().result(SECONDS) == "done"
+        assert client.get_worker(worker.name).labels == {}
+    assert client.list_schedules() == []
+
+
+@pytest.mark.parametrize(
+    ("options", "field"),
+    [
+        ({"cron": OLD, "every": 5}, "every"),
+        ({"every": 0}, "every"),
+        ({"every": "5m"}, "every"),
+        ({"cron": "* * * * * *"}, "cron"),
+        ({"cron": []}, "cron"),
+        ({"every": 5, "time_zone": "UTC"}, "time_zone"),
+        ({"schedule": {"name": "x"}}, "schedule"),
+        ({"cron": OLD, "schedule": {"args": []}}, "schedule.args"),
+        ({"cron": OLD, "schedule": {"overlap": "never"}}, "schedule.overlap"),
+        ({"cron": OLD, "schedule": {"name": "a/b"}}, "schedule.name"),
+        ({"cron": OLD, "schedule": {"name": "taken"}}, "schedule.name"),
+        ({"cron": OLD, "schedule": {"arguments": {"unknown": 1}}}, "schedule"),
+    ],
+)
+def test_a_wrong_declaration_is_refused_before_the_worker_connects(options, field):
+    with pytest.raises(InvalidArgumentError) as raised:
+        Worker(tasks=[declare("taken", cron=OLD), declare(**options)])._prepare()
+    assert raised.value.field == field
+
+
+def test_a_missing_argument_names_the_function():
+    @task(every=60)
+    def send(address: str) -> None: ...
+
+    with pytest.raises(InvalidArgumentError, match=r"schedules:send .*address"):
+        Worker(tasks=[send])._prepare()
