@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from types import TracebackType
 from typing import Any, AsyncContextManager, Awaitable, Callable, ContextManager, List, Optional, Sequence
 
+from ..base import framework
 from ..context import Context
 from ..context.tracing import continuing_trace, has_opentelemetry
 from ..durable.places import in_hook
@@ -42,12 +43,16 @@ class Hooks:
     around: List[Callable[[Context], Any]] = field(default_factory=list)
     """Each is a generator function or makes a context manager, plain or async."""
     failure: List[Callable[[Context, Any], Any]] = field(default_factory=list)
+    before_import: List[Callable[[], Any]] = field(default_factory=list)
+    """A spawned child calls these before it imports the modules with the task functions."""
 
     def with_builtins(self, options: WorkerOptions) -> Hooks:
         """A copy with the package's own hooks around tasks."""
         around: List[Around] = [continuing_trace] if has_opentelemetry() else []
         if options.capture_output:
             around.append(capturing_all_threads if options.processes else capturing)
+        if framework.installed is not None:
+            around.append(functools.partial(_framework_scope, framework.installed))
         return Hooks(list(self.start), list(self.stop), around + self.around, list(self.failure))
 
     def around_on(self, loop: LoopSource) -> List[Around]:
@@ -60,7 +65,7 @@ class Hooks:
         def call_all(context: Context, failure: BaseException) -> None:
             for hook in self.failure:
                 try:
-                    _call(functools.partial(hook, context, failure), loop)
+                    framework.call_in_scope(_call, functools.partial(hook, context, failure), loop)
                 except BaseException:
                     _log.exception("a failure hook failed task=%s", context.task_id)
 
@@ -75,7 +80,7 @@ class Hooks:
         """Runs the last hook first. A failure is logged, and the other hooks still run."""
         for hook in reversed(self.stop):
             try:
-                _call(hook, loop, _ASYNC_STOP_SECONDS)
+                framework.call_in_scope(_call, hook, loop, _ASYNC_STOP_SECONDS)
             except BaseException:
                 _log.exception("a stop hook failed")
 
@@ -92,7 +97,7 @@ class OnLoop:
         entered: futures.Future[Any] = futures.Future()
         self._process = os.getpid()
         self._ended: futures.Future[Optional[BaseException]] = futures.Future()
-        self._left = asyncio.run_coroutine_threadsafe(self._hold(entered), self._loop())
+        self._left = asyncio.run_coroutine_threadsafe(framework.await_in_scope(self._hold(entered)), self._loop())
         futures.wait([entered, self._left], return_when=futures.FIRST_COMPLETED)
         if not entered.done():
             raise self._left.result() or RuntimeError("the hook did not start")
@@ -169,6 +174,10 @@ async def enter_hooks_async(
     in_hook.set(False)
 
 
+def _framework_scope(installed: framework.Framework, run: Any) -> Any:
+    return installed.async_scope() if run.function.is_async else installed.scope()
+
+
 def _as_manager(hook: Callable[[Context], Any]) -> Callable[[Context], Any]:
     if inspect.isasyncgenfunction(hook):
         return asynccontextmanager(hook)
@@ -192,7 +201,7 @@ def _call(hook: Callable[[], Any], loop: LoopSource, timeout: Optional[float] = 
 async def _awaited(awaitable: Awaitable[Any]) -> Optional[BaseException]:
     """Returns a SystemExit or KeyboardInterrupt, which would end the loop."""
     try:
-        await awaitable
+        await framework.await_in_scope(awaitable)
     except (SystemExit, KeyboardInterrupt) as raised:
         return raised
     return None

@@ -15,6 +15,7 @@ from contextlib import nullcontext, suppress
 from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from ..authoring.tasks import TaskFunction
+from ..base import framework
 from ..base.forks import renew_in_children
 from ..durable.link import in_background
 from ..durable.relay import Relay
@@ -163,6 +164,8 @@ class Processes:
         self._fail = fail
         self._warnings = ConnectionWarnings(options.settings().urls)
         if recipe is None:
+            if framework.installed is not None:
+                framework.installed.before_fork()
             _warn_of_threads()
         load = functools.partial(nullcontext, Program(functions, hooks, options)) if recipe is None else recipe.load
         groups = self._groups = MemoryGroups.find(options.cgroup)

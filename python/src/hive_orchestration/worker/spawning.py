@@ -44,6 +44,7 @@ class Recipe:
         one of the functions or hooks."""
         parts = [*functions.values(), *hooks.start, *hooks.stop, *hooks.around, *hooks.failure]
         self._options = options
+        self._before_import = list(hooks.before_import)
         self._imports = list(imports)
         self._preparation = _preparation()
         self._homes = _homes_of(worker, [*imports, _MAIN, *(getattr(part, "__module__", "") for part in parts)])
@@ -80,6 +81,8 @@ class Recipe:
 
     def _import(self) -> tuple[Functions, Hooks]:
         multiprocessing.spawn.prepare(self._preparation)
+        for hook in self._before_import:
+            hook()
         for module in self._imports:
             importlib.import_module(module)
         for module, name in self._homes:

@@ -1,0 +1,42 @@
+"""Lets a web framework manage its connections wherever a worker runs the application's code.
+
+Such connections belong to a thread. Besides its slots, a worker has threads for hooks, steps and ``asyncio.to_thread``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from typing import Any, NamedTuple, TypeVar
+
+T = TypeVar("T")
+
+
+class Framework(NamedTuple):
+    """What the framework needs from all workers of this process."""
+
+    scope: Callable[[], AbstractContextManager[None]]
+    """Encloses one piece of blocking work, on its thread. Scopes are not nested on one thread."""
+    async_scope: Callable[[], AbstractAsyncContextManager[None]]
+    """Encloses one piece of async work."""
+    before_fork: Callable[[], None]
+    """Runs on the thread that starts a worker with forked children."""
+
+
+installed: Framework | None = None
+
+
+def call_in_scope(function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
+    """Calls the application's function inside the framework's scope, if one is installed."""
+    if installed is None:
+        return function(*args, **kwargs)
+    with installed.scope():
+        return function(*args, **kwargs)
+
+
+async def await_in_scope(awaitable: Awaitable[T]) -> T:
+    """Awaits the application's code inside the framework's async scope, if one is installed."""
+    if installed is None:
+        return await awaitable
+    async with installed.async_scope():
+        return await awaitable
