@@ -1,0 +1,25 @@
+"""What the entry in ``INSTALLED_APPS`` sets up."""
+
+from __future__ import annotations
+
+from django.apps import AppConfig
+from django.core import checks
+
+from ..base import framework
+from .checks import check_tasks_setting
+from .connections import FRAMEWORK
+from .timeouts import use_web_timeout
+
+
+class HiveConfig(AppConfig):
+    """Opens no connection, and imports no task module."""
+
+    name = "hive_orchestration.django"
+    label = "hive_orchestration"
+    verbose_name = "hive"
+    default_auto_field = "django.db.models.BigAutoField"
+
+    def ready(self) -> None:
+        checks.register(check_tasks_setting)
+        framework.installed = FRAMEWORK
+        use_web_timeout()

@@ -1,0 +1,25 @@
+"""The system check for the setting ``TASKS``."""
+
+from __future__ import annotations
+
+from django.core import checks
+from django.core.exceptions import ImproperlyConfigured
+
+_SETTING = 'TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}}'
+
+
+def check_tasks_setting(**_: object) -> list[checks.CheckMessage]:
+    """Warns if Django's tasks cannot reach hive. Needs no node."""
+    try:
+        from .backend import HiveBackend
+        from .tasks_api import task_backends
+    except ImportError as failure:
+        message = "Django's tasks API is not installed, so only hive's own task functions work."
+        return [checks.Warning(message, hint=str(failure), id="hive.W002")]
+    try:
+        if any(isinstance(backend, HiveBackend) for backend in task_backends.all()):
+            return []
+    except ImproperlyConfigured as failure:
+        return [checks.Error(str(failure), id="hive.E001")]
+    message = "TASKS has no hive backend, so Django's tasks do not reach hive. By default, they run inside the request."
+    return [checks.Warning(message, hint=f"Add to your settings: {_SETTING}", id="hive.W001")]

@@ -1,0 +1,40 @@
+"""Builds the worker of a Django project."""
+
+from __future__ import annotations
+
+import importlib
+from collections.abc import Sequence
+from types import ModuleType
+
+import django
+
+from ..commands.loading import functions_of, worker_of_modules
+from ..errors import InvalidArgumentError
+from ..worker import Worker
+from .discovery import import_task_modules
+from .timeouts import use_worker_timeout
+
+
+def project_worker(more_modules: Sequence[str] = ()) -> Worker:
+    """A worker with the tasks of all apps and of these modules. If one of them has a Worker, it is that one."""
+    modules = [*import_task_modules(), *map(importlib.import_module, more_modules)]
+    worker = worker_of_modules(modules, [function for module in modules for function in functions_of(module)])
+    _add_django_tasks(worker, modules)
+    if not worker._functions:
+        raise InvalidArgumentError(
+            "the project has no tasks", next_step="add a function with @task to tasks.py in an app of INSTALLED_APPS"
+        )
+    worker._hooks.before_import.append(django.setup)
+    worker.on_start(use_worker_timeout)
+    return worker
+
+
+def _add_django_tasks(worker: Worker, modules: Sequence[ModuleType]) -> None:
+    try:
+        from .declared import tasks_to_run
+    except ImportError:  # Django's tasks API is not installed, and the system check says so
+        return
+    from .running import DjangoFunction, signal_outside_failure
+
+    worker.add(*map(DjangoFunction, tasks_to_run(modules).values()))
+    worker._hooks.failure.insert(0, signal_outside_failure)  # before another hook can raise the failure
