@@ -18,7 +18,7 @@ from pages import Block, PageError, read_blocks
 from transcripts import Command, match, split_last_command, split_transcript, with_real_ids
 
 EVENTUALLY_S = 30
-NOT_RUN = {"text", "ini", "nginx", "cmake", "cpp", "mermaid", "proto", "promql", "js", "ts"}
+NOT_RUN = {"text", "ini", "nginx", "cmake", "cpp", "mermaid", "proto", "promql", "js", "ts", "sql"}
 PRINTS = re.compile(r"# prints: (.*)")
 START_NODE = """
 hived --data-dir ../data >../hived.log 2>&1 &

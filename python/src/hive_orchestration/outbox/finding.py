@@ -1,0 +1,70 @@
+"""Finds the task of a key. The table is read before the node, because a row is deleted only after its task exists."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ..authoring.tasks import TaskFunction
+from ..client import Client, get_client
+from ..client.handles import Handle
+from ..errors import FailedPreconditionError, NotFoundError
+from ..messages.exchange import Steps, get, once
+from .connections import Rows, Sql, execute, execute_async
+from .submitting import checked_key
+from .table import KEY_LABEL
+
+_ROW_OF_KEY = Sql(
+    "SELECT due_ms, error FROM hive_outbox WHERE task_key = :key ORDER BY due_ms IS NULL, id LIMIT 1", has_rows=True
+)
+
+
+class SetAsideError(FailedPreconditionError):
+    """The key's row is invalid, and no relay will send it again unless you retry it."""
+
+
+def find(
+    connection: Any, key: str, function: TaskFunction[Any, Any, Any] | None = None, *, client: Client | None = None
+) -> Handle[Any] | None:
+    """The handle of the task that ``key`` created, or None while its row waits for a relay.
+
+    With ``function``, the result has its annotated type. Raises :class:`SetAsideError`, or NotFoundError if there is
+    neither a row nor a task. The node searches from its newest task, so keep the handle's ``task_id`` for later use.
+    """
+    if _is_waiting(key, execute(connection, _ROW_OF_KEY, key=checked_key(key, "key"))):
+        return None
+    client = client or get_client()
+    return client.blocking.run(_search(key, function, client))
+
+
+async def find_async(
+    connection: Any, key: str, function: TaskFunction[Any, Any, Any] | None = None, *, client: Client | None = None
+) -> Handle[Any] | None:
+    """:func:`find` for an asynchronous connection."""
+    if _is_waiting(key, await execute_async(connection, _ROW_OF_KEY, key=checked_key(key, "key"))):
+        return None
+    client = client or get_client()
+    return await client.here().run(_search(key, function, client))
+
+
+def _is_waiting(key: str, rows: Rows) -> bool:
+    for due_ms, error in rows:
+        if due_ms is None:
+            raise SetAsideError(f"the outbox row {key!r} was set aside: {error}")
+    return bool(rows)
+
+
+def _search(key: str, function: TaskFunction[Any, Any, Any] | None, client: Client) -> Steps[Handle[Any]]:
+    query: dict[str, Any] = {"label": f"{KEY_LABEL}={key}", "newest_first": True, "limit": 1}
+    while True:
+        page = yield from once(get("/tasks", query))
+        for task in page["tasks"]:
+            # A rerun copies the labels of its original, but not the idempotency key.
+            if task["spec"].get("idempotency_key") == key:
+                return function.handle(task["id"], client) if function else Handle(task["id"], client)
+        query["page_token"] = page.get("next_page_token")
+        if not query["page_token"]:
+            raise NotFoundError(
+                f"no outbox row or task has the key {key!r}",
+                field="key",
+                next_step="its transaction has not committed, its task was purged, or another task held its unique key",
+            )

@@ -1,0 +1,131 @@
+"""Turns a call into a finished request, and inserts it in the caller's transaction."""
+
+from __future__ import annotations
+
+import re
+import secrets
+from datetime import datetime, timedelta, timezone
+from typing import TYPE_CHECKING, Any
+
+from ..authoring.tasks import TaskFunction
+from ..base.time_limit import time_limit
+from ..client.creating import Creation
+from ..client.submit_timeout import or_default
+from ..errors import InvalidArgumentError
+from ..messages.specs import Spec
+from .connections import Sql, execute, execute_async
+from .table import KEY_BYTES_MAX, KEY_LABEL, REQUEST_BYTES_MAX, now_ms
+
+if TYPE_CHECKING:
+    from typing_extensions import ParamSpec
+
+    P = ParamSpec("P")
+
+_LABELS_MAX = 31  # the key takes the last of the node's 32
+_DELAY_MS_MAX = 3650 * 86_400_000
+_CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f\ud800-\udfff]")
+
+_PLAIN_INSERT = """INSERT INTO hive_outbox (task_key, request, created_ms, due_ms, refusals, error)
+    VALUES (:key, :request, :now, 0, 0, '')"""
+_INSERT = Sql(
+    f"""WITH added AS ({_PLAIN_INSERT})
+    SELECT pg_notify('hive_outbox', '') WHERE current_setting('hive.outbox_notify', true) IS DISTINCT FROM 'off'""",
+    sqlite=_PLAIN_INSERT,
+)
+
+
+def submit(connection: Any, function: TaskFunction[P, Any, Any], /, *args: P.args, **kwargs: P.kwargs) -> str:
+    """Inserts a call of ``function`` in the current transaction of ``connection``, and returns its key.
+
+    ``connection`` is a connection of psycopg, psycopg2 or sqlite3, or a Session or Connection of SQLAlchemy. This
+    neither commits nor needs a node, except to upload ``File`` arguments. Pass options with ``function.with_options``.
+    InvalidArgumentError is raised before any SQL runs, so it leaves the transaction usable.
+    """
+    return _insert(connection, *_request_of_call(function, args, kwargs))
+
+
+async def submit_async(
+    connection: Any, function: TaskFunction[P, Any, Any], /, *args: P.args, **kwargs: P.kwargs
+) -> str:
+    """:func:`submit` for an AsyncConnection of psycopg, or an AsyncSession or AsyncConnection of SQLAlchemy."""
+    key, request = _request_of_call(function, args, kwargs)
+    await execute_async(connection, _INSERT, key=key, request=request, now=now_ms())
+    return key
+
+
+def submit_spec(connection: Any, spec: Spec) -> str:
+    """:func:`submit` for a spec, whose generated idempotency key is replaced."""
+    return _insert(connection, *_request_of(spec, ""))
+
+
+def _insert(connection: Any, key: str, request: str) -> str:
+    execute(connection, _INSERT, key=key, request=request, now=now_ms())
+    return key
+
+
+def checked_key(key: object, field: str) -> str:
+    """Returns ``key``, or raises InvalidArgumentError if no row can have it."""
+    if not isinstance(key, str) or _CONTROL_CHARACTER.search(key) or not 0 < len(key.encode()) <= KEY_BYTES_MAX:
+        raise InvalidArgumentError(
+            f"must be a string of 1 to {KEY_BYTES_MAX} bytes without control characters, got {key!r:.200}", field=field
+        )
+    return key
+
+
+def _request_of_call(function: object, args: Any, kwargs: Any) -> tuple[str, str]:
+    if not isinstance(function, TaskFunction):
+        raise InvalidArgumentError(
+            f"must be a function with @task or @workflow, got {function!r:.200}",
+            field="function",
+            next_step="pass the function itself, followed by its arguments",
+        )
+    if function._client is not None:
+        raise InvalidArgumentError(
+            "does not apply to the outbox, because the relay decides which node gets the task",
+            field="client",
+            next_step="pass the client to the relay instead",
+        )
+    with time_limit(or_default(function.submit_timeout)):  # for the upload of File arguments
+        return _request_of(function.spec_of(args, kwargs), function.options.get("idempotency_key", ""))
+
+
+def _request_of(spec: Spec, chosen_key: str) -> tuple[str, str]:
+    # A node that needs room first purges tasks whose keys look generated. The prefix makes this one count as chosen.
+    key = checked_key(chosen_key or f"outbox-{secrets.token_hex(16)}", "idempotency_key")
+    labels = spec.get("labels", {})
+    if KEY_LABEL in labels or len(labels) > _LABELS_MAX:
+        raise InvalidArgumentError(
+            f"can have at most {_LABELS_MAX} entries, and none named {KEY_LABEL}, which the outbox adds", field="labels"
+        )
+    spec.update(idempotency_key=key, labels={**labels, KEY_LABEL: key})
+    _make_start_absolute(spec)
+    request = Creation(spec).spec
+    if len(request) > REQUEST_BYTES_MAX:
+        raise InvalidArgumentError(
+            f"makes a request of {len(request)} bytes, and the outbox takes at most {REQUEST_BYTES_MAX}",
+            field="payload",
+            next_step="store the data elsewhere, and pass its id",
+        )
+    return key, request.decode()
+
+
+def _make_start_absolute(spec: Spec) -> None:
+    """A relative delay would grow by the time that the row waits for a relay."""
+    delay_ms = spec.pop("delay_ms", 0)
+    if not 0 <= delay_ms <= _DELAY_MS_MAX:
+        raise InvalidArgumentError("must be between 0 seconds and 3,650 days", field="delay")
+    if delay_ms:
+        start = datetime.now(timezone.utc) + timedelta(milliseconds=delay_ms)
+        if "not_before_at" not in spec or _parse_time(spec["not_before_at"]) < start:
+            spec["not_before_at"] = start.isoformat(timespec="milliseconds")
+
+
+def _parse_time(text: str) -> datetime:
+    """Like the node, this takes a time without a zone for UTC."""
+    try:
+        time = datetime.fromisoformat(text.replace("Z", "+00:00"))
+    except ValueError:
+        raise InvalidArgumentError(
+            f"must be a time such as 2030-01-31T09:00:00Z, got {text!r}", field="start_at", next_step="pass a datetime"
+        ) from None
+    return time if time.tzinfo else time.replace(tzinfo=timezone.utc)
