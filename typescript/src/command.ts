@@ -6,6 +6,7 @@ import { inspect, parseArgs } from "node:util";
 import type { Duration } from "./base/duration.js";
 import { HiveError, invalid } from "./base/errors.js";
 import type { TaskRef } from "./base/target.js";
+import { runOutboxCommand } from "./outbox/commands.js";
 import type { Rehearsal, RehearseOptions } from "./worker/rehearse.js";
 import { INTERCEPT, type Intercepting, Worker } from "./worker/worker.js";
 
@@ -24,6 +25,10 @@ For TypeScript, set NODE_OPTIONS="--import tsx".
   -o, --output FORM  text (the default) or json
 
 Exit status: 0 if all runs fit the code, 1 if one would warn or meet a bug, 2 if not all could be checked.
+
+Other commands, with their own --help:
+  relay              Create the tasks of a PostgreSQL outbox
+  outbox             Create, inspect or repair the outbox table
 `;
 
 type Rehearser = Pick<Worker, "rehearse">;
@@ -39,7 +44,8 @@ async function load(path: string): Promise<Rehearser[]> {
     };
     import(pathToFileURL(resolve(path)).href).then(onLoaded, onError);
   });
-  const values = new Set(Object.values(exported).flat());
+  // The default export of a CommonJS module holds all its exports.
+  const values = new Set([exported, Object((exported as { default?: unknown }).default)].flatMap(Object.values).flat());
   const workers = [...values].filter((value) => typeof value?.rehearse === "function");
   if (started.size + workers.length > 0) return [...new Set([...started, ...workers])];
   const tasks: TaskRef[] = [...values].filter((value) => typeof value?.handler === "function" && value.config);
@@ -88,6 +94,8 @@ async function rehearseAll(workers: Rehearser[], options: RehearseOptions): Prom
 
 /** Returns the output and the exit status. */
 async function main(): Promise<[string, number]> {
+  const [first, ...args] = process.argv.slice(2);
+  if (first === "relay" || first === "outbox") return runOutboxCommand(first, args);
   const { values, positionals } = parseArgs({
     options: {
       version: { type: "string" },
@@ -101,7 +109,8 @@ async function main(): Promise<[string, number]> {
   if (values.help) return [HELP, 0];
   const [command, path, ...more] = positionals;
   if (command !== "rehearse" || !path || more.length > 0) {
-    throw new HiveError("invalid_argument", "expected: rehearse MODULE", { nextStep: "see --help" });
+    const nextStep = "see --help, which also lists the other commands";
+    throw new HiveError("invalid_argument", "expected: rehearse MODULE", { nextStep });
   }
   if (values.output !== "text" && values.output !== "json") throw invalid("--output", "must be text or json");
   process.argv.length = 2; // the module may read its own arguments

@@ -1,3 +1,9 @@
+import { setDirectCaller } from "./authoring/direct.js";
+import { callDirectly } from "./worker/direct/call.js";
+
+setDirectCaller(callDirectly);
+
+export type { DirectOptions } from "./authoring/direct.js";
 export type { CacheOptions } from "./client/cache.js";
 export type { PlanFile, PlanFilter, PlanOptions, ScheduleAction, TaskFilter } from "./client/client.js";
 export { Client, getClient, setClient } from "./client/client.js";
@@ -36,3 +42,6 @@ export type { Context, Share } from "./authoring/context.js";
 export { TaskError, type TaskErrorOptions } from "./reports/failures.js";
 export type { OnFailure } from "./worker/failure_log.js";
 export { Worker, type WorkerOptions } from "./worker/worker.js";
+export type { OutboxDatabase } from "./outbox/database.js";
+/** Submits tasks in the application's own PostgreSQL transaction. */
+export * as outbox from "./outbox/index.js";

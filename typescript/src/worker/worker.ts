@@ -10,13 +10,14 @@ import { amountTexts, refuseUnknown } from "../base/options.js";
 import { isWorkflow, type TaskRef } from "../base/target.js";
 import { JOURNAL_LEVEL } from "../durable/link.js";
 import type * as Api from "../generated/api.js";
+import type { OutboxDatabase } from "../outbox/database.js";
+import { Relay, SIGNALS } from "../outbox/relay.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import type { OnFailure } from "./failure_log.js";
 import { type Rehearsal, type RehearseOptions, rehearse } from "./rehearse.js";
 import type { Around } from "./services.js";
 import { RUNNING_MAX } from "./session_protocol.js";
 
-const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 /** The inode that Linux gives the machine's own PID namespace. */
 const FIRST_PID_NAMESPACE = 0xeffffffc;
 const VERSION_BYTES_MAX = 64;
@@ -62,6 +63,10 @@ export interface WorkerOptions {
   around?: Around;
   /** Runs once when a task has failed for good, for example to tell an error tracker. */
   onFailure?: OnFailure;
+  /** Relays the outbox of this database while the worker runs: a `postgresql://` URL, or a `pg.Pool`. */
+  outbox?: OutboxDatabase;
+  /** The relay's token, with the role `submitter`. Default: `HIVE_SUBMITTER_TOKEN`, or else the client's credentials. */
+  submitterToken?: string;
   /** For tests: replays durable functions after every entry, which exposes effects outside steps. */
   replayAlways?: boolean;
 }
@@ -120,15 +125,19 @@ export class Worker implements AsyncDisposable {
   readonly name: string;
   readonly #client: Client | undefined;
   readonly #options: Omit<EngineOptions, "connection">;
+  readonly #relay: Relay | undefined;
   #engine: Engine | undefined;
+  /** Settles like the engine's `done`, once the relay has stopped too. */
+  #done: Promise<void> | undefined;
 
   constructor(options: WorkerOptions) {
     const { tasks, slots = 1, name, client, queues = [], capabilities = [], labels, resources, ...more } = options;
     const { drainTimeout, idleExit, lifetime, grace, prefetchMax = 1000, ...hooks } = more;
-    const { around, onFailure, replayAlways, version, ...unknown } = hooks;
+    const { around, onFailure, replayAlways, version, outbox, submitterToken, ...unknown } = hooks;
     refuseUnknown(unknown);
     if (onFailure && typeof onFailure !== "function") throw invalid("onFailure", "must be a function");
     const functions = byType(tasks);
+    this.#relay = outbox === undefined ? undefined : new Relay(outbox, { client, submitterToken });
     this.name = name ?? defaultName();
     this.#client = client;
     this.#options = {
@@ -171,7 +180,7 @@ export class Worker implements AsyncDisposable {
     const onSignal = () => engine.endWithin(signals++ === 0 ? this.#options.drainTimeoutMs : 0);
     for (const signal of SIGNALS) process.on(signal, onSignal);
     try {
-      await engine.done;
+      await this.#done;
     } finally {
       for (const signal of SIGNALS) process.off(signal, onSignal);
     }
@@ -182,7 +191,7 @@ export class Worker implements AsyncDisposable {
     const intercept = (globalThis as Intercepting)[INTERCEPT];
     if (intercept) return intercept(this);
     const engine = this.#launch();
-    await Promise.race([engine.registered, engine.done]);
+    await Promise.race([engine.registered, this.#done]);
     engine.done.catch((error: Error) => engine.connection.logger.warn(`the worker has failed: ${error.message}`));
     return this;
   }
@@ -198,7 +207,7 @@ export class Worker implements AsyncDisposable {
 
   /** Resolves when the started worker has ended, for example after `idleExit`. Rejects if it could not go on. */
   async wait(): Promise<void> {
-    await this.#engine?.done;
+    await this.#done;
   }
 
   /** Takes no new tasks, and gives the running ones `drainTimeout` to finish. Resolves when the worker has ended. */
@@ -222,6 +231,8 @@ export class Worker implements AsyncDisposable {
     const { settings, logger } = Client.connectionOf(this.#client ?? getClient());
     const connection = new Connection(settings, logger, nodeSender(settings.tls));
     this.#engine = new Engine({ ...this.#options, connection });
+    const relay = this.#relay?.start();
+    this.#done = this.#engine.done.finally(() => relay?.stop());
     return this.#engine;
   }
 }

@@ -1,0 +1,107 @@
+// An application's side of the outbox: writing a task as a row, and finding that task later.
+import { randomBytes } from "node:crypto";
+import { HiveError, invalid } from "../base/errors.js";
+import { stringify } from "../base/json.js";
+import { refuseUnknown, type TaskOptions, taskSpec } from "../base/options.js";
+import { refOf, type Target, type TaskRef } from "../base/target.js";
+import { roundTrip, validate } from "../base/values.js";
+import { type Client, getClient } from "../client/client.js";
+import type { Handle } from "../client/handle.js";
+import type * as Api from "../generated/api.js";
+import { isPool, type Queryable, rowsOf } from "./database.js";
+import { checkKey, REQUEST_BYTES_MAX } from "./table.js";
+
+const KEY_LABEL = "hive.outbox";
+const LABELS_MAX = 32;
+const DELAY_DAYS_MAX = 3650;
+const DAY_MS = 86_400_000;
+const INSERT = `WITH added AS (
+  INSERT INTO hive_outbox (task_key, request, created_ms, due_ms, refusals, error) VALUES ($1, $2, $3, 0, 0, '')
+) SELECT pg_notify('hive_outbox', '') WHERE current_setting('hive.outbox_notify', true) IS DISTINCT FROM 'off'`;
+
+/** The node has refused a row for good, so it has no task. */
+export class SetAsideError extends HiveError {
+  override name = "SetAsideError";
+
+  constructor(
+    readonly key: string,
+    readonly reason: string,
+  ) {
+    const nextStep = "fix the cause and call outbox.retry(), or call outbox.discard()";
+    super("failed_precondition", `the outbox row ${key} is set aside: ${reason}`, { nextStep });
+  }
+}
+
+/** The start as an absolute time, so that the wait in the table does not add to a delay. */
+function startOf({ delay_ms, not_before_at }: Api.TaskSpec, nowMs: number): string | undefined {
+  if (!delay_ms) return not_before_at;
+  if (delay_ms > DELAY_DAYS_MAX * DAY_MS) throw invalid("delay", `must be at most ${DELAY_DAYS_MAX} days`);
+  return new Date(Math.max(nowMs + delay_ms, not_before_at ? Date.parse(not_before_at) : 0)).toISOString();
+}
+
+function requestOf(spec: Api.TaskSpec, key: string, nowMs: number): string {
+  const labels = { ...spec.labels, [KEY_LABEL]: key };
+  if (Object.keys(labels).length > LABELS_MAX) {
+    throw invalid("labels", `must be at most ${LABELS_MAX - 1}, because the outbox adds one`);
+  }
+  const start = { delay_ms: undefined, not_before_at: startOf(spec, nowMs) };
+  const request = stringify({ ...spec, ...start, idempotency_key: key, labels }, "options");
+  if (Buffer.byteLength(request) <= REQUEST_BYTES_MAX) return request;
+  throw invalid("payload", "is larger than the outbox's limit of 16 MiB", "store the data elsewhere, and pass its id");
+}
+
+/**
+ * Writes a task into the connection's transaction, and returns its key for {@link find}. Needs no node: a relay creates
+ * the task after the commit. Await the call before you end the transaction.
+ */
+export async function submit<Input = unknown>(
+  connection: Queryable,
+  target: Target<Input, unknown>,
+  input?: NoInfer<Input>,
+  options?: TaskOptions,
+): Promise<string> {
+  if (isPool(connection)) {
+    const nextStep = "pass the client from pool.connect() that has run BEGIN";
+    throw invalid("connection", "is a pool, which would commit the row outside your transaction", nextStep);
+  }
+  const { type, options: defaults, config } = refOf(target);
+  if (!type) throw invalid("task", "must not be empty");
+  const spec = taskSpec(type, input, { ...defaults, ...options });
+  // Without the prefix, the node would take the key for a client's temporary one, and purge it early.
+  const key = spec.idempotency_key || `outbox-${randomBytes(16).toString("hex")}`;
+  checkKey(key, "idempotencyKey");
+  const nowMs = Date.now();
+  const request = requestOf(spec, key, nowMs);
+  if (config.input) await validate(config.input, roundTrip(input, "payload"), "payload");
+  await rowsOf(connection, INSERT, [key, request, nowMs]);
+  return key;
+}
+
+/**
+ * Finds the task of a key, or returns `undefined` while its row waits for a relay. The task function gives the result
+ * its type. Throws {@link SetAsideError}, or `not_found` if the row was never committed or its task has been purged.
+ */
+export async function find<Result = unknown>(
+  connection: Queryable,
+  key: string,
+  task?: TaskRef<never, Result>,
+  { client = getClient(), ...unknown }: { client?: Client } = {},
+): Promise<Handle<Result> | undefined> {
+  refuseUnknown(unknown);
+  checkKey(key, "key");
+  if (task !== undefined && !task?.config) throw invalid("task", "must be a task function or undefined");
+  // A relay deletes a row only after its task exists, so in this order one of the two is seen.
+  const [row] = await rowsOf<{ waits: boolean; error: string }>(
+    connection,
+    "SELECT due_ms IS NOT NULL AS waits, error FROM hive_outbox WHERE task_key = $1 ORDER BY waits DESC, id LIMIT 1",
+    [key],
+  );
+  if (row?.waits) return undefined;
+  if (row) throw new SetAsideError(key, row.error);
+  for await (const { id, spec } of client.listTasks({ label: `${KEY_LABEL}=${key}`, newest_first: true, limit: 1 })) {
+    // A rerun has the labels of its original, but not its idempotency key.
+    if (spec.idempotency_key === key) return client.handle(id, task);
+  }
+  const causes = "its transaction has not committed, its task was purged, or another task had its unique key";
+  throw new HiveError("not_found", `no outbox row or task has the key ${key}: ${causes}`, { field: "key" });
+}
