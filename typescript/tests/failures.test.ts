@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { Client, type Context, TaskError, task } from "hive-orchestration";
+import { Client, type Context, TaskError, task, workflow } from "hive-orchestration";
 import { expect, test } from "vitest";
 import { reaches, sharedNode, work } from "./scene.js";
 
@@ -130,4 +130,19 @@ test("an around hook that swallows an error completes the task, with a warning",
   await work([hidden], { ...options, around: (_, next) => next().catch(() => "fine") });
   expect(await hidden.run()).toBe("fine");
   expect(warnings).toContainEqual(expect.stringMatching(/swallowed an error.*type=hidden.*RangeError: no/));
+});
+
+test("a logger with only warn gets the stack and the cause of a retried, a final and a parked failure", async () => {
+  const warnings: string[] = [];
+  const client = new Client({ url: server.url, token: "", logger: { warn: (line) => warnings.push(line) } });
+  function explode(): never {
+    throw new RangeError("outer", { cause: new Error("inner") });
+  }
+  const tasks = [task("stack", { maxAttempts: 2, backoff: 1 }, explode), workflow("parked_stack", explode)];
+  await work(tasks, { client });
+  for (const one of tasks) await one.submit();
+  for (const which of ["stack attempt=1", "stack attempt=2", "parked_stack attempt=1"]) {
+    const line = new RegExp(`type=${which}: RangeError: outer\n.*at explode .*failures.test.ts.*inner`, "s");
+    await expect.poll(() => warnings).toContainEqual(expect.stringMatching(line));
+  }
 });

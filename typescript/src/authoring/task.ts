@@ -5,6 +5,7 @@ import type { ArrayOptions, Items, TaskOptions } from "../base/options.js";
 import type { DurableOptions, TaskConfig, TaskRef, types } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import type { Context } from "./context.js";
+import { type DirectOptions, directCaller } from "./direct.js";
 
 /** The code of a task. It gets the payload, and returns the result. */
 export type Handler<Input, Output> = (input: Input, ctx: Context) => Output | PromiseLike<Output>;
@@ -17,6 +18,7 @@ function checkChoice(field: keyof DurableOptions, value: unknown, choices: reado
 }
 
 /** A kind of task, defined once for its callers and its workers. Create one with {@link task}. */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the constructor returns the function that the interface declares
 export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implements TaskRef<Input, Result> {
   readonly options: TaskOptions;
   readonly config: TaskRef["config"];
@@ -34,6 +36,11 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     checkChoice("keepLimits", keepLimits, [true, false]);
     this.config = { input, output, retryIf, onChange, onBug, structured, keepLimits };
     this.options = options;
+    const call = (value: Input, how?: DirectOptions): Promise<unknown> => directCaller(callable, value, how);
+    Object.defineProperty(call, "name", { value: type });
+    const callable: this = Object.assign(Object.setPrototypeOf(call, new.target.prototype), this);
+    // biome-ignore lint/correctness/noConstructorReturn: only a function can be called
+    return callable;
   }
 
   /** The same task with a handler. Callers then need not import the worker's code. */
@@ -61,6 +68,18 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
   handle(taskId: string): Handle<Result> {
     return getClient().handle(taskId, this);
   }
+}
+
+Object.setPrototypeOf(TaskFunction.prototype, Function.prototype);
+
+// biome-ignore lint/correctness/noUnusedVariables: the type parameters must be those of the class
+export interface TaskFunction<Input, Result, Parsed = Input, Output = Result> {
+  /**
+   * For unit tests: runs the handler here, once, without a node. Steps and children run in place, and waits are skipped.
+   * To create a task, use `submit` or `run`.
+   */
+  // biome-ignore lint/style/useShorthandFunctionType: only an interface merges with the class
+  (input: Input, options?: DirectOptions): Promise<Result>;
 }
 
 /**

@@ -42,6 +42,11 @@ export type Winner<List extends readonly unknown[]> = {
   };
 }[number];
 
+/** A task function can be called too, but stands for a child. */
+function isPlainFunction(value: unknown): value is () => unknown {
+  return typeof value === "function" && !("config" in value && "handler" in value);
+}
+
 /** Like one member of `Promise.allSettled`, but a restart passes through. */
 async function endOf(promise: unknown): Promise<PromiseSettledResult<unknown>> {
   try {
@@ -99,7 +104,7 @@ export class DurableCalls {
    * A replay knows a step only by its name and count, so in a loop the name should identify the item.
    */
   step<Value>(name: string, run: () => Value, how: DurableStepOptions = {}): Promise<Stored<Awaited<Value>>> {
-    if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
+    if (!isPlainFunction(run)) throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
     const [retry, { timeout, ...unknown }] = options.splitRetry(how);
     options.refuseUnknown(unknown);
     encodeJson(retry, "retry"); // throws here, and not when a try has failed
@@ -175,7 +180,7 @@ export class DurableCalls {
   ): Started<Result>;
   start(...args: Parameters<typeof childOf>): Started {
     const [call] = args;
-    if (typeof call === "function") return startBranch(this.#source.caller, call as () => unknown);
+    if (isPlainFunction(call)) return startBranch(this.#source.caller, call);
     if (call instanceof Promise) return startPromise(this.#source.activity, call);
     return new Started(call instanceof Pending ? call : this.#call(args));
   }
@@ -186,7 +191,7 @@ export class DurableCalls {
    * such steps and children. A cancel that arrives meanwhile reaches the next call outside a shield.
    */
   shield<Value>(run: () => Value): Value {
-    if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
+    if (!isPlainFunction(run)) throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
     const { caller } = this.#source;
     const scope = caller.scopeForNew("ctx.shield");
     const rethrow = (error: unknown): never => {
@@ -283,8 +288,9 @@ export class DurableCalls {
   }
 
   #call(given: Parameters<typeof childOf>): Promise<unknown> {
-    const { name, call, args, outcome } = childOf(...given);
+    const { name, call, args, outcome, task } = childOf(...given);
     const { link } = this.#source.caller.journal;
+    if (task?.handler) link.noteChild?.(task);
     if (call.plan && !(link.assignment.journal_level >= JOURNAL_LEVEL)) {
       let hadHash = false;
       call.plan = withoutSourceHashes(call.plan, () => {

@@ -5,7 +5,7 @@ import type * as Api from "../generated/api.js";
 import { isRecord } from "../base/json.js";
 import { ITEM_MARKER } from "../base/markers.js";
 import { type ArrayOptions, arraySpec, type Items, refuseUnknown, taskSpec } from "../base/options.js";
-import { refOf, type Target } from "../base/target.js";
+import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { validate } from "../base/values.js";
 import { callOutcome, type Entry } from "./entries.js";
 import type { RecordBody } from "./work.js";
@@ -35,6 +35,8 @@ export interface Child {
   call: NonNullable<RecordBody["call"]>;
   /** What its digest covers. */
   args: unknown;
+  /** Undefined for a plan. */
+  task?: TaskRef;
   outcome(entry: Entry): unknown;
 }
 
@@ -47,8 +49,9 @@ function taskChild(task: Api.TaskSpec, args: unknown, { detach, name }: ChildOpt
 
 function arrayChild({ task, items, ...unknown }: ChildArray<unknown>, { detach, name, ...given }: Options = {}): Child {
   refuseUnknown(unknown);
-  const { type, options } = refOf(task);
-  return taskChild(arraySpec(type, ITEM_MARKER, items, { ...options, ...given }), { items }, { detach, name });
+  const ref = refOf(task);
+  const spec = arraySpec(ref.type, ITEM_MARKER, items, { ...ref.options, ...given });
+  return { ...taskChild(spec, { items }, { detach, name }), task: ref };
 }
 
 function planChild(plan: ChildPlan, { detach, name, ...others }: ChildOptions = {}): Child {
@@ -73,8 +76,9 @@ export function childOf(target: unknown, second?: unknown, { detach, name, ...gi
   if (isRecord(target) && "items" in target) {
     return arrayChild(target as unknown as ChildArray<unknown>, second as Options);
   }
-  const { type, options, config } = refOf(target as Target<never, unknown>);
+  const task = refOf(target as Target<never, unknown>);
+  const { type, options, config } = task;
   const { output } = config;
   const outcome = output && ((entry: Entry) => validate(output, callOutcome(entry), "result"));
-  return taskChild(taskSpec(type, second, { ...options, ...given }), second, { detach, name }, outcome);
+  return { ...taskChild(taskSpec(type, second, { ...options, ...given }), second, { detach, name }, outcome), task };
 }

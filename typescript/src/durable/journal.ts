@@ -472,6 +472,7 @@ export class Journal {
       const bug = this.#finale ? undefined : this.#branchErrors.report();
       // A withheld result may still lead to a handler, and a cancel must get to its cleanup.
       if (bug && !this.#isWithholding && !this.ledger.cancels(0)) this.bug(bug);
+      else if (this.link.waitInPlace) this.link.waitInPlace(awaiting.keys);
       else this.#suspend(awaiting);
       return;
     }

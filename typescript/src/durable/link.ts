@@ -3,6 +3,7 @@ import type * as Api from "../generated/api.js";
 import type { Query } from "../http/connection.js";
 import type { Answer } from "../reports/advice.js";
 import type { Body, Reporter } from "../reports/reporter.js";
+import type { Key } from "./entries.js";
 import type { Activity } from "./scope.js";
 
 /** The journal protocol that this package implements. */
@@ -41,4 +42,8 @@ export interface Link {
   raise(error: unknown): void;
   /** Ends the attempt without the function, whose open promises then never settle. */
   abandon(): void;
+  /** In a direct call, this replaces a suspension. */
+  waitInPlace?(keys: readonly Key[]): void;
+  /** Gives a direct call the task function of a child, because a record names only its type. */
+  noteChild?(task: TaskRef): void;
 }

@@ -18,7 +18,7 @@ export interface TlsOptions {
 /** Where a client or worker reports trouble. */
 export interface Logger {
   warn(message: string): void;
-  /** Gets the last failure of a task, with what was thrown. Without this method, `warn` gets the message. */
+  /** Gets the last failure of a task, with what was thrown. Without this method, `warn` gets both as text. */
   error?(message: string, error: unknown): void;
 }
 

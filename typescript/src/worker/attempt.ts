@@ -243,13 +243,13 @@ export class Attempt implements Link {
     }
     if (this.#activity && !this.isDurable) this.services.functionTypes.notePlain(this.task.type);
     this.#activity?.end(Boolean(report.suspended));
-    if (!this.isRehearsal) report = await this.#settle(report);
+    if (!this.isRehearsal) report = await this.settle(report);
     if (this.#folder) await this.#folder.remove().catch((error) => this.services.connection.logger.warn(error.message));
     return report;
   }
 
   /** Adds the files and the journal's note to the last report. */
-  async #settle(outcome: Body): Promise<Body> {
+  protected async settle(outcome: Body): Promise<Body> {
     let report = outcome;
     if (report.completed?.files) report.completed.files = await withoutData(this.files, report.completed.files);
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
@@ -263,7 +263,7 @@ export class Attempt implements Link {
   /** Logs a failure, unless it was logged as the task's last one. */
   warnOfFailure(report: Body): void {
     if (this.#hasFailedForGood) return;
-    this.services.failures.warn(this.context, messageOf(report), Boolean(report.parked));
+    this.services.failures.warn(this.context, report);
   }
 
   /** The node has failed the task. The hook runs only now, so that it cannot change the outcome. Does not throw. */
@@ -274,7 +274,7 @@ export class Attempt implements Link {
 
   #logFinalFailure(report: Body): void {
     this.#hasFailedForGood = true;
-    this.services.failures.final(this.context, messageOf(report), this.#errorOf(report));
+    this.services.failures.final(this.context, report, this.#errorOf(report));
   }
 
   #errorOf(report: Body): unknown {

@@ -45,13 +45,18 @@ export interface Surroundings {
   around?: Around;
 }
 
-function servicesOf(task: TaskRef, { connection, around }: Surroundings): Services {
+function required(connection: Connection | undefined): Connection {
+  if (connection) return connection;
+  throw new HiveError("failed_precondition", "a replay has no node, so it cannot read files outside steps");
+}
+
+/** The services of an attempt without a worker. */
+export function servicesOf(task: TaskRef, connection: () => Connection, around?: Around): Services {
   const functionTypes = new FunctionTypes();
   functionTypes.noteJournal(task.type);
   return {
     get connection(): Connection {
-      if (connection) return connection;
-      throw new HiveError("failed_precondition", "a replay has no node, so it cannot read files outside steps");
+      return connection();
     },
     outbox: new Outbox(async () => undefined), // it never runs
     around,
@@ -64,7 +69,8 @@ function servicesOf(task: TaskRef, { connection, around }: Surroundings): Servic
   };
 }
 
-function assignmentOf(given: Given): Api.TaskAssignment {
+/** Fills in what a node would add to an assignment. */
+export function assignmentOf(given: Given): Api.TaskAssignment {
   const { step_key_prefix, is_structured } = given.journal;
   const journal = { ...given.journal, now_at: undefined }; // so that every retry is due
   const blank = { task_id: "", attempt: 1, inputs: [], inputs_omitted: 0, item_index: 0, item_count: 0 };
@@ -79,8 +85,9 @@ export class DryRun extends Attempt {
   #lastNumber: number;
 
   /** `given` needs the spec and the whole journal. */
-  constructor(task: TaskRef, given: Given, surroundings: Surroundings = {}) {
-    super("", assignmentOf(given), task, servicesOf(task, surroundings));
+  constructor(task: TaskRef, given: Given, { connection, around }: Surroundings = {}) {
+    const services = servicesOf(task, () => required(connection), around);
+    super("", assignmentOf(given), task, services);
     const { entries, last_number = 0 } = given.journal;
     this.#lastNumber = entries.reduce((last, { number }) => Math.max(last, number || 0), last_number);
   }

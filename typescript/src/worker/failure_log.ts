@@ -1,5 +1,6 @@
 import type { Context } from "../authoring/context.js";
 import type { Logger } from "../http/settings.js";
+import { failureOf } from "../reports/failures.js";
 import type { Body } from "../reports/reporter.js";
 
 /**
@@ -13,6 +14,10 @@ export function describe(ctx: Context): string {
   return `task=${ctx.taskId} type=${ctx.taskType} attempt=${ctx.attempt}`;
 }
 
+function withStack(message: string, error: { traceback?: string } | undefined): string {
+  return error?.traceback ? `${message}\n${error.traceback}` : message;
+}
+
 /** Tells a worker's logger and its `onFailure` hook of failed tasks. */
 export class FailureLog {
   /** How many hooks are running. */
@@ -24,13 +29,15 @@ export class FailureLog {
   ) {}
 
   /** An attempt has failed, and the task may be retried. */
-  warn(ctx: Context, message: string, isBug: boolean): void {
-    this.logger.warn(`${isBug ? "a workflow has met a bug" : "a task failed"} ${describe(ctx)}: ${message}`);
+  warn(ctx: Context, report: Body): void {
+    const what = report.parked ? "a workflow has met a bug" : "a task failed";
+    const { error } = report.failed ?? report.parked ?? {};
+    this.logger.warn(withStack(`${what} ${describe(ctx)}: ${messageOf(report)}`, error));
   }
 
   /** The task has failed for good. Does not throw. */
-  final(ctx: Context, message: string, error: unknown): void {
-    this.#error(`a task failed ${describe(ctx)}: ${message}`, error);
+  final(ctx: Context, report: Body, error: unknown): void {
+    this.#error(`a task failed ${describe(ctx)}: ${messageOf(report)}`, error);
   }
 
   /** Does not throw. */
@@ -48,7 +55,7 @@ export class FailureLog {
   #error(message: string, error: unknown): void {
     try {
       if (this.logger.error) this.logger.error(message, error);
-      else this.logger.warn(message);
+      else this.logger.warn(withStack(message, failureOf(error).error));
     } catch {
       // Printing a thrown value can throw, and the report of the failure must still be sent.
     }

@@ -1,0 +1,36 @@
+// The public side of calling a task function directly. worker/direct/ runs the call.
+import type { TaskRef } from "../base/target.js";
+import type { Approval } from "../durable/entries.js";
+
+/** What a direct call gets in place of a node. Children share only `approvals`, `tasks` and `onLog`. */
+export interface DirectOptions {
+  /** The values of the signals that have already arrived, by name. */
+  signals?: Record<string, readonly unknown[]>;
+  /** The answers to approvals, by name and in order. */
+  approvals?: Record<string, readonly (boolean | Partial<Omit<Approval, "timedOut">>)[]>;
+  /** Task functions that run in place of the children of the same type. */
+  tasks?: readonly TaskRef[];
+  /** `ctx.attempt`. Default: 1. */
+  attempt?: number;
+  /** `ctx.isLastAttempt`. Default: whether `attempt` has reached the task's `maxAttempts`. */
+  isLastAttempt?: boolean;
+  /** `ctx.inputs`. */
+  inputs?: Record<string, unknown>;
+  /** `ctx.item`. */
+  item?: unknown;
+  /** `ctx.itemIndex`. Default: 0. */
+  itemIndex?: number;
+  /** Gets the calls of `ctx.progress`. */
+  onProgress?: (fraction: number, message: string) => void;
+  /** Gets the task's log, which is dropped by default. */
+  onLog?: (text: string, stream: "stdout" | "stderr") => void;
+}
+
+type DirectCaller = (task: TaskRef, input: unknown, options?: DirectOptions) => Promise<unknown>;
+
+/** Runs a direct call. It belongs to a higher layer, so index.ts supplies it. */
+export let directCaller: DirectCaller;
+
+export function setDirectCaller(caller: DirectCaller): void {
+  directCaller = caller;
+}

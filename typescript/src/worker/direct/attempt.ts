@@ -1,0 +1,185 @@
+// An attempt whose journal is in memory. It waits in place, so the handler is never replayed.
+import type { DirectOptions } from "../../authoring/direct.js";
+import { HiveError } from "../../base/errors.js";
+import { isWorkflow, type TaskRef } from "../../base/target.js";
+import { roundTrip } from "../../base/values.js";
+import { Client, getClient } from "../../client/client.js";
+import type { Key } from "../../durable/entries.js";
+import type { Files } from "../../files/transfer.js";
+import type * as Api from "../../generated/api.js";
+import { consoleLogger } from "../../http/settings.js";
+import type { Answer } from "../../reports/advice.js";
+import { failureOf } from "../../reports/failures.js";
+import type { Body } from "../../reports/reporter.js";
+import { Attempt } from "../attempt.js";
+import { assignmentOf, servicesOf } from "../dry_run.js";
+import type { Clock } from "./clock.js";
+import { ATTEMPTS, type Child, type Host, MemoryJournal } from "./memory_journal.js";
+
+/** What the attempts of one direct call share. */
+export interface Family {
+  readonly clock: Clock;
+  readonly attempts: Set<DirectAttempt>;
+  startChild(name: string, spec: Api.TaskSpec | undefined, task: TaskRef | undefined): Child;
+  takeApproval(name: string): object | undefined;
+  /** Counts a timer, retry or restart, so that an endless function fails. */
+  countSkip(): void;
+  /** Ends the whole call with an error that no handler can catch. */
+  fail(error: unknown): void;
+}
+
+export interface Given extends DirectOptions {
+  spec: Api.TaskSpec;
+  itemCount?: number;
+}
+
+export class DirectAttempt extends Attempt implements Host {
+  readonly memory: MemoryJournal = new MemoryJournal(this);
+  /** The entries that the function has last waited for. */
+  awaited: readonly Key[] = [];
+  readonly #family: Family;
+  readonly #given: Given;
+  readonly #childTasks = new Map<string | undefined, TaskRef>();
+
+  constructor(family: Family, task: TaskRef, id: string, generation: number, given: Given) {
+    const { attempt = 1, item, itemIndex = 0, itemCount = item === undefined ? 0 : itemIndex + 1 } = given;
+    const page = { step_key_prefix: `${id}/${generation}`, is_structured: task.config.structured };
+    const assignment = assignmentOf({
+      task_id: id,
+      attempt,
+      spec: given.spec,
+      item,
+      item_index: itemIndex,
+      item_count: itemCount,
+      journal: page as Api.JournalPage,
+    });
+    const connection = () => Client.connectionOf(getClient());
+    super("", assignment, task, servicesOf(task, connection));
+    (assignment.journal as Api.JournalPage).entries = this.memory.closed;
+    this.#family = family;
+    this.#given = given;
+    this.reporter.log = (text, stream) => given.onLog?.(text, stream);
+    this.reporter.progress = (fraction, message) => given.onProgress?.(fraction, message);
+  }
+
+  /** Returns the last report, and what the handler has thrown. */
+  async run(): Promise<{ report: Body; thrown?: { error: unknown } }> {
+    this.#family.attempts.add(this);
+    this.#family.clock.noteBusy(this);
+    this.begin();
+    const report = await this.execute();
+    this.#leave();
+    return { report, thrown: this.thrown };
+  }
+
+  /** Aborts the handler's signal, and ends the attempt where it stands. */
+  halt(): void {
+    if (this.phase === "ended") return;
+    this.stop("canceled");
+    this.abandon();
+    this.#leave();
+  }
+
+  #leave(): void {
+    this.phase = "ended";
+    this.memory.stopChildren();
+    this.#family.attempts.delete(this);
+    this.#family.clock.noteEnded(this);
+  }
+
+  override get isLast(): boolean {
+    return this.#given.isLastAttempt ?? this.assignment.attempt >= this.maxAttempts;
+  }
+
+  override get isFunction(): boolean {
+    return this.isDurable || isWorkflow(this.task);
+  }
+
+  override get inputs(): Record<string, unknown> {
+    return this.#given.inputs ?? {};
+  }
+
+  override get files(): Files {
+    return getClient().files;
+  }
+
+  /** Stores no outputs. */
+  protected override async settle(report: Body): Promise<Body> {
+    return this.isDurable ? this.journal.close(report) : report;
+  }
+
+  // Link
+
+  override ask({ record }: Body, onAnswer: (answer: Answer) => void): void {
+    let answer: object = { status: {}, advice: { action: "stop_attempt" } };
+    try {
+      if (this.phase === "running") {
+        this.#family.clock.noteBusy(this);
+        answer = { journal: this.memory.answer(roundTrip(record, "record") as Api.JournalRecord) };
+      }
+    } catch (error) {
+      this.#family.fail(error);
+    }
+    queueMicrotask(() => onAnswer(answer as Answer));
+  }
+
+  /** No other attempt follows, so a workflow cleans up as after its last one. */
+  override endAfter(): "failure" {
+    return "failure";
+  }
+
+  override readJournal(): Promise<Api.JournalPage> {
+    return Promise.reject(new HiveError("unavailable", "a journal in memory announces its entries itself"));
+  }
+
+  override renewFiles(): undefined {
+    return undefined;
+  }
+
+  override warn(message: string): void {
+    consoleLogger.warn(`${this.task.type}: ${message}`);
+  }
+
+  override logBranchError(error: unknown): void {
+    this.warn(`an error in an unawaited branch was not handled: ${failureOf(error).message}`);
+  }
+
+  noteChild(task: TaskRef): void {
+    this.#childTasks.set(task.type, task);
+  }
+
+  waitInPlace(keys: readonly Key[]): void {
+    this.awaited = keys;
+    this.#family.clock.noteWaiting(this);
+  }
+
+  // Host
+
+  get maxAttempts(): number {
+    return this.spec.retry?.max_attempts || ATTEMPTS;
+  }
+
+  startTimer(wait: NonNullable<Api.JournalRecord["wait"]>, fire: () => void): void {
+    this.#family.clock.startTimer(this, wait, fire);
+    this.#family.countSkip();
+  }
+
+  startChild(name: string, spec: Api.TaskSpec | undefined): Child {
+    return this.#family.startChild(name, spec, this.#childTasks.get(spec?.type));
+  }
+
+  takeApproval(name: string): object | undefined {
+    return this.#family.takeApproval(name);
+  }
+
+  noteRetry(): void {
+    this.#family.countSkip();
+  }
+
+  wake(): void {
+    if (this.phase !== "running" || !this.isDurable) return;
+    this.#family.clock.noteBusy(this);
+    this.journal.ledger.lastNumber = this.memory.closed.length;
+    this.journal.heed();
+  }
+}

@@ -1,0 +1,135 @@
+// Calls a task function and its children in this process, without a node.
+import { Context } from "../../authoring/context.js";
+import type { DirectOptions } from "../../authoring/direct.js";
+import { HiveError, invalid } from "../../base/errors.js";
+import { isRecord } from "../../base/json.js";
+import { refuseUnknown, taskSpec } from "../../base/options.js";
+import type { TaskRef } from "../../base/target.js";
+import { decode, roundTrip, validate } from "../../base/values.js";
+import { tolerateJournalErrors } from "../../durable/rejections.js";
+import { currentScope } from "../../durable/scope.js";
+import type * as Api from "../../generated/api.js";
+import { startArray } from "./array.js";
+import type { DirectAttempt, Family } from "./attempt.js";
+import { Clock } from "./clock.js";
+import type { Child } from "./memory_journal.js";
+import { Run } from "./run.js";
+
+const SKIPS_MAX = 10_000;
+const CHILD_ADVICE = "use ctx.call(task, input) for a child, or task.handler(input, ctx) to share this task's journal";
+
+function refusal(message: string, nextStep?: string): HiveError {
+  return new HiveError("failed_precondition", message, { nextStep });
+}
+
+function checkOptions(options: DirectOptions): void {
+  if (options instanceof Context) throw invalid("options", "must not be a context", CHILD_ADVICE);
+  if (typeof options !== "object" || !options) throw invalid("options", "must be an object", "a task takes one input");
+  const { signals = {}, approvals = {}, tasks = [], attempt = 1, itemIndex = 0, ...others } = options;
+  const { inputs = {}, isLastAttempt = false, item: _, onProgress, onLog, ...unknown } = others;
+  refuseUnknown(unknown);
+  for (const [field, lists] of Object.entries({ signals, approvals })) {
+    if (isRecord(lists) && Object.values(lists).every(Array.isArray)) continue;
+    throw invalid(field, "must have a list for each name, as in { ready: [true] }");
+  }
+  for (const [name, answers] of Object.entries(approvals)) {
+    if (answers.every((answer) => typeof answer === "boolean" || isRecord(answer))) continue;
+    throw invalid(`approvals.${name}`, "must list booleans, or objects such as { approved: true }");
+  }
+  for (const [field, hook] of Object.entries({ onProgress, onLog })) {
+    if (hook !== undefined && typeof hook !== "function") throw invalid(field, "must be a function");
+  }
+  if (!Array.isArray(tasks) || tasks.some((task) => !task?.handler)) {
+    throw invalid("tasks", "must list task functions with handlers");
+  }
+  if (!Number.isInteger(attempt) || attempt < 1) throw invalid("attempt", "must be an integer from 1");
+  if (!Number.isInteger(itemIndex) || itemIndex < 0) throw invalid("itemIndex", "must be an integer from 0");
+  if (typeof isLastAttempt !== "boolean") throw invalid("isLastAttempt", "must be true or false");
+  if (!isRecord(inputs)) throw invalid("inputs", "must be an object with the results by step name");
+}
+
+class DirectCall implements Family {
+  readonly clock = new Clock(() => this.#giveUp(this.#stuckError()));
+  readonly attempts = new Set<DirectAttempt>();
+  readonly #options: DirectOptions;
+  readonly #approvals: Map<string, (boolean | object)[]>;
+  readonly #children: Promise<unknown>[] = [];
+  #failure: { error: unknown } | undefined;
+  #hasReturned = false;
+  #skips = 0;
+
+  constructor(options: DirectOptions) {
+    this.#options = options;
+    this.#approvals = new Map(Object.entries(options.approvals ?? {}).map(([name, answers]) => [name, [...answers]]));
+  }
+
+  async run(task: TaskRef, spec: Api.TaskSpec): Promise<unknown> {
+    const run = new Run(this, task, { ...this.#options, spec });
+    const { outcome, value, content_type, message = "" } = await run.ended;
+    this.#hasReturned = true;
+    for (const child of this.#children) await child; // the list grows while detached children run
+    if (this.#failure) throw this.#failure.error;
+    if (outcome !== "completed") throw run.thrown ? run.thrown.error : refusal(message);
+    return decode(value, content_type);
+  }
+
+  startChild(name: string, spec: Api.TaskSpec | undefined, named: TaskRef | undefined): Child {
+    if (!spec) throw refusal(`a direct call cannot run the plan ${name}`, "test it with a Server");
+    const { tasks, onLog } = this.#options;
+    const task = tasks?.find(({ type }) => type === spec.type) ?? named;
+    if (!task?.handler) throw refusal(`the child ${spec.type} has no handler`, "pass one in the option tasks");
+    const start = (item = {}) => new Run(this, task, { ...item, spec, onLog });
+    const child = spec.fan_out ? startArray(spec.fan_out, start) : start();
+    this.#children.push(child.ended);
+    return child;
+  }
+
+  takeApproval(name: string): object | undefined {
+    const answer = this.#approvals.get(name)?.shift();
+    return typeof answer === "boolean" ? { approved: answer } : answer;
+  }
+
+  countSkip(): void {
+    if (++this.#skips <= SKIPS_MAX) return;
+    const message = `a direct call allows at most ${SKIPS_MAX} timers, retries and restarts`;
+    this.#giveUp(refusal(message, "give the function a signal or an input that ends it"));
+  }
+
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.#haltAll();
+  }
+
+  /** Detached children may wait or loop for ever, so that is an error only before the function's end. */
+  #giveUp(error: HiveError): void {
+    if (this.#hasReturned) this.#haltAll();
+    else this.fail(error);
+  }
+
+  #haltAll(): void {
+    for (const attempt of this.attempts) attempt.halt();
+  }
+
+  #stuckError(): HiveError {
+    const waits = [...this.attempts].flatMap(({ task, awaited }) =>
+      awaited.map((key) => `${task.type} waits for the ${key.kind} ${key}`),
+    );
+    const message = `the direct call cannot go on: ${waits.slice(0, 10).join(", ")}`;
+    return refusal(message, "pass what is missing in the option signals or approvals");
+  }
+}
+
+/** Resolves with what `task.run(input)` would give, and rejects with the handler's own error. */
+export async function callDirectly(task: TaskRef, input: unknown, options: DirectOptions = {}): Promise<unknown> {
+  checkOptions(options);
+  if (!task.handler) throw refusal(`${task.type} has no handler`, "call the result of implement(), or use run()");
+  const scope = currentScope();
+  if (scope && !scope.step && scope.activity.isFollowed && scope.activity.owner.isFunction) {
+    throw refusal(`a durable function calls ${task.type} directly, which every replay would repeat`, CHILD_ADVICE);
+  }
+  const spec = roundTrip(taskSpec(task.type, input, task.options), "task") as Api.TaskSpec;
+  if (task.config.input) await validate(task.config.input, roundTrip(input, "payload"), "payload");
+  const release = tolerateJournalErrors();
+  const result = await new DirectCall(options).run(task, spec).finally(release);
+  return task.config.output ? validate(task.config.output, result, "result") : result;
+}

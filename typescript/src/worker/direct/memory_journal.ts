@@ -1,0 +1,126 @@
+// The node's side of a journal, in memory.
+import { type Entry, Key } from "../../durable/entries.js";
+import type * as Api from "../../generated/api.js";
+
+/** The node's default. */
+export const ATTEMPTS = 3;
+
+/** The fields that close an entry. */
+export type Outcome = Partial<Entry>;
+
+/** A running child task or array. */
+export interface Child {
+  readonly id: string;
+  /** Never rejects. */
+  readonly ended: Promise<Outcome>;
+  signal(name: string, value: unknown): void;
+  stop(): void;
+}
+
+/** What a journal needs of its direct call. */
+export interface Host {
+  readonly maxAttempts: number;
+  startTimer(wait: NonNullable<Api.JournalRecord["wait"]>, fire: () => void): void;
+  /** Throws if the child needs a node. */
+  startChild(name: string, spec: Api.TaskSpec | undefined): Child;
+  takeApproval(name: string): object | undefined;
+  noteRetry(): void;
+  /** An entry was closed by something other than the function's own record. */
+  wake(): void;
+}
+
+export class MemoryJournal {
+  /** In the order of their numbers. */
+  readonly closed: Entry[] = [];
+  readonly #entries = new Map<string, Entry>();
+  readonly #children = new Map<string, { child: Child; isDetached: boolean }>();
+  readonly #signalCounts = new Map<string, number>();
+
+  constructor(readonly host: Host) {}
+
+  addSignal(name: string, value: unknown): void {
+    const count = (this.#signalCounts.get(name) ?? 0) + 1;
+    this.#signalCounts.set(name, count);
+    this.#close(new Key("signal", name, count), { outcome: "completed", value });
+  }
+
+  /** The names and values of the signals that a restart carries over. */
+  untakenSignals(taken: readonly Api.JournalKey[]): [string, unknown][] {
+    const counts = new Map(taken.map(({ name, count }) => [name, count]));
+    return this.closed.flatMap((entry) => {
+      const { kind, name, count } = Key.of(entry);
+      return kind === "signal" && count > (counts.get(name) ?? 0) ? [[name, entry.value] as [string, unknown]] : [];
+    });
+  }
+
+  answer(record: Api.JournalRecord): Api.JournalAnswer {
+    const key = record.key && Key.of(record as Entry);
+    if (key && !this.#isClosed(key)) {
+      const { digest, position, is_marker, is_shielded } = record;
+      const open = { key: record.key, number: 0, tries: record.step?.try_number };
+      this.#entries.set(key.id, { ...open, digest, position, is_marker, is_shielded } as Entry);
+      const outcome = this.#apply(key, record);
+      if (outcome) this.#close(key, outcome);
+    }
+    const closed = record.is_quiet ? [] : this.closed.slice(record.known_number);
+    const numbers = { known_number: this.closed.length, last_number: this.closed.length };
+    return { entry: key && this.#entries.get(key.id), closed, ...numbers } as Api.JournalAnswer;
+  }
+
+  /** Stops the children that do not outlive the function. */
+  stopChildren(): void {
+    for (const { child, isDetached } of this.#children.values()) if (!isDetached) child.stop();
+  }
+
+  /** Returns undefined if the entry stays open. */
+  #apply(key: Key, { step, wait, call, send, withdraw }: Api.JournalRecord): Outcome | undefined {
+    const { host } = this;
+    if (withdraw) {
+      this.#children.get(key.id)?.child.stop();
+      return { outcome: "withdrawn" };
+    }
+    if (send) return this.#send(send);
+    if (step) {
+      const hasTriesLeft = (step.try_number ?? 1) < (step.retry?.max_attempts || host.maxAttempts);
+      if (!step.is_retryable || !hasTriesLeft) return step as Outcome;
+      host.noteRetry();
+    } else if (call) {
+      const child = host.startChild(key.name, call.task);
+      this.#children.set(key.id, { child, isDetached: Boolean(call.is_detached) });
+      void child.ended.then((outcome) => this.#closeAndWake(key, { ...outcome, child_task_id: child.id }));
+    } else if (wait && key.kind === "approval") {
+      const value = host.takeApproval(key.name);
+      if (value) return { outcome: "completed", value };
+      if (wait.duration_ms) host.startTimer(wait, () => this.#closeAndWake(key, { outcome: "timed_out" }));
+    } else if (wait) {
+      host.startTimer(wait, () => this.#closeAndWake(key, { outcome: "completed" }));
+    }
+    return undefined;
+  }
+
+  #send({ call, signal, value }: NonNullable<Api.JournalRecord["send"]>): Outcome {
+    const key = Key.of({ key: call } as Entry);
+    const child = this.#children.get(key.id)?.child;
+    if (!child) return { outcome: "failed", message: "the child was never started" };
+    if (!signal) return { outcome: "completed", value: child.id };
+    if (this.#isClosed(key)) return { outcome: "failed", message: "the child has ended" };
+    child.signal(signal, value);
+    return { outcome: "completed" };
+  }
+
+  #isClosed(key: Key): boolean {
+    return Boolean(this.#entries.get(key.id)?.number);
+  }
+
+  #close(key: Key, outcome: Outcome): void {
+    const entry = { ...this.#entries.get(key.id), ...outcome, key: key.toJSON(), number: this.closed.length + 1 };
+    this.#entries.set(key.id, entry as Entry);
+    this.closed.push(entry as Entry);
+  }
+
+  #closeAndWake(key: Key, outcome: Outcome): void {
+    if (this.#isClosed(key)) return;
+    this.#close(key, outcome);
+    this.host.wake();
+  }
+}

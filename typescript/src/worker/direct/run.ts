@@ -1,0 +1,71 @@
+// One task of a direct call, through all its restarts.
+import { randomUUID } from "node:crypto";
+import { invalid } from "../../base/errors.js";
+import type { TaskRef } from "../../base/target.js";
+import { roundTrip } from "../../base/values.js";
+import type * as Api from "../../generated/api.js";
+import type { Body } from "../../reports/reporter.js";
+import { DirectAttempt, type Family, type Given } from "./attempt.js";
+import type { Child, Outcome } from "./memory_journal.js";
+
+/** An id that no node knows. It is unique, because step keys begin with it. */
+export function newId(): string {
+  return `direct-${randomUUID()}`;
+}
+
+function outcomeOf({ completed, failed, parked }: Body): Outcome {
+  if (completed) {
+    return { outcome: "completed", value: roundTrip(completed.result, "result"), content_type: completed.content_type };
+  }
+  const failure = failed ?? parked;
+  if (!failure) return { outcome: "failed", child_state: "canceled", message: "the task was stopped" };
+  const { message, error } = failure;
+  return { outcome: "failed", child_state: "failed", child_reason: "handler_error", message, error };
+}
+
+export class Run implements Child {
+  readonly id = newId();
+  readonly ended: Promise<Outcome>;
+  /** What the handler has thrown. */
+  thrown: { error: unknown } | undefined;
+  #attempt: DirectAttempt | undefined;
+
+  constructor(family: Family, task: TaskRef, given: Given) {
+    if (given.spec.input_files?.length) {
+      throw invalid("files", `a direct call cannot fetch the input files of ${task.type}`, "test it with a Server");
+    }
+    const signals = Object.entries(given.signals ?? {}).flatMap(([name, values]) =>
+      values.map((value): [string, unknown] => [name, roundTrip(value, `signals.${name}`)]),
+    );
+    this.ended = this.#run(family, task, given, signals);
+  }
+
+  signal(name: string, value: unknown): void {
+    this.#attempt?.memory.addSignal(name, value);
+    this.#attempt?.wake();
+  }
+
+  stop(): void {
+    this.#attempt?.halt();
+  }
+
+  async #run(family: Family, task: TaskRef, given: Given, firstSignals: [string, unknown][]): Promise<Outcome> {
+    let signals = firstSignals;
+    let spec: Api.TaskSpec = { ...given.spec, outputs: undefined };
+    for (let generation = 0; ; generation++) {
+      const attempt = new DirectAttempt(family, task, this.id, generation, { ...given, spec });
+      this.#attempt = attempt;
+      for (const [name, value] of signals) attempt.memory.addSignal(name, value);
+      const running = attempt.run();
+      if (generation > 0) family.countSkip();
+      const { report, thrown } = await running;
+      const { restarted, parked } = report;
+      this.thrown = thrown;
+      // On a node, the parent of a parked child waits for a fix, and never gets an error that it could catch.
+      if (parked) family.fail(thrown ? thrown.error : new Error(parked.message));
+      if (!restarted || attempt.stopReason) return outcomeOf(report);
+      signals = attempt.memory.untakenSignals(report.journal?.taken_signals ?? []);
+      spec = { ...spec, payload: roundTrip(restarted.payload, "payload"), content_type: restarted.content_type };
+    }
+  }
+}

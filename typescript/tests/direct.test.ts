@@ -1,0 +1,150 @@
+import { existsSync } from "node:fs";
+import { type Context, type DirectOptions, StepFailed, type TaskFailedError, task, workflow } from "hive-orchestration";
+import { describe, expect, test, vi } from "vitest";
+import { z } from "zod";
+import { ownNode, work } from "./scene.js";
+
+const double = task("double", (value: number) => value * 2);
+const odd = task("odd", { maxAttempts: 1 }, (value: number) => {
+  if (value % 2 === 0) throw new RangeError("even");
+});
+const nap = workflow("nap", (hours: number, ctx) => ctx.sleep("nap", hours * 3_600_000));
+const echo = workflow("echo", (_, ctx) => ctx.signal("word"));
+
+test("a direct call converts and checks values as run() does", async () => {
+  const length = task("length", { input: z.string().transform((text) => text.length) }, (size) => new Date(size));
+  const result: string = await length("abc");
+  expect(result).toBe("1970-01-01T00:00:00.003Z");
+  // @ts-expect-error: the input must be a string
+  await expect(length(1)).rejects.toMatchObject({ code: "invalid_argument", field: "payload" });
+  await expect(task("map", () => new Map())()).rejects.toThrow("JSON cannot hold a Map");
+  const same = task("same", (value: unknown) => value);
+  for (const value of [undefined, null, 0, 2n ** 60n, Buffer.from([255]), { $file: "a".repeat(64), bytes: 1 }]) {
+    expect(await same(value)).toEqual(value);
+  }
+  expect(await double.call(undefined, 2)).toBe(4);
+});
+
+test("the options fill the context, and the folder is removed", async () => {
+  const [onProgress, onLog] = [vi.fn(), vi.fn()];
+  const look = task("look", (_, ctx) => {
+    ctx.progress(0.5, "half");
+    ctx.log("hello");
+    return { folder: ctx.folder, seen: [ctx.attempt, ctx.isLastAttempt, ctx.item, ctx.itemIndex, ctx.inputs] };
+  });
+  const options = { attempt: 3, item: "b", itemIndex: 1, inputs: { a: 1 }, onProgress, onLog };
+  const { folder, seen } = await look(undefined, options);
+  expect(seen).toEqual([3, true, "b", 1, { a: 1 }]);
+  expect([onProgress.mock.calls, onLog.mock.calls]).toEqual([[[0.5, "half"]], [["hello", "stdout"]]]);
+  expect(existsSync(folder)).toBe(false);
+});
+
+describe.each([
+  ["task", task],
+  ["workflow", workflow],
+])("a %s", (_, define) => {
+  const call = (handler: (ctx: Context) => unknown, options?: DirectOptions) =>
+    define("subject", (_, ctx) => handler(ctx))(undefined, options);
+
+  test("throws its own error after one attempt", async () => {
+    const error = new RangeError("no");
+    const handler = vi.fn((ctx: Context) => ctx.sleep("first", "1d").then(() => Promise.reject(error)));
+    await expect(call(handler)).rejects.toBe(error);
+    expect(handler).toHaveBeenCalledOnce();
+  });
+
+  test("takes the given signals and answers, and then times out", async () => {
+    const handler = async (ctx: Context) => [
+      await ctx.signal("word", { timeout: "1d" }),
+      (await ctx.signal("word", { timeout: "1d" })) ?? "none",
+      (await ctx.approval("go")).approved,
+      (await ctx.approval("go")).by,
+      (await ctx.approval("go", { timeout: "1d" })).timedOut,
+    ];
+    const options = { signals: { word: ["a"] }, approvals: { go: [false, { by: "Ada" }] } };
+    expect(await call(handler, options)).toEqual(["a", "none", false, "Ada", true]);
+  });
+
+  test("carries untaken signals over a restart", async () => {
+    const sum = define("sum", async (total: number, ctx) => {
+      const next = await ctx.signal<number>("add");
+      return next ? ctx.restart(total + next) : total;
+    });
+    expect(await sum(1, { signals: { add: [2, 3, 0] } })).toBe(6);
+  });
+
+  test("says why it cannot go on, even if it catches everything", async () => {
+    await expect(call((ctx) => ctx.call(echo).catch(String))).rejects.toThrow("echo waits for the signal word");
+    await expect(call((ctx) => ctx.approval("go"))).rejects.toThrow("subject waits for the approval go");
+    await expect(call((ctx) => ctx.call("remote").catch(String))).rejects.toThrow("remote has no handler");
+    await expect(call((ctx) => ctx.call({ definition: "etl" }))).rejects.toThrow("cannot run the plan etl");
+    await expect(call((ctx) => ctx.step("a", () => ctx.sleep("b", 1)))).rejects.toThrow("cannot use the journal");
+    const items = { first: 0, last: 1e9 };
+    await expect(call((ctx) => ctx.call({ task: double, items }))).rejects.toThrow("at most 10000 items");
+  });
+
+  test("runs replacements and detached children, and stops other children", async () => {
+    expect(await call((ctx) => ctx.call(double, 1), { tasks: [double.implement(() => 7)] })).toBe(7);
+    const ended: string[] = [];
+    const late = workflow("late", (name: string, ctx) => ctx.sleep("first", "1d").then(() => ended.push(name)));
+    await call(async (ctx) => {
+      ctx.start(late, "detached", { detach: true });
+      ctx.start(echo, undefined, { detach: true });
+      await ctx.first([ctx.call(late, "attached"), ctx.sleep("short", "1h")]);
+    });
+    expect(ended).toEqual(["detached"]);
+  });
+
+  test("gives the same result as on a node", async () => {
+    const failure = (error: TaskFailedError) => [error.name, error.reason];
+    let tries = 0;
+    const subject = define("subject", async (_, ctx) => {
+      const child = ctx.start(echo);
+      await child.signal("word", "hello");
+      const canceled = ctx.start(ctx.sleep("long", "9d"));
+      canceled.cancel();
+      return [
+        await child.result(),
+        await canceled.result().catch((error) => error.name),
+        await ctx.changed("new"),
+        await ctx.shield(() => ctx.step("flaky", () => (++tries % 3 ? Promise.reject(new Error("no")) : "third"))),
+        await ctx.step("broken", () => JSON.parse("{")).catch((error) => error instanceof StepFailed),
+        await ctx.all([ctx.call(double, 1), ctx.call(double, 2)]),
+        await ctx.call(odd, 2).catch(failure),
+        (await ctx.first([ctx.call(nap, 3), ctx.sleep("limit", "2h")])).index,
+        (await ctx.first([ctx.call(nap, 1), ctx.sleep("limit", "2h")])).index,
+        { ...(await ctx.call({ task: odd, items: { first: 1, last: 3 } }, { maxFailures: 1 })), task_id: "" },
+        (await ctx.call({ task: "odd", items: { axes: { a: [1, 2], b: [1, 2, 3] } } }, { maxParallel: 2 })).completed,
+        await ctx.call({ task: odd, items: [1, 2] }).catch(failure),
+      ];
+    });
+    const { client } = await ownNode({ skipTime: true });
+    await work([subject, double, odd, nap, echo], { client, slots: 1 });
+    expect(await subject()).toEqual(await (await client.submit(subject)).result());
+  });
+});
+
+test("an endless function fails", async () => {
+  const endless = task("endless", async (_, ctx) => {
+    for (;;) await ctx.sleep("tick", "1h");
+  });
+  await expect(endless()).rejects.toThrow("at most 10000 timers");
+});
+
+test("a workflow may call a task directly only inside a step", async () => {
+  await expect(workflow("outside", () => double(1))()).rejects.toThrow("use ctx.call");
+  expect(await workflow("inside", (_, ctx) => ctx.step("double", () => double(1)))()).toBe(2);
+  expect(await task("plain", () => double(1))()).toBe(2);
+});
+
+test.each([
+  [1, "options"],
+  [{ delay: "1s" }, "delay"],
+  [{ signals: { word: "a" } }, "signals"],
+  [{ approvals: { go: ["yes"] } }, "approvals.go"],
+  [{ tasks: [task("declared")] }, "tasks"],
+  [{ attempt: 0 }, "attempt"],
+  [{ onLog: true }, "onLog"],
+])("the options %j are refused", async (options, field) => {
+  await expect(double(1, options as DirectOptions)).rejects.toMatchObject({ code: "invalid_argument", field });
+});
