@@ -1,0 +1,29 @@
+const { readFileSync } = require("node:fs");
+const { setClient, task, Worker } = require("hive-orchestration");
+const { Server } = require("hive-orchestration/testing");
+const { answer, double } = require("./tasks.cjs");
+
+afterEach(() => jest.useRealTimers());
+
+test("direct calls work with fake timers", async () => {
+  jest.useFakeTimers();
+  expect(await double(2)).toBe(4);
+  jest.useFakeTimers({ doNotFake: ["setImmediate", "queueMicrotask"] });
+  expect(await answer(20)).toBe(42);
+});
+
+test("a worker handles bytes and errors from outside Jest's sandbox", async () => {
+  const read = task("read", { maxAttempts: 1 }, (path) => readFileSync(path));
+  const server = await Server.start();
+  const worker = new Worker({ tasks: [answer, double, read], grace: "1m" });
+  try {
+    setClient(server.client);
+    await worker.start();
+    expect(await answer.run(20)).toBe(42);
+    expect(await read.run(__filename)).toEqual(readFileSync(__filename));
+    await expect(read.run("missing")).rejects.toMatchObject({ errorType: "Error" });
+  } finally {
+    await worker.stop();
+    await server.close();
+  }
+});

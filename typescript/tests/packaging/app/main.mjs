@@ -1,0 +1,15 @@
+// Imports the package, while tasks.cjs requires it. With two copies, the client and the errors would not match.
+import { Client, setClient, TaskFailedError, Worker } from "hive-orchestration";
+import tasks from "./tasks.cjs";
+
+async function main() {
+  setClient(new Client({ url: process.env.HIVE_URL, token: "" }));
+  process.env.HIVE_URL = "invalid://"; // a second copy must not find the node by itself
+  const worker = await new Worker({ tasks: Object.values(tasks), grace: "1m" }).start();
+  const error = await tasks.refuse.run().catch((thrown) => thrown);
+  const failure = [error instanceof TaskFailedError, error.errorType, /attempt 1/.test(error.message)];
+  console.log([await tasks.answer.run(20), await tasks.answer(1), ...failure].join(" "));
+  await worker.drain();
+}
+
+main();
