@@ -12,6 +12,7 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, Callable, NamedTuple
 
+from ..base.framework import await_in_scope, call_in_scope
 from ..base.running_loop import running_loop
 from ..context import Context, TaskError
 from ..errors import InvalidArgumentError
@@ -146,7 +147,7 @@ class Step(Work):
     def _call(self) -> Any:
         in_step.set(self)
         value = self._step.function()
-        return asyncio.run(self._interruptible(value)) if inspect.isawaitable(value) else value
+        return asyncio.run(await_in_scope(self._interruptible(value))) if inspect.isawaitable(value) else value
 
     async def _interruptible(self, value: Awaitable[Any]) -> Any:
         self._task = asyncio.current_task()
@@ -322,7 +323,7 @@ class LoopStep(Step):
 
         def call() -> None:
             try:
-                result.set_result((self._step.function(), None))
+                result.set_result((call_in_scope(self._step.function), None))
             except BaseException as failure:  # a future cannot carry StopIteration
                 result.set_result((None, failure))
 

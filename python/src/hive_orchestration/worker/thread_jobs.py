@@ -5,6 +5,7 @@ from __future__ import annotations
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Callable, TypeVar
 
+from ..base.framework import call_in_scope
 from ..base.running_loop import separate_loop
 from ..context import Context, current
 
@@ -19,7 +20,7 @@ class ThreadJobs(ThreadPoolExecutor):
         self._owners: dict[Future[Any], Context | None] = {}
 
     def submit(self, function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> Future[_Result]:
-        job = super().submit(function, *args, **kwargs)
+        job = super().submit(call_in_scope, function, *args, **kwargs)
         self._owners[job] = current.get(None)
         job.add_done_callback(self._owners.pop)
         return job
