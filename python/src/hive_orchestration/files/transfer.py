@@ -44,6 +44,7 @@ _THREADS = 3
 _OLDER_NODE_PIECES_MAX = 1000
 _REQUEST_SECONDS = 30.0
 _PAUSE_SECONDS_MAX = 2.0
+_LIMITED_PAUSE_SECONDS_MAX = 0.25  # a longer pause would leave much of a short time limit unused
 _SLOW_SECONDS = 25.0  # a node gives up a response after 30 s, and a request after 60 s
 _CANCEL_POLL_SECONDS = 0.1
 _UPLOADS_MAX = 3
@@ -229,13 +230,17 @@ class Transfer:
 
     def _run(self, move: Callable[[_Piece], None], pieces: list[_Piece], done: int, total: int) -> None:
         """Moves a few pieces at a time, and starts no more after a failure."""
-        waiting = iter(pieces)
+        waiting, variables = iter(pieces), contextvars.copy_context()
+
+        def move_within_limit(piece: _Piece) -> None:
+            variables.copy().run(move, piece)
+
         with ThreadPoolExecutor(_THREADS, "hive-files") as threads:
             window: deque[tuple[Future[None], int]] = deque()
             while True:
                 self._raise_if_canceled()
                 window.extend(
-                    (threads.submit(contextvars.copy_context().run, move, one), one.size)
+                    (threads.submit(move_within_limit, one), one.size)
                     for one in itertools.islice(waiting, _THREADS - len(window))
                 )
                 if self._progress:
@@ -271,7 +276,7 @@ class Transfer:
                 return reply
             time.sleep(pause)
             self._raise_if_canceled()
-            pause = min(2 * pause, _PAUSE_SECONDS_MAX)
+            pause = min(2 * pause, _PAUSE_SECONDS_MAX if self._deadline is None else _LIMITED_PAUSE_SECONDS_MAX)
 
     def _try(self, url: str, request: Request) -> Reply:
         """Pieces that share a slow link can all run out of time, so after one such failure they take turns."""
