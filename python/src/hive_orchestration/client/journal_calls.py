@@ -8,7 +8,7 @@ from typing import Any
 
 from ..errors import DeadlineExceededError, FailedPreconditionError
 from ..messages.answers import Task
-from ..messages.durations import Duration
+from ..messages.durations import Duration, seconds_of
 from ..messages.entries import Key, SavedJournal, check_name, page_request, with_later_pages
 from ..messages.exchange import Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from ..messages.node_warnings import log_warnings
@@ -50,7 +50,7 @@ class JournalCalls(Calls):
             check_name(name)
         if timeout is not None:
             milliseconds(timeout, "timeout")
-        return self.run(_question_of(task_id, name or "", timeout))
+        return self.run(_question_of(task_id, name or "", seconds_of(timeout)))
 
     def signal_task(
         self, task_id: str | None, name: str, value: Any = None, *, unique_key: str = "", idempotency_key: str = ""
@@ -127,7 +127,7 @@ def _entry_of(fields: Mapping[str, Any]) -> Record:
     return Record({**_ENTRY_DEFAULTS, **fields}, kind=fields["key"]["kind"], name=str(Key.of(fields["key"])))
 
 
-def _question_of(task_id: str, name: str, timeout: Duration | None) -> Steps[Record]:
+def _question_of(task_id: str, name: str, timeout: float | None) -> Steps[Record]:
     deadline = Deadline(timeout)
     what = repr(name) if name else "an approval or a signal"
     while True:
