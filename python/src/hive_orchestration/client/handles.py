@@ -144,7 +144,9 @@ class Handle(Generic[T]):
 
     async def _current_async(self, timeout: Optional[Duration]) -> Task:
         with time_limit(or_default(checked_timeout(timeout, "timeout"))):
-            return self.ended or await self.client.here().run(_without_data(self.task_id))
+            if self.ended is not None:
+                return self.ended
+            return await self.client.here().run(_without_data(self.task_id))
 
     def _value(self, task: Task) -> T:
         if task.state == "completed":
