@@ -11,6 +11,7 @@ from typing import Any, Iterator
 
 import pytest
 from frozen_node import frozen
+from waiting_for import eventually
 
 from hive_orchestration import Client, InvalidArgumentError, PermissionDeniedError, Worker, set_client, task
 from hive_orchestration.testing import Server, find_program
@@ -27,6 +28,8 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ["init", "demo"],
         ["issue", "node", "n1", "--host", NODE_NAME],
         ["issue", "client,worker,operator", "me"],
+        ["issue", "worker", "works"],
+        ["issue", "admin", "boss"],
     ):
         subprocess.run([hivectl, "tls", *words, "--dir", str(made)], check=True, stdout=subprocess.DEVNULL)
     return made
@@ -65,6 +68,23 @@ def test_tasks_are_done_over_https(server: Server) -> None:
     with Worker(tasks=[greet]):
         assert greet.submit("me").result(timeout=30) == "hello me"
         assert asyncio.run(ask()) == "hello you"
+
+
+def test_the_submitter_token_counts_beside_a_workers_certificate(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def use_certificate(name: str) -> None:
+        monkeypatch.setenv("HIVE_CLIENT_TLS_CERTIFICATE", str(folder / f"{name}.crt"))
+        monkeypatch.setenv("HIVE_CLIENT_TLS_KEY", str(folder / f"{name}.key"))
+
+    @task(cron="0 3 29 2 *")
+    def leap() -> None: ...
+
+    use_certificate("boss")
+    with closing(Client()) as admin:
+        token = admin.create_token("submits", "submitter").secret
+        use_certificate("works")
+        with Worker(tasks=[leap], submitter_token=token):
+            assert eventually(admin.list_schedules, "the schedule is stored")[0].name == "leap"
+        admin.delete_schedule("leap")
 
 
 def test_connections_end_with_their_event_loop(server: Server) -> None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, Dict, Optional, Sequence, Tuple, Union
 
 from ..client import Client, chosen_client
+from ..client.submitter import submitter_client
 from ..errors import InvalidArgumentError
 from ..messages.exchange import milliseconds
 from ..resources.detection import detect_resources
@@ -19,7 +20,6 @@ _PROCESSES_MAX = 256
 _PREFETCH_MAX = 1000
 _VERSION_BYTES_MAX = 64
 _APP_LENGTH_MAX = 64
-_SUBMITTER_SECONDS = 10.0
 
 
 @dataclass(frozen=True)
@@ -63,7 +63,6 @@ class WorkerOptions:
                 raise InvalidArgumentError(f"must be a number from 0, got {value!r}", field=name)
         check_version(self.version)
         _check_app(self.app)
-        _check_token(self.submitter_token or "", "submitter_token")
         if not isinstance(self.schedules, bool):
             raise InvalidArgumentError(
                 "must be True or False", field="schedules", next_step="declare schedules with @task(cron=...)"
@@ -122,11 +121,7 @@ class WorkerOptions:
 
     def submitter(self) -> Client:
         """A new client for schedules and the outbox, with the submitter token or else the worker's credentials."""
-        settings = self.settings()
-        token = os.environ.get("HIVE_SUBMITTER_TOKEN", "") if self.submitter_token is None else self.submitter_token
-        _check_token(token, "HIVE_SUBMITTER_TOKEN")
-        chosen = token.strip() or settings.credentials.fixed_token
-        return Client(settings.urls, token=chosen, timeout=_SUBMITTER_SECONDS, is_blocking=True)
+        return submitter_client(self.settings(), self.submitter_token)
 
 
 def _check_app(app: str) -> None:
@@ -134,11 +129,6 @@ def _check_app(app: str) -> None:
         raise InvalidArgumentError(
             f"must be at most {_APP_LENGTH_MAX} letters, digits, '-' and '_', got {app!r:.200}", field="app"
         )
-
-
-def _check_token(token: str, name: str) -> None:
-    if not isinstance(token, str) or not token.isascii() or not token.strip().isprintable():
-        raise InvalidArgumentError("must be one line of ASCII", field=name)
 
 
 def check_version(version: str) -> None:
