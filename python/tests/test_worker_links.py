@@ -176,7 +176,7 @@ def test_after_a_silence_during_its_download_a_task_waits_for_an_answer(monkeypa
     script, is_silent, checks, answered = Script(), threading.Event(), itertools.count(), tmp_path / "answered"
 
     def answer(action, place, body):
-        if action != "GET":
+        if action != "GET" or place == "whoami":
             return script(action, place, body)
         is_silent.set()
         return 200, {"entries": [{"kind": "file", "path": ""}]}

@@ -8,6 +8,8 @@ from release_packages import TODAY
 from release_scene import LANGUAGES, Scene, check_finishes, leave_journals
 from waiting_for import SECONDS, eventually
 
+import hive_orchestration as hive
+
 
 @pytest.fixture(params=LANGUAGES)
 def scene(request, tmp_path):
@@ -55,3 +57,15 @@ def test_cached_functions_run_and_newer_options_are_refused(scene, tmp_path):
         finally:
             process.kill()
     assert "the cache ignores" in log.read_text()
+
+
+@pytest.mark.parametrize("scene", ["plain"], indirect=True)
+def test_a_declared_schedule_is_created_and_updated(scene):
+    def tick():
+        return "ticked"
+
+    client = scene.client
+    for every in (3600, 7200):
+        with hive.Worker(tasks=[hive.task(every=every)(tick)], url=scene.node.url):
+            eventually(lambda every=every: [one.every for one in client.list_schedules()] == [every], "it is stored")
+            assert client.get_task(client.trigger_schedule("tick")[0], wait=SECONDS).result == "ticked"

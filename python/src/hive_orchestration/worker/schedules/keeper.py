@@ -70,8 +70,7 @@ class ScheduleKeeper:
 
     def _run_round(self) -> bool:
         """Returns whether another round is needed."""
-        # A worker that declares nothing needs no submitter token, and must not cause a denial in the node's log.
-        if not self._declarations and "ListSchedules" not in self._client.ask(get("/whoami"), dict)["operations"]:
+        if not self._declarations and not self._may_list():
             return False
         self._reconciler.begin_round()
         for declaration in self._declarations:
@@ -79,6 +78,10 @@ class ScheduleKeeper:
                 return False
             self._reconciler.reconcile(declaration)
         return self._reconciler.report_removed(self._declarations) or bool(self._declarations)
+
+    def _may_list(self) -> bool:
+        """A worker that declares nothing needs no submitter token, and must not cause a denial on the node."""
+        return self._client.ask(get("/whoami"), lambda answer: "ListSchedules" in answer["operations"])
 
     def _log_failure(self, failure: Exception) -> None:
         advice = "it keeps trying"
