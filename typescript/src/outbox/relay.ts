@@ -79,6 +79,9 @@ export class Relay implements AsyncDisposable {
 
   #newRun(): RelayRun {
     const { settings, logger } = Client.connectionOf(this.#client ?? getClient());
-    return new RelayRun(this.#database, this.#token ? { ...settings, token: this.#token } : settings, logger);
+    if (!this.#token) return new RelayRun(this.#database, settings, logger);
+    // A node ignores the token of a caller that shows a certificate.
+    const tls = settings.tls && { ...settings.tls, certificate: undefined, key: undefined };
+    return new RelayRun(this.#database, { ...settings, tls, token: this.#token }, logger);
   }
 }

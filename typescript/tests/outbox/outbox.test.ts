@@ -2,12 +2,12 @@ import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type Api, Client, type Handle, outbox, type TaskOptions, task, Worker } from "hive-orchestration";
 import pg from "pg";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import { collect, gate, sharedNode, temporaryFolder, work } from "../scene.js";
+import { collect, gate, ownNode, sharedNode, temporaryFolder, work } from "../scene.js";
 import { REPOSITORY } from "./postgres.js";
 import { COMMAND, kill, run, sharedDatabase, spawnNode, startRelay } from "./scene.js";
 import { openWire } from "./wire.js";
@@ -28,8 +28,8 @@ async function found(key: string): Promise<Handle> {
   return (await outbox.find(pool, key)) as Handle;
 }
 
-async function newToken(name: string, role: string): Promise<string> {
-  return (await client.request<Api.CreateTokenResponse>("POST", "/tokens", { body: { name, role } })).secret as string;
+async function newToken(name: string, role: string, admin = client): Promise<string> {
+  return (await admin.request<Api.CreateTokenResponse>("POST", "/tokens", { body: { name, role } })).secret as string;
 }
 
 /** A client of something that gives this answer to every request. */
@@ -212,6 +212,23 @@ describe("a relay", () => {
     await work([double], { client: asWorker, outbox: url });
     expect(JSON.stringify(await (await found(key)).get())).toContain('"created_by":"token relay"');
     expect(warnings.join()).not.toContain("token relay");
+  });
+
+  test("uses its token instead of its worker's certificate", async () => {
+    const folder = temporaryFolder();
+    const hivectl = join(dirname(process.env.HIVED ?? ""), "hivectl");
+    for (const words of ["init tests", "issue node node", "issue admin admin", "issue worker worker"]) {
+      expect(await run(hivectl, ["tls", ...words.split(" "), "--dir", folder])).toMatchObject({ status: 0 });
+    }
+    const authority = join(folder, "authority.crt");
+    const filesOf = (name: string) => ({ certificate: join(folder, `${name}.crt`), key: join(folder, `${name}.key`) });
+    const { certificate, key } = filesOf("node");
+    const env = { HIVE_TLS_AUTHORITY: authority, HIVE_TLS_CERTIFICATE: certificate, HIVE_TLS_KEY: key };
+    const node = await ownNode({ env });
+    const clientOf = (name: string) => new Client({ url: node.url, token: "", tls: { authority, ...filesOf(name) } });
+    const submitterToken = await newToken("relay", "submitter", clientOf("admin"));
+    await commit(1);
+    expect(await new outbox.Relay(pool, { client: clientOf("worker"), submitterToken }).drain()).toBe(1);
   });
 
   test("waits for a missing table, which several processes can create at once", async () => {
