@@ -18,8 +18,10 @@ import { TasksPage } from "./pages/tasks";
 import { WorkersPage } from "./pages/workers";
 import { Notices } from "./parts/actions";
 import { nameInPath } from "./parts/address";
+import { clockTime, dateTime } from "./parts/clock";
 import { Page } from "./parts/page";
 import { duration } from "./parts/text";
+import { ZoneSwitch } from "./parts/zone_switch";
 import { SubmitPage } from "./runs/submit";
 import { SearchBox } from "./search/box";
 import { SearchPage } from "./search/page";
@@ -46,7 +48,7 @@ function Banner() {
   if (state === "silent") return <span class="link silent">updated {duration(Math.floor(wait / 1_000) * 1_000)} ago</span>;
   return (
     <span class="link offline" role="alert" title={why}>
-      offline since {new Date(since).toLocaleTimeString()}
+      offline since {clockTime(since)}
     </span>
   );
 }
@@ -64,12 +66,13 @@ function Navigation() {
       <button type="button" class="menu" aria-expanded={isOpen} aria-controls="views" onClick={() => setOpen(!isOpen)}>
         Menu
       </button>
-      <nav id="views" class={isOpen ? "open" : ""} aria-label="Views" onClick={() => setOpen(false)}>
+      <nav id="views" class={isOpen ? "open" : ""} aria-label="Views" onClick={(event) => event.target instanceof HTMLAnchorElement && setOpen(false)}>
         {views.map(([href, name]) => (
           <a key={href} href={`.${href}`} aria-current={isHere(href) ? "page" : undefined}>
             {name}
           </a>
         ))}
+        <ZoneSwitch />
       </nav>
       <SearchBox />
       <div class="about">
@@ -111,7 +114,7 @@ export function App() {
       <Navigation />
       {link.value.state === "offline" && (
         <p class="stale" role="alert">
-          This data is stale: it was last updated at {new Date(link.value.since).toLocaleTimeString()} ({link.value.why}). Reconnecting…
+          This data is stale: it was last updated at {dateTime(link.value.since)} ({link.value.why}). Reconnecting…
         </p>
       )}
       {status.value?.is_storage_full && (

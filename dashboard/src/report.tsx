@@ -4,10 +4,12 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Plan, StepColumns } from "./api/types";
 import { BlockLines } from "./logs/lines";
 import { LogText } from "./logs/log_text";
+import { dateTime } from "./parts/clock";
 import { isolateText } from "./parts/direction";
 import { Facts, Tabs } from "./parts/page";
 import { State, StepCounts } from "./parts/state";
 import { count, duration, words } from "./parts/text";
+import { ZoneSwitch } from "./parts/zone_switch";
 import { GraphView } from "./plan/graph_view";
 import { joinProgress, joinShape, type Outline } from "./plan/outline";
 import { Steps } from "./plan/steps";
@@ -54,14 +56,15 @@ function ReportPage({ report }: { report: Report }) {
         <h1>
           {plan.spec.name || plan.id} <State state={plan.status.state} />
         </h1>
+        <ZoneSwitch />
       </header>
       <Facts
         facts={[
           ["Plan", <code>{plan.id}</code>],
-          ["Created", new Date(plan.status.created_at).toLocaleString() + (plan.status.created_by ? ` by ${plan.status.created_by}` : "")],
+          ["Created", dateTime(plan.status.created_at) + (plan.status.created_by ? ` by ${plan.status.created_by}` : "")],
           [plan.status.finished_at ? "Duration" : "Elapsed", duration(end - Date.parse(plan.status.created_at))],
           ["Critical path", plan.status.critical_path_ms > 0 && duration(plan.status.critical_path_ms)],
-          ["Report generated", new Date(report.made_at).toLocaleString()],
+          ["Report generated", dateTime(report.made_at)],
         ]}
       />
       {plan.status.reason_text && <p class="problem">{plan.status.reason_text}</p>}

@@ -106,7 +106,7 @@ test("a successful rerun clears the run, its failed reruns and its error from th
   const { page } = await show("");
   const item = (text: string) => page.getByLabel("Needs attention").locator("li", { hasText: text });
   await item("billing failed 2 times").waitFor();
-  await item("billing › a").waitFor();
+  expect(await item("billing").count()).toBe(1);
   await rerun(first, 0);
   await page.reload();
   await page.locator('[aria-label="Needs attention"][aria-busy="false"]').waitFor();

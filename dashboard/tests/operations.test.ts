@@ -41,7 +41,7 @@ test("the overview names approvals, failed plans, failing webhooks and tasks tha
   expect(await item("fits no worker").textContent()).toContain("gpus");
   expect(await target("Webhook pager is failing")).toBe("events?view=webhooks");
   // The age has its own column, apart from the message.
-  const [message, age] = await Promise.all(["small", "time"].map((part) => item("1 process task failed").locator(part).boundingBox()));
+  const [message, age] = await Promise.all(["small", "time"].map((part) => item("nightly failed.").locator(part).boundingBox()));
   expect(age?.x).toBeGreaterThan((message?.x ?? 0) + (message?.width ?? 0) + 8);
   await checkLooks(page, "overview");
 });
@@ -49,7 +49,7 @@ test("the overview names approvals, failed plans, failing webhooks and tasks tha
 test("the charts of an hour and of a day have the node's history as soon as the page opens", async () => {
   for (const [range, name] of [["1h", "1 hour"], ["24h", "24 hours"]]) {
     await show(`/?range=${range}`);
-    await page.getByRole("img", { name: new RegExp(`^Throughput in the last ${name}: [1-9]\\d+ created, [1-9]\\d+ completed, 2 failed`) }).waitFor();
+    await page.getByRole("img", { name: new RegExp(`^Throughput in the last ${name}: [1-9]\\d+ completed, 2 failed`) }).waitFor();
   }
   await page.getByText("The history goes back").waitFor();
   await press("15 minutes");
@@ -148,7 +148,9 @@ test("Run again fills the form with that run's arguments, digit for digit, and s
 test("a grid of many steps takes one request, draws only what is in view, and works by keyboard", async () => {
   await fillGrid(system.node, "wide", 10, 200);
   const requested = new Set<string>();
-  page.on("request", (one) => requested.add(new URL(one.url()).pathname));
+  // The list below the grid reads the parameters of the runs in view, without their steps.
+  const isParameterRead = (url: string) => /\/plans\/task-\w+$/.test(url);
+  page.on("request", (one) => isParameterRead(one.url()) || requested.add(new URL(one.url()).pathname));
   await show("/definitions/wide");
   await link(/^Whole run/).last().focus();
   expect([...requested].filter((path) => /\/(plans|tasks|runs)/.test(path))).toEqual(["/api/v1/definitions/wide/runs"]);

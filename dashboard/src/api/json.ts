@@ -13,6 +13,7 @@ const userPaths = [
   ...["", "document."].flatMap((owner) => parameterPaths.map((path) => owner + path)),
   "journal.entries.*.value",
   "schedule.spec.definition.arguments",
+  "schedule.spec.task.payload",
 ].map((path) => path.split("."));
 const hasUserKey = /"(?:item|payload|arguments|metadata|value|default_value|allowed_values)":/;
 
@@ -41,6 +42,12 @@ export const itemsOf = (list: JsonText): JsonText[] => (parseTree(list)?.childre
 
 /** The members of a JSON object. */
 export const membersOf = (object: JsonText): [string, JsonText][] => (parseTree(object)?.children ?? []).map(({ children = [] }) => [children[0].value, textOf(children[1], object)]);
+
+/** `object` with some members replaced, or removed if they are undefined. All others keep their text. */
+export function withMembers(object: JsonText, changes: Record<string, JsonText | undefined>): JsonText {
+  const members = [...new Map([...membersOf(object), ...Object.entries(changes)])].filter(([, value]) => value !== undefined);
+  return `{${members.map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(",")}}`;
+}
 
 /** Returns `text` if it is one JSON value, and throws an error that names `field` if not. */
 export function checkJson(field: string, text: string, hint = "this is not valid JSON. Put text in double quotes."): JsonText {
@@ -81,3 +88,6 @@ export function indentJson(text: JsonText): string {
   }
   return indented;
 }
+
+/** The value as it is typed in a form: indented, and still JSON. */
+export const editableJson = (text: JsonText = ""): string => (text.startsWith('"') ? text : indentJson(text));

@@ -33,7 +33,7 @@ export async function send(method: string, path: string, options: { body?: unkno
   const token = readToken();
   if (token) headers.Authorization = `Bearer ${token}`;
   // A browser sends a request again by itself if its connection breaks.
-  if (method !== "GET") headers["Hive-Call-Id"] = newCallId();
+  if (method !== "GET") headers["Hive-Call-Id"] ??= newCallId();
   let response: Response;
   try {
     response = await fetch("api/v1" + path, {
@@ -56,6 +56,12 @@ export async function request<T>(method: string, path: string, body?: unknown, s
   const response = await send(method, path, { body, signal });
   const text = await response.text();
   return (text === "" ? {} : parseResponse(text)) as T;
+}
+
+/** Makes a change. The cluster carries out only one of the requests with this `callId`, and gives all the same response. */
+export async function postOnce<T>(path: string, body: unknown, callId: string): Promise<T> {
+  const response = await send("POST", path, { body, headers: { "Hive-Call-Id": callId } });
+  return parseResponse(await response.text()) as T;
 }
 
 export const get = <T>(path: string, signal?: AbortSignal) => request<T>("GET", path, undefined, signal);

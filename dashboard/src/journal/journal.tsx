@@ -9,8 +9,9 @@ import { Code, Facts, Json, Missing } from "../parts/page";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { duration, plural, withoutEscapes } from "../parts/text";
-import { Ago } from "../parts/time";
+import { Ago, Time } from "../parts/time";
 import { JournalApproval, RerunButton } from "./actions";
+import { JournalAxis } from "./axis";
 import { fullNameOf, kindOf, nameOf, readEntries, readPage, remarksOn, stateOf } from "./entries";
 
 const approvalsMax = 10;
@@ -56,7 +57,7 @@ function Details({ task, entry }: { task: Task; entry: JournalEntry }) {
       <Facts
         facts={[
           ["Kind", kindOf(entry)],
-          ["Began", entry.opened_at && <Ago at={entry.opened_at} />],
+          ["Began", entry.opened_at && <Time at={entry.opened_at} />],
           ["Tries", entry.tries > 1 && entry.tries],
           ["Worker", entry.worker_id && <WorkerLink id={entry.worker_id} />],
           ["By", entry.by],
@@ -92,7 +93,7 @@ function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
     { name: "Entry", width: "minmax(5rem, 1.5fr)", cell: choice },
     { name: "Kind", width: "5rem", cell: kindOf, isExtra: true },
     { name: "State", width: "6.5rem", cell: (one) => <State state={stateOf(one, task.status.state === "running")} /> },
-    { name: "Timeline", width: "minmax(4rem, 3fr)", cell: track },
+    { name: "Timeline", heading: <JournalAxis endMs={Math.max(1, last - first)} />, width: "minmax(8rem, 3fr)", cell: track },
     { name: "Duration", width: "6rem", cell: (one) => (one.key.kind === "signal" || one.is_marker ? "" : duration(lengthOf(one))), isNumber: true, isExtra: true },
     { name: "Note", width: "minmax(6rem, 2fr)", cell: (one) => <Note entry={one} />, isExtra: true },
   ];

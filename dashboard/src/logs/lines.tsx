@@ -1,11 +1,10 @@
 // Draws the lines of a log. The log's text only ever becomes text nodes.
 import type { ComponentChild } from "preact";
 import { useMemo } from "preact/hooks";
+import { clockTime, dateTime, isUtc } from "../parts/clock";
 import type { Block, StyleRun } from "./log_text";
 import type { Search } from "./search";
 import "./logs.css";
-
-const clock = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit", fractionalSecondDigits: 3 });
 
 function styled(text: string, { color, background, decorations }: StyleRun): ComponentChild {
   if (!color && !background && decorations.length === 0) return text;
@@ -43,8 +42,8 @@ function linesOf(block: Block, matches: number[], matchLength: number, current?:
 /** `current`: the position of the selected match, if it is in this block. `heading` stands above the lines. */
 export function BlockLines({ block, search, current, withTime, heading }: { block: Block; search?: Search; current?: number; withTime?: boolean; heading?: string }) {
   return useMemo(() => {
-    const time = withTime && block.time ? new Date(block.time) : undefined;
-    const [short, long] = [time && clock.format(time), time?.toLocaleString()];
+    const time = withTime ? block.time : undefined;
+    const [short, long] = [time && clockTime(time, "milliseconds"), time && dateTime(time)];
     return (
       <span class={`block ${block.stream}`} data-block={block.id}>
         {heading && <b class="heading">{heading}</b>}
@@ -56,5 +55,5 @@ export function BlockLines({ block, search, current, withTime, heading }: { bloc
         ))}
       </span>
     );
-  }, [block, search, current, withTime, heading]);
+  }, [block, search, current, withTime, heading, isUtc.value]);
 }

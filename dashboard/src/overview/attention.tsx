@@ -4,13 +4,14 @@ import { cluster } from "../api/live";
 import { useQuery, useRead } from "../api/query";
 import { queryOf } from "../api/request";
 import { type Found, scan, taskPages } from "../api/scan";
-import type { ErrorGroup, GetDemandResponse, ListHoldsResponse, ListPlansResponse, ListTasksResponse } from "../api/schema_types";
+import type { ErrorGroup, GetDemandResponse, ListHoldsResponse, ListPlansResponse } from "../api/schema_types";
 import type { Hold, Plan, Status, Task } from "../api/types";
-import { FailedPlans, taskName, taskPath } from "../parts/links";
+import { FailedPlans, taskPath } from "../parts/links";
 import { Missing } from "../parts/page";
+import { TaskName } from "../parts/task_name";
 import { count, plural, words } from "../parts/text";
 import { Ago } from "../parts/time";
-import { isRepaired, readFailedPlans } from "./failed_plans";
+import { readFailures } from "./failures";
 
 interface Item {
   key: string;
@@ -67,7 +68,7 @@ const approvalItem = (task: Task, plan?: Plan): Item => ({
   at: task.status.updated_at,
   text: (
     <>
-      <a href={taskPath(task)}>{taskName(task)}</a> is waiting for approval{plan?.spec.name && ` in ${plan.spec.name}`}.
+      <a href={taskPath(task)}><TaskName task={task} prefersStep /></a> is waiting for approval{plan?.spec.name && ` in ${plan.spec.name}`}.
     </>
   ),
 });
@@ -88,7 +89,7 @@ function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
       <>
         {others.length === 0 ? (
           <>
-            <a href={taskPath(first)}>{taskName(first)}</a> is parked.
+            <a href={taskPath(first)}><TaskName task={first} prefersStep /></a> is parked.
           </>
         ) : (
           <>
@@ -171,9 +172,8 @@ export function Attention({ status }: { status: Status }) {
   const hasMoreParked = Boolean(parked.data?.next);
   const demand = useQuery<GetDemandResponse>("/demand?with_unmatched=true");
   const holds = useQuery<ListHoldsResponse>(`/holds?limit=${shownMax + 1}`);
-  const plans = useRead("failed plans", readFailedPlans);
-  const errors = useQuery<ListTasksResponse>("/tasks?state=failed&finished_after=1h&with_error_groups=true&limit=1");
-  const hasMorePlans = plans.data?.hasMore ?? false;
+  const failures = useRead("failures", readFailures);
+  const hasMorePlans = failures.data?.hasMore ?? false;
   const items = [
     ...nodeItems(status),
     ...limited(parkedItems(parked.data?.items ?? [], hasMoreParked), "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
@@ -181,10 +181,10 @@ export function Attention({ status }: { status: Status }) {
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),
     ...limited(holds.data?.holds.map(holdItem) ?? [], "queues", "All holds"),
     ...limited(webhookItems(status), "events?view=webhooks", "All webhooks"),
-    ...limited(planItems(plans.data?.open ?? [], hasMorePlans), "plans?state=failed", "All failed plans", hasMorePlans),
-    ...limited(errors.data?.error_groups?.filter((group) => !isRepaired(group, plans.data?.repaired)).map(errorItem) ?? [], "tasks?view=errors&finished_after=1h", "All errors"),
+    ...limited(planItems(failures.data?.open ?? [], hasMorePlans), "plans?state=failed", "All failed plans", hasMorePlans),
+    ...limited(failures.data?.errors.map(errorItem) ?? [], "tasks?view=errors&finished_after=1h", "All errors"),
   ];
-  const unread = [approvals, parked, demand, holds, plans, errors].filter((one) => !one.data);
+  const unread = [approvals, parked, demand, holds, failures].filter((one) => !one.data);
   return (
     <section aria-label="Needs attention" aria-busy={unread.length > 0}>
       <h2>Needs attention</h2>

@@ -34,12 +34,13 @@ function Lines({ periods, range, status }: { periods: Activity[]; range: Range; 
     const wait = (name: string, color: string, key: "wait_p50_ms" | "wait_p99_ms"): Line => ({ name, color, values: periods.map((one) => (one.started ? one[key] : null)) });
     return {
       times: begins.map((at) => at / 1_000),
-      rates: [rate("created", "--queued"), rate("completed", "--completed"), rate("failed", "--failed")],
+      rates: [{ ...rate("created", "--queued"), name: "submissions" }, rate("completed", "--completed"), rate("failed", "--failed")],
       waits: [wait("p50", "--running", "wait_p50_ms"), wait("p99", "--scheduled", "wait_p99_ms")],
     };
   }, [periods]);
-  const sum = (key: "created" | "completed" | "failed") => count(periods.reduce((total, one) => total + one[key], 0));
-  const totals = `${sum("created")} created, ${sum("completed")} completed, ${sum("failed")} failed`;
+  const sum = (key: "completed" | "failed") => count(periods.reduce((total, one) => total + one[key], 0));
+  // The node's "created" leaves out the items of arrays, so its total cannot be compared with these.
+  const totals = `${sum("completed")} completed, ${sum("failed")} failed`;
   const worst = `highest p99: ${duration(Math.max(...periods.map((one) => one.wait_p99_ms)))}`;
   // The shortest range fills its width from the start, so that a new node shows more than a sliver.
   const last = times[times.length - 1];
@@ -52,6 +53,7 @@ function Lines({ periods, range, status }: { periods: Activity[]; range: Range; 
             Throughput <small class="quiet">{totals}</small>
           </h3>
           <Chart times={times} lines={rates} span={span} unit={perSecond} least={0.1} summary={`Throughput in the last ${range.name}: ${totals}`} />
+          <p class="quiet note">An array is one submission, but each of its items completes or fails.</p>
         </section>
         <section>
           <h3>

@@ -5,6 +5,7 @@ import { queryOf } from "../api/request";
 import type { EventPage } from "../api/schema_types";
 import type { HiveEvent } from "../api/types";
 import { useFields } from "../parts/address";
+import { clockTime, dateTime } from "../parts/clock";
 import { Page, Tabs } from "../parts/page";
 import { TaskLink } from "../parts/links";
 import { Table, type Column } from "../parts/table";
@@ -30,7 +31,7 @@ function About({ event }: { event: HiveEvent }) {
 }
 
 const columns: Column<HiveEvent>[] = [
-  { name: "Time", width: "4.5rem", cell: (one) => <time dateTime={one.time_at}>{new Date(one.time_at).toLocaleTimeString(undefined, { hourCycle: "h23" })}</time> },
+  { name: "Time", width: "4.5rem", cell: (one) => <time dateTime={one.time_at} title={dateTime(one.time_at)}>{clockTime(one.time_at)}</time> },
   { name: "Event", width: "minmax(9rem, 1fr)", cell: (one) => bodyOf(one).name },
   { name: "Subject", width: "minmax(10rem, 1.25fr)", cell: (one) => <About event={one} /> },
   { name: "Type", width: "minmax(6rem, 1fr)", cell: (one) => bodyOf(one).type ?? "", isExtra: true },

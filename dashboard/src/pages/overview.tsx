@@ -4,8 +4,9 @@ import type { TaskList } from "../api/types";
 import { Attention } from "../overview/attention";
 import { Charts } from "../overview/charts";
 import { Missing, Page } from "../parts/page";
-import { taskName, taskPath } from "../parts/links";
+import { taskPath } from "../parts/links";
 import { Meter, State, StateBar } from "../parts/state";
+import { TaskName } from "../parts/task_name";
 import { count, short } from "../parts/text";
 import { Ago } from "../parts/time";
 import { shownState } from "../task/parking";
@@ -70,7 +71,7 @@ export function OverviewPage() {
                   <li key={one.id}>
                     <State state={shownState(one)} />
                     <span>
-                      <a href={taskPath(one)}>{taskName(one)}</a>
+                      <a href={taskPath(one)}><TaskName task={one} prefersStep /></a>
                     </span>
                     <Ago at={one.status.created_at} />
                   </li>
@@ -78,7 +79,7 @@ export function OverviewPage() {
                 {recent.data.tasks.length === 0 && (
                   <li class="quiet">
                     <span>
-                      No tasks yet. Create one with <code>hivectl task create -- echo hello</code>.
+                      No tasks yet. Submit one from your code, or start one on the <a href="tasks">task list</a>.
                     </span>
                   </li>
                 )}

@@ -5,6 +5,7 @@ import { get, queryOf } from "../api/request";
 import type { ListPlansResponse } from "../api/schema_types";
 import type { Plan } from "../api/types";
 import { useFields } from "../parts/address";
+import { shortArguments } from "../parts/names";
 import { Missing, Page } from "../parts/page";
 import { State, StateBar } from "../parts/state";
 import { Table, type Column } from "../parts/table";
@@ -15,7 +16,7 @@ const states = ["running", "waiting", "paused", "failing", "canceling", "complet
 const pageRows = 200;
 
 const columns: Column<Plan>[] = [
-  { name: "Plan", width: "minmax(12rem, 2fr)", cell: (one) => <a href={`plans/${one.id}`}>{one.spec.name || one.id}</a> },
+  { name: "Plan", width: "minmax(12rem, 2fr)", cell: (one) => <><a href={`plans/${one.id}`}>{one.spec.name || one.id}</a> <span class="quiet">{shortArguments(one.spec.arguments)}</span></> },
   { name: "State", width: "7.5rem", cell: (one) => <State state={one.status.state} /> },
   { name: "Progress", width: "minmax(8rem, 2fr)", cell: (one) => <StateBar counts={one.steps_by_state} total={one.spec.step_count} label="Steps" /> },
   { name: "Steps", width: "5rem", cell: (one) => count(one.spec.step_count), isNumber: true, isExtra: true },
@@ -61,7 +62,7 @@ export function PlansPage() {
         </label>
       </div>
       {list.data ? (
-        <Table label="Plans" columns={columns} rows={[...list.data.plans, ...more.plans]} keyOf={(one) => one.id} onEnd={loadMore} height="calc(100vh - 12rem)" empty={filter ? "No plans match the filter." : <>No plans yet. Submit one with <code>hivectl plan submit FILE</code>.</>} />
+        <Table label="Plans" columns={columns} rows={[...list.data.plans, ...more.plans]} keyOf={(one) => one.id} onEnd={loadMore} height="calc(100vh - 12rem)" empty={filter ? "No plans match the filter." : "No plans yet."} />
       ) : (
         <Missing problem={list.problem} />
       )}

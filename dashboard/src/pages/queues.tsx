@@ -2,6 +2,7 @@ import { useQuery } from "../api/query";
 import type { GetLimitResponse, ListHoldsResponse, ListLimitsResponse, ListQueuesResponse } from "../api/schema_types";
 import type { LimitView, QueueView, Rate } from "../api/types";
 import { Action } from "../parts/actions";
+import { dateTime } from "../parts/clock";
 import { Missing, Page } from "../parts/page";
 import { TaskLink } from "../parts/links";
 import { Meter } from "../parts/state";
@@ -91,7 +92,7 @@ export function LimitPage({ name }: { name: string }) {
           <Meter used={key.used} of={key.max_running} label="Used" /> <span class="quiet">{plural(key.waiting, "task")} waiting</span>
           {key.state?.held_until_at && (
             <p class="problem">
-              Put on hold by {key.state.held_by} until {new Date(key.state.held_until_at).toLocaleTimeString()}: {key.state.hold_text}
+              Put on hold by {key.state.held_by} until {dateTime(key.state.held_until_at)}: {key.state.hold_text}
             </p>
           )}
           <ul class="plain">

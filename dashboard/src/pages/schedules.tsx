@@ -4,20 +4,22 @@ import type { JsonText } from "../api/json";
 import { useQuery } from "../api/query";
 import type { GetScheduleResponse, ListSchedulesResponse, Schedule, ScheduleFiring } from "../api/schema_types";
 import { Action } from "../parts/actions";
+import { shortArguments } from "../parts/names";
 import { Facts, Missing, Page } from "../parts/page";
 import { definitionPath, schedulePath } from "../parts/links";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { count, duration, words } from "../parts/text";
-import { Ago } from "../parts/time";
+import { Ago, Time } from "../parts/time";
 import { Parameters } from "../plan/parameters";
 import { RunGrid, type GridRun } from "../runs/grid";
 import { DefinitionRuns, gridRunOf } from "../runs/history";
+import { BackfillButton } from "../schedules/backfill";
+import { CreateScheduleButton, EditScheduleButton } from "../schedules/form";
 
 const whenOf = ({ spec }: Schedule) => (spec.cron.length ? `${spec.cron.join("; ")} (${spec.time_zone || "UTC"})` : `every ${duration(spec.every_ms)}`);
-/** In the schedule's own time zone: "2027-03-28 03:00:00 +02:00". */
-const readable = (time: string) => time.replace("T", " ").replace(/(Z|[+-]\d\d:\d\d)$/, " $1");
-const whatOf = ({ spec }: Schedule) => (spec.definition ? <a href={definitionPath(spec.definition.name)}>{spec.definition.name}</a> : spec.plan ? `plan ${spec.plan.name ?? ""}` : spec.task?.title || spec.task?.type);
+const ownTime = (time?: string) => time && `${time.replace("T", " ").replace(/([+-]\d\d:\d\d)$/, " $1").replace("Z", " UTC")} in the schedule's time zone`;
+const whatOf = ({ spec }: Schedule) => (spec.definition ? <a href={definitionPath(spec.definition.name)}>{spec.definition.name}</a> : spec.plan ? `plan ${spec.plan.name ?? ""}` : spec.task?.title || spec.task?.type + (spec.task?.payload === undefined ? "" : `(${shortArguments(spec.task.payload)})`));
 
 const runPath = ({ spec }: Schedule, run: ScheduleFiring) => `${spec.task ? "tasks" : "plans"}/${run.task_id}`;
 /** The recent times that started a run which still exists, oldest first. */
@@ -62,8 +64,8 @@ const columns: Column<Schedule>[] = [
 export function SchedulesPage() {
   const list = useQuery<ListSchedulesResponse>("/schedules?limit=1000");
   return (
-    <Page title="Schedules" name="Schedules">
-      {list.data ? <Table label="Schedules" columns={columns} rows={list.data.schedules} keyOf={(one) => one.spec.name} height="calc(100vh - 12rem)" empty={<>No schedules. Create one with <code>hivectl schedule create NAME --every 10m -- COMMAND</code>.</>} /> : <Missing problem={list.problem} />}
+    <Page title="Schedules" name="Schedules" actions={<CreateScheduleButton />}>
+      {list.data ? <Table label="Schedules" columns={columns} rows={list.data.schedules} keyOf={(one) => one.spec.name} height="calc(100vh - 12rem)" empty="No schedules yet." /> : <Missing problem={list.problem} />}
       {list.data?.next_after_name && <p class="quiet">Showing the first 1,000.</p>}
     </Page>
   );
@@ -71,7 +73,7 @@ export function SchedulesPage() {
 
 /** One time of the schedule with the run that it started, or with the reason why it started none. */
 function Firing({ schedule, one }: { schedule: Schedule; one: ScheduleFiring }) {
-  const time = <time dateTime={one.fire_at}>{one.fire_time ? readable(one.fire_time) : new Date(one.fire_at ?? "").toLocaleString()}</time>;
+  const time = <Time at={one.fire_at} title={ownTime(one.fire_time)} />;
   return (
     <li>
       <State state={one.task_id ? (one.state ?? "purged") : "skipped"} />
@@ -124,6 +126,8 @@ export function SchedulePage({ name }: { name: string }) {
       actions={
         <>
           <Action label="Run now" operation="TriggerSchedule" path={`${path}/trigger`} done="Run triggered" onDone={query.reload} />
+          <BackfillButton schedule={schedule} onDone={query.reload} />
+          <EditScheduleButton name={name} onDone={query.reload} />
           {status.is_paused ? (
             <Action isMain label="Resume" operation="ResumeSchedule" path={`${path}/resume`} done="Schedule resumed" onDone={query.reload} />
           ) : (
@@ -140,6 +144,7 @@ export function SchedulePage({ name }: { name: string }) {
           ["Overlap policy", words(spec.overlap) || "skip"],
           ["Scheduled runs", `${count(status.firings)} started, ${count(status.skipped)} skipped`],
           ["Active runs", status.under_way || undefined],
+          ["Waiting backfill runs", status.backfill_waiting || undefined],
           ["Paused", status.is_paused && status.pause_text],
         ]}
       />
@@ -160,7 +165,9 @@ export function SchedulePage({ name }: { name: string }) {
           <ol class="feed">
             {next.map((one) => (
               <li key={one.unix_ms}>
-                <span>{readable(one.local ?? "")}</span>
+                <span>
+                  <Time at={one.local} title={ownTime(one.local)} />
+                </span>
                 <Ago at={one.local} />
               </li>
             ))}

@@ -4,16 +4,18 @@ import { queryOf } from "../api/request";
 import { taskStates, type Task, type TaskList } from "../api/types";
 import { useFields } from "../parts/address";
 import { Missing, Page, Tabs } from "../parts/page";
-import { FailedPlans, stepPath, TaskLink, taskTitle } from "../parts/links";
+import { FailedPlans, stepPath, TaskLink } from "../parts/links";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
+import { TaskName } from "../parts/task_name";
 import { count, plural, short, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
 import { shownState } from "../task/parking";
+import { StartTaskButton } from "../task/start";
 import { BulkActions } from "./bulk";
 
 export const taskColumns: Column<Task>[] = [
-  { name: "Task", width: "minmax(12rem, 2fr)", cell: (one) => <TaskLink id={one.id}>{taskTitle(one)}</TaskLink> },
+  { name: "Task", width: "minmax(12rem, 3fr)", cell: (one) => <TaskLink id={one.id}><TaskName task={one} /></TaskLink> },
   { name: "State", width: "7.5rem", cell: (one) => <State state={shownState(one)} /> },
   { name: "Type", width: "minmax(6rem, 1fr)", cell: (one) => one.spec.type, isExtra: true },
   { name: "Plan", width: "3.5rem", cell: (one) => one.status.plan_id && <a href={stepPath(one.status.plan_id, one.id)} aria-label="Open in its plan">open</a>, isExtra: true },
@@ -87,7 +89,7 @@ export function TasksPage() {
     </label>
   );
   return (
-    <Page title="Tasks" name="Tasks">
+    <Page title="Tasks" name="Tasks" actions={<StartTaskButton type={filter.type} />}>
       <Tabs names={{ list: "List", errors: "Errors" }} open={isErrors ? "errors" : "list"} onOpen={(key) => change({ view: key === "errors" ? key : null }, true)} />
       <div class="filters" role="search">
         <label>

@@ -56,7 +56,7 @@ export function Dialog({ title, isOpen, onClose, children }: { title: string; is
 }
 
 /** A request to the API behind a button, which is there only for who may send it. */
-export function Action({ label, operation, method = "POST", path, body, done, ask, about, onDone, isMain }: {
+export function Action({ label, operation, method = "POST", path, body, done, ask, onDone, isMain }: {
   label: string;
   /** Of the schema: who may do it sees the button. */
   operation: string;
@@ -66,8 +66,6 @@ export function Action({ label, operation, method = "POST", path, body, done, as
   done: string;
   /** What is said before, if it cannot be undone. */
   ask?: string;
-  /** Shown in the confirmation, above `ask`. */
-  about?: ComponentChildren;
   onDone?: () => void;
   isMain?: boolean;
 }) {
@@ -88,7 +86,6 @@ export function Action({ label, operation, method = "POST", path, body, done, as
       </button>
       {ask && (
         <Dialog title={label} isOpen={isAsking} onClose={() => setAsking(false)}>
-          {about}
           <p>{ask}</p>
           <footer>
             <button type="button" onClick={() => setAsking(false)}>

@@ -1,16 +1,35 @@
 import type { ComponentChildren } from "preact";
 import { caller, may } from "../api/caller";
 import { useQuery } from "../api/query";
+import { postOnce } from "../api/request";
 import type { GetPlanStatusResponse } from "../api/schema_types";
 import type { Plan, Task } from "../api/types";
 import { LargeParameters } from "../plan/parameters";
-import { Action } from "./actions";
+import { tell } from "./actions";
+import { TextField, useTexts } from "./fields";
+import { Back, DialogButton, Form } from "./form";
 import { TaskLink } from "./links";
 import { Json } from "./page";
 
 /** An approver is a caller's whole name, such as "token ci", or that name without its kind. */
 function isApprover(approvers: string[], name: string): boolean {
   return approvers.length === 0 || approvers.includes(name) || approvers.includes(name.slice(name.indexOf(" ") + 1));
+}
+
+function AnswerForm({ label, path, body, close, onDone, children }: { label: "Approve" | "Reject"; path: string; body?: object; close: () => void; onDone: () => void; children: ComponentChildren }) {
+  const [{ message }, bind] = useTexts({ message: "" });
+  const submit = async (key: string) => {
+    await postOnce(path, { ...body, message, is_rejected: label === "Reject" }, key);
+    tell(label === "Reject" ? "Rejected" : "Approved");
+    close();
+    onDone();
+  };
+  return (
+    <Form label={label} onSubmit={submit} buttons={<Back onClick={close} />}>
+      {children}
+      <TextField label="Comment" rows={2} placeholder="optional" {...bind("message")} />
+    </Form>
+  );
 }
 
 /** A request for approval, with buttons for those who may answer it. */
@@ -23,7 +42,16 @@ export function Question({ name, subject, approvers, question, answer, effects, 
   effects: { approve: string; reject: string };
   onDone: () => void;
 }) {
-  const shared = { ...answer, about: question, onDone };
+  const button = (label: "Approve" | "Reject", effect: string) => (
+    <DialogButton label={label} operation={answer.operation} isMain={label === "Approve"}>
+      {(close) => (
+        <AnswerForm label={label} path={answer.path} body={answer.body} close={close} onDone={onDone}>
+          {question}
+          <p>{`${label} ${name}? ${effect}`}</p>
+        </AnswerForm>
+      )}
+    </DialogButton>
+  );
   const mayAnswer = may(answer.operation) && isApprover(approvers, caller.value?.name ?? "");
   return (
     <section class="ask" aria-label={`Approval of ${name}`}>
@@ -33,8 +61,8 @@ export function Question({ name, subject, approvers, question, answer, effects, 
       {question}
       {mayAnswer ? (
         <div class="actions">
-          <Action {...shared} isMain label="Approve" done="Approved" ask={`Approve ${name}? ${effects.approve}`} />
-          <Action {...shared} label="Reject" body={{ ...answer.body, is_rejected: true }} done="Rejected" ask={`Reject ${name}? ${effects.reject}`} />
+          {button("Approve", effects.approve)}
+          {button("Reject", effects.reject)}
         </div>
       ) : (
         caller.value && <p class="quiet">You are not allowed to answer it.</p>

@@ -1,5 +1,6 @@
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
+import { clockTime, isUtc } from "./clock";
 import "uplot/dist/uPlot.min.css";
 
 export interface Line {
@@ -9,8 +10,6 @@ export interface Line {
 }
 
 export const colorOf = (variable: string) => getComputedStyle(document.documentElement).getPropertyValue(variable).trim();
-
-const clockTime = (seconds: number, withSeconds: boolean) => new Date(seconds * 1_000).toLocaleTimeString(undefined, { timeStyle: withSeconds ? "medium" : "short" });
 
 /** A value without a neighbour is part of no line, so it is drawn as a dot. */
 function lonePoints(plot: uPlot, series: number): number[] {
@@ -36,13 +35,15 @@ export function Chart({ times, lines, span, summary, unit, least }: { times: num
         {
           width: place.clientWidth,
           height,
+          padding: [null, 32, null, null], // room for half of the last label
+          ...(isUtc.value && { tzDate: (seconds: number) => uPlot.tzDate(new Date(seconds * 1_000), "Etc/UTC") }),
           legend: { show: true, live: true },
           // The newest values stand there until somebody points at others.
           hooks: { draw: [(own) => own.cursor.idx == null && own.setLegend({ idx: own.data[0].length - 1 }, false)] },
           cursor: { y: false, points: { size: 6 } },
           scales: { x: { range: () => ends.current }, y: { range: (_, __, max) => [0, Math.max(max * 1.1, least)] } },
-          axes: [{ ...axis, size: 28, space: 100, values: (_, ticks, __, ___, step) => ticks.map((at) => clockTime(at, step < 60)) }, { ...axis, size: 64, values: (_, ticks) => ticks.map(unit) }],
-          series: [{ value: (_, at) => (at === null ? "–" : clockTime(at, true)) }, ...lines.map((one) => ({ label: one.name, stroke: colorOf(one.color), width: 2, value: (_: uPlot, value: number | null) => (value === null ? "–" : unit(value)), points: { show: false, size: 4, fill: colorOf(one.color), filter: lonePoints } }))],
+          axes: [{ ...axis, size: 28, space: 100, values: (_, ticks, __, ___, step) => ticks.map((at) => clockTime(at * 1_000, step < 60 ? "seconds" : "minutes")) }, { ...axis, size: 64, values: (_, ticks) => ticks.map(unit) }],
+          series: [{ value: (_, at) => (at === null ? "–" : clockTime(at * 1_000)) }, ...lines.map((one) => ({ label: one.name, stroke: colorOf(one.color), width: 2, value: (_: uPlot, value: number | null) => (value === null ? "–" : unit(value)), points: { show: false, size: 4, fill: colorOf(one.color), filter: lonePoints } }))],
         },
         [times, ...lines.map((one) => one.values)] as uPlot.AlignedData,
         place,
@@ -59,7 +60,7 @@ export function Chart({ times, lines, span, summary, unit, least }: { times: num
       plot.current?.destroy();
       plot.current = null;
     };
-  }, [names]);
+  }, [names, isUtc.value]);
   useEffect(() => plot.current?.setData([times, ...lines.map((one) => one.values)] as uPlot.AlignedData), [times, lines]);
   return <div ref={box} class="chart" role="img" aria-label={summary} />;
 }

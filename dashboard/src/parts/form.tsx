@@ -1,6 +1,8 @@
+import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { may } from "../api/caller";
+import { Problem } from "../api/request";
 import { Dialog } from "./actions";
 
 export const messageOf = (failure: unknown) => (failure instanceof Error ? failure.message : String(failure));
@@ -8,24 +10,35 @@ export const messageOf = (failure: unknown) => (failure instanceof Error ? failu
 /** crypto.randomUUID needs HTTPS, and the dashboard may be served without it. */
 const newKey = () => `dashboard-${crypto.getRandomValues(new BigUint64Array(2)).join("-")}`;
 
+/** Whether the node has refused a request without doing any of it. A backfill can be refused "after 50 runs". */
+const isRefusal = (failure: unknown) => failure instanceof Problem && failure.status >= 400 && failure.status < 500 && !/after \d+ runs/.test(failure.message);
+
 /**
  * A form that shows why it was refused, and keeps what was typed. `onSubmit` gets an idempotency key that stays the same until
  * the form is edited, so submitting again after a lost response does nothing twice.
  */
 export function Form({ label, onSubmit, buttons, children }: { label: string; onSubmit: (key: string) => Promise<void>; buttons?: ComponentChildren; children: ComponentChildren }) {
   const [failure, setFailure] = useState("");
-  const [isBusy, setBusy] = useState(false);
-  const [key, setKey] = useState(newKey);
+  const isBusy = useSignal(false);
+  const call = useRef({ key: newKey(), tries: 0 });
+  const edit = () => {
+    call.current = { key: newKey(), tries: 0 };
+    setFailure("");
+  };
   const submit = async (event: Event) => {
     event.preventDefault();
-    setBusy(true);
+    if (isBusy.value) return;
+    isBusy.value = true;
     setFailure("");
-    await onSubmit(key).catch((problem) => setFailure(messageOf(problem)));
-    setBusy(false);
-  };
-  const edit = () => {
-    setKey(newKey());
-    setFailure("");
+    const own = call.current;
+    ++own.tries;
+    await onSubmit(own.key).catch((problem) => {
+      // The node would repeat its refusal for this key. A new key is safe only if no other try can have succeeded.
+      if (own.tries === 1 && isRefusal(problem)) edit();
+      const isUnknown = problem instanceof Problem && [0, 502, 503, 504].includes(problem.status);
+      setFailure(messageOf(problem) + (isUnknown ? "\nThe request may have arrived. It is safe to send this form again without changes." : ""));
+    });
+    isBusy.value = false;
   };
   return (
     <form class="form" onSubmit={submit} onInput={edit}>
@@ -37,7 +50,7 @@ export function Form({ label, onSubmit, buttons, children }: { label: string; on
       )}
       <footer>
         {buttons}
-        <button type="submit" class="main" disabled={isBusy}>
+        <button type="submit" class="main" disabled={isBusy.value}>
           {label}
         </button>
       </footer>
@@ -46,13 +59,13 @@ export function Form({ label, onSubmit, buttons, children }: { label: string; on
 }
 
 /** A button that opens a dialog. It is shown only to callers who may use `operation`. */
-export function DialogButton({ label, operation, children }: { label: string; operation: string; children: (close: () => void) => ComponentChildren }) {
+export function DialogButton({ label, operation, isMain, children }: { label: string; operation: string; isMain?: boolean; children: (close: () => void) => ComponentChildren }) {
   const [isOpen, setOpen] = useState(false);
   if (!may(operation)) return null;
   const close = () => setOpen(false);
   return (
     <>
-      <button type="button" onClick={() => setOpen(true)}>
+      <button type="button" class={isMain ? "main" : undefined} onClick={() => setOpen(true)}>
         {label}
       </button>
       <Dialog title={label} isOpen={isOpen} onClose={close}>

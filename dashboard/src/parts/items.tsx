@@ -3,6 +3,7 @@ import type { ItemCounts, Task, TaskList } from "../api/types";
 import { Cells } from "../plan/cells";
 import { itemStateCounts } from "../plan/groups";
 import { StepLink } from "../plan/selection";
+import { itemName } from "./names";
 import { StateCounts } from "./state";
 import { count, plural, words } from "./text";
 
@@ -15,7 +16,7 @@ function FailedItems({ array, failed }: { array: string; failed: number }) {
     <ul class="trouble" aria-label="Failed items">
       {items.map((one) => (
         <li key={one.id}>
-          <StepLink id={one.id}>{one.item_name || one.spec.title || `item ${one.item}`}</StepLink>: {one.status.reason_text || words(one.status.reason)}
+          <StepLink id={one.id}>{one.item_name || `item ${itemName(one)}`}</StepLink>: {one.status.reason_text || words(one.status.reason)}
         </li>
       ))}
       {failed > failuresMax && (

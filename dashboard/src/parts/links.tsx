@@ -2,6 +2,7 @@ import { Fragment } from "preact";
 import type { ErrorGroup } from "../api/schema_types";
 import type { Task } from "../api/types";
 import { workerName } from "../api/workers";
+import { dateTime } from "./clock";
 import { plural } from "./text";
 
 export const definitionPath = (name: string) => `definitions/${encodeURIComponent(name)}`;
@@ -10,12 +11,6 @@ export const schedulePath = (name: string) => `schedules/${encodeURIComponent(na
 export const stepPath = (planId: string, step: string) => `plans/${planId}?step=${encodeURIComponent(step)}`;
 /** Where a task is best seen: a plan on its own page, and a step in its plan. */
 export const taskPath = ({ id, status }: Task) => (status.is_plan_parent ? `plans/${id}` : status.plan_id ? stepPath(status.plan_id, id) : `tasks/${id}`);
-/** The title of a task. The items of an array may share theirs, so a named item adds its name. */
-export function taskTitle({ id, spec: { title }, step_name, item_name }: Task): string {
-  if (!title) return step_name || item_name || id;
-  return item_name && !title.includes(item_name) ? `${title} [${item_name}]` : title;
-}
-export const taskName = (task: Task) => task.step_name || task.item_name || task.spec.title || task.spec.type || task.id;
 
 /** "in deploy › test, nightly › load and 4 more plans". */
 export function FailedPlans({ group, most }: { group: ErrorGroup; most?: number }) {
@@ -49,7 +44,7 @@ export const Sentence = ({ text }: { text: string }) => (
       if (at % 2 === 0) return part;
       if (part.startsWith("task-")) return <TaskLink key={at} id={part} />;
       if (part.startsWith("worker-")) return <WorkerLink key={at} id={part} />;
-      return <time key={at} dateTime={part}>{new Date(part).toLocaleString()}</time>;
+      return <time key={at} dateTime={part}>{dateTime(part)}</time>;
     })}
   </>
 );

@@ -4,6 +4,8 @@ import { fitColumns } from "./columns";
 
 export interface Column<Row> {
   name: string;
+  /** Shown in place of the name. */
+  heading?: ComponentChildren;
   cell: (row: Row) => ComponentChildren;
   /** Of the grid: "1fr", "8rem". */
   width?: string;
@@ -60,7 +62,7 @@ export function Table<Row>({ label, columns: allColumns, rows, keyOf, onEnd, emp
       <div role="row" class="head" aria-rowindex={1}>
         {columns.map((one) => (
           <span key={one.name} role="columnheader" class={classOf(one)}>
-            {one.name}
+            {one.heading ?? one.name}
           </span>
         ))}
       </div>

@@ -1,4 +1,5 @@
 import { now } from "../api/live";
+import { dateTime } from "./clock";
 import { duration } from "./text";
 
 /** "3 m 20 s ago", which moves on; the exact time stands behind it. */
@@ -7,11 +8,17 @@ export function Ago({ at }: { at?: string }) {
   const passed = now.value - Date.parse(at);
   const text = passed < -999 ? `in ${duration(-passed)}` : passed < 1_000 ? "just now" : `${duration(Math.floor(passed / 1_000) * 1_000)} ago`;
   return (
-    <time dateTime={at} title={new Date(at).toLocaleString()}>
+    <time dateTime={at} title={dateTime(at)}>
       {text}
     </time>
   );
 }
+
+export const Time = ({ at = "", title }: { at?: string; title?: string }) => (
+  <time dateTime={at} title={title}>
+    {dateTime(at)}
+  </time>
+);
 
 /** How long something took, or takes so far. */
 export function Span({ from, to }: { from?: string; to?: string }) {

@@ -1,12 +1,12 @@
 import { useCallback, useMemo, useRef, useState } from "preact/hooks";
 import { count, duration } from "../parts/text";
+import { drawAxis, drawName, namesWidth } from "./axis";
 import { colorsOf, useCanvas } from "./canvas";
 import { runTime } from "./groups";
 import { criticalSteps, stateNames, stateOf, type Outline } from "./outline";
 
 const rowHeight = 20;
 const viewHeight = 480;
-const nameWidth = 180;
 
 /** Steps by their start, a row each: what ran when, and the chain that decided how long the plan took. */
 export function Timeline({ outline, nodeTime, open }: { outline: Outline; nodeTime: number; open?: (step: number) => void }) {
@@ -25,18 +25,10 @@ export function Timeline({ outline, nodeTime, open }: { outline: Outline; nodeTi
   const draw = useCallback(
     (context: CanvasRenderingContext2D, width: number) => {
       const colors = colorsOf(stateNames);
-      const [ink, quiet, line, accent] = colorsOf(["ink", "quiet", "line", "accent"]);
-      const left = width > 500 ? nameWidth : 0;
+      const [ink, quiet, accent] = colorsOf(["ink", "quiet", "accent"]);
+      const left = namesWidth(width);
       const scale = (width - left - 60) / end;
-      context.font = "12px system-ui, sans-serif";
-      context.textBaseline = "middle";
-      for (let part = 0; part <= 4; ++part) {
-        const x = left + (end * part * scale) / 4;
-        context.fillStyle = line;
-        context.fillRect(x, 20, 1, height);
-        context.fillStyle = quiet;
-        context.fillText(duration((end * part) / 4), x + 3, 10);
-      }
+      drawAxis(context, { left, right: width - 60, height, endMs: end });
       const first = Math.floor(top / rowHeight);
       for (let row = first; row < steps.length && (row - first) * rowHeight < height; ++row) {
         const step = steps[row];
@@ -52,10 +44,8 @@ export function Timeline({ outline, nodeTime, open }: { outline: Outline; nodeTi
         }
         context.fillStyle = quiet;
         context.fillText(duration(time), x + long + 4, y + rowHeight / 2);
-        if (left) {
-          context.fillStyle = ink;
-          context.fillText(shape.names[step].length > 25 ? shape.names[step].slice(0, 24) + "…" : shape.names[step], 4, y + rowHeight / 2);
-        }
+        context.fillStyle = ink;
+        drawName(context, shape.names[step], y + rowHeight / 2, left);
       }
     },
     [steps, end, top, height],

@@ -1,5 +1,6 @@
 import { useCallback, useMemo, useState } from "preact/hooks";
 import { count, duration, plural } from "../parts/text";
+import { drawAxis, drawName, namesWidth } from "./axis";
 import { colorsOf, useCanvas } from "./canvas";
 import { stateOf, taskAfter, type Outline } from "./outline";
 
@@ -61,23 +62,21 @@ export function WorkerStream({ outline, nodeTime, nameOf, open }: { outline: Out
   const draw = useCallback(
     (context: CanvasRenderingContext2D, width: number) => {
       const colors = colorsOf(typeColors);
-      const [ink, quiet, failed, line] = colorsOf(["ink", "quiet", "failed", "line"]);
-      const left = width > 500 ? 120 : 0;
+      const [ink, skipped, failed, line] = colorsOf(["ink", "skipped", "failed", "line"]);
+      const left = namesWidth(width);
       const scale = (width - left - 10) / end;
-      context.font = "12px system-ui, sans-serif";
-      context.textBaseline = "middle";
-      context.fillStyle = quiet;
-      for (let part = 0; part < 4; ++part) context.fillText(duration((end * part) / 4), left + (end * part * scale) / 4, 10);
+      drawAxis(context, { left, right: width - 10, height, endMs: end });
       lanes.forEach((lane, row) => {
         if (row > 0 && lanes[row - 1].worker === lane.worker) return;
         context.fillStyle = line;
         context.fillRect(0, 20 + row * rowHeight, width, 1);
         const id = progress.workerIds[lane.worker - 1];
         context.fillStyle = ink;
-        if (left && rowHeight > 9) context.fillText(nameOf(id).slice(0, 16), 4, 20 + (row + 0.5) * rowHeight);
+        const hasRoom = lanes[row + Math.ceil(10 / rowHeight) - 1]?.worker === lane.worker;
+        if (hasRoom) drawName(context, nameOf(id), 20 + row * rowHeight + Math.max(6, rowHeight / 2), left);
       });
       for (const { step, state, from, to, row } of bars) {
-        context.fillStyle = state === "failed" ? failed : colors[shape.types[step] % colors.length];
+        context.fillStyle = state === "failed" ? failed : state === "skipped" ? skipped : colors[shape.types[step] % colors.length];
         context.fillRect(left + from * scale, 21 + row * rowHeight, Math.max(1, (to - from) * scale - 0.5), rowHeight - 2);
       }
     },
@@ -86,7 +85,7 @@ export function WorkerStream({ outline, nodeTime, nameOf, open }: { outline: Out
   const { canvas, width } = useCanvas(height, draw);
   const [pointed, setPointed] = useState<Run | undefined>();
   const runAt = (event: MouseEvent) => {
-    const left = width > 500 ? 120 : 0;
+    const left = namesWidth(width);
     const time = ((event.offsetX - left) * end) / (width - left - 10);
     const row = Math.floor((event.offsetY - 20) / rowHeight);
     const slack = end / width;

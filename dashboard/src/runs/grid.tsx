@@ -2,6 +2,7 @@
 import { useSignal, type ReadonlySignal } from "@preact/signals";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { taskStates } from "../api/types";
+import { dateTime, isUtc } from "../parts/clock";
 import { stepPath } from "../parts/links";
 import { State } from "../parts/state";
 import { count, duration, plural, words } from "../parts/text";
@@ -95,10 +96,7 @@ function Cells({ runs, steps }: { runs: GridRun[]; steps: { name: string; index:
   const caption = useSignal("");
   const [topRow, setTopRow] = useState(0);
   const [focus, setFocus] = useState({ row: 0, column: Infinity, isAsked: false });
-  const times = useMemo(() => {
-    const format = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
-    return runs.map((run) => format.format(new Date(run.created_at)));
-  }, [runs]);
+  const times = useMemo(() => runs.map((run) => dateTime(run.created_at)), [runs, isUtc.value]);
   const first = clamp(topRow - margin, steps.length - rowsInView);
   const shown = steps.slice(first, first + rowsInView + 2 * margin);
   const column = clamp(focus.column, runs.length - 1);

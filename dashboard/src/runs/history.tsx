@@ -4,18 +4,20 @@ import { may } from "../api/caller";
 import { useQuery } from "../api/query";
 import { queryOf } from "../api/request";
 import type { DefinitionRun, ListDefinitionRunsResponse } from "../api/schema_types";
+import { useSummary } from "../api/summaries";
+import type { Plan } from "../api/types";
 import { Dialog } from "../parts/actions";
 import { useFields } from "../parts/address";
 import { definitionPath } from "../parts/links";
+import { shortArguments } from "../parts/names";
 import { Missing } from "../parts/page";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
-import { Ago, Span } from "../parts/time";
+import { Span, Time } from "../parts/time";
 import { RunGrid, type GridRun } from "./grid";
 import { RunAgainForm } from "./start";
 
 const pageRuns = 100;
-const shortTime = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
 
 export const gridRunOf = (run: DefinitionRun): GridRun => ({
   href: `plans/${run.plan_id}`,
@@ -27,11 +29,25 @@ export const gridRunOf = (run: DefinitionRun): GridRun => ({
   step_durations_ms: run.step_durations_ms,
 });
 
+const shortParameters = ({ plan: { spec } }: { plan: Plan }) => [shortArguments(spec.arguments), ...(spec.large_arguments ?? []).map(({ name }) => `${name}=…`)].filter(Boolean).join(", ");
+
+function RunName({ id }: { id: string }) {
+  const parameters = useSummary(`/plans/${id}`, shortParameters) ?? "…";
+  return (
+    <span class="run-name">
+      <a href={`plans/${id}`}>
+        <code>{id}</code>
+      </a>{" "}
+      <span title={parameters}>{parameters}</span>
+    </span>
+  );
+}
+
 const columns: Column<DefinitionRun>[] = [
-  { name: "Run", width: "minmax(8rem, 1fr)", cell: (one) => <a href={`plans/${one.plan_id}`}>{shortTime.format(new Date(one.created_at ?? ""))}</a> },
+  { name: "Run", width: "minmax(20rem, 4fr)", cell: (one) => <RunName id={one.plan_id} /> },
   { name: "State", width: "6.5rem", cell: (one) => <State state={one.state} /> },
   { name: "Duration", width: "6rem", cell: (one) => <Span from={one.created_at} to={one.finished_at} />, isExtra: true },
-  { name: "Started", width: "8.5rem", cell: (one) => <Ago at={one.created_at} />, isExtra: true },
+  { name: "Started", width: "15rem", cell: (one) => <Time at={one.created_at} />, isExtra: true },
   { name: "Version", width: "5rem", cell: (one) => one.version, isNumber: true, isExtra: true },
   { name: "By", width: "minmax(6rem, 1fr)", cell: (one) => one.created_by, isExtra: true },
 ];

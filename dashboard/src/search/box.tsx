@@ -29,7 +29,7 @@ export function SearchBox() {
   };
   return (
     <form class="search" onSubmit={submit}>
-      <input ref={input} type="search" aria-label="Global search" aria-keyshortcuts="/" placeholder="Search" title="An id, part of a name or label value, or key=value" enterKeyHint="search" autocomplete="off" />
+      <input ref={input} type="search" aria-label="Global search" aria-keyshortcuts="/" placeholder="Search" title="An id, part of a name, argument or label value, or key=value" enterKeyHint="search" autocomplete="off" />
     </form>
   );
 }

@@ -1,23 +1,27 @@
 // Finds anything by its id, by part of its name, or by its labels.
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import { Redirect } from "wouter-preact";
-import { useQuery } from "../api/query";
+import { useQuery, useRead } from "../api/query";
 import { get, queryOf } from "../api/request";
 import { planPages, taskPages, useScan, type ReadPage, type Scan } from "../api/scan";
 import type { LimitView, Plan, QueueView, Schedule, Task, Worker } from "../api/types";
 import type { Definition } from "../api/workflow_types";
 import { useFields } from "../parts/address";
-import { definitionPath, schedulePath, taskName, taskPath } from "../parts/links";
+import { definitionPath, schedulePath, taskPath } from "../parts/links";
+import { isNamedByCall } from "../parts/names";
 import { Missing, Page } from "../parts/page";
 import { State } from "../parts/state";
-import { pairs } from "../parts/text";
+import { TaskName } from "../parts/task_name";
+import { pairs, plural } from "../parts/text";
 import { Ago } from "../parts/time";
+import { type ArgumentSearch, searchArguments, tasksByType } from "./calls";
 import { idOf, labelsOf } from "./terms";
 
 const shownMax = 10;
 
 interface Match {
-  name: string;
+  name: ComponentChildren;
   href: string;
   state?: string;
   note?: string;
@@ -41,7 +45,7 @@ function mapPages<Item>(read: ReadPage<Item>, toMatch: (item: Item) => Match | f
   };
 }
 
-const taskMatch = (task: Task): Match => ({ name: taskName(task), href: taskPath(task), state: task.status.state, note: [task.spec.type, pairs(task.spec.labels)].filter(Boolean).join(" · "), at: task.status.created_at });
+const taskMatch = (task: Task): Match => ({ name: <TaskName task={task} prefersStep />, href: taskPath(task), state: task.status.state, note: [!isNamedByCall(task) && task.spec.type, pairs(task.spec.labels)].filter(Boolean).join(" · "), at: task.status.created_at });
 const planMatch = (plan: Plan): Match => ({ name: plan.spec.name || plan.id, href: `plans/${plan.id}`, state: plan.status.state, at: plan.status.created_at });
 
 /** What is searched, in the order of the results. `all` is the list that has every match. */
@@ -62,17 +66,18 @@ function sourcesOf(text: string): { title: string; read: ReadPage<Match>; all: s
     { title: "Tasks and plans by label", all: "tasks", read: mapPages(taskPages({ ...newest, ...(labels.length > 0 ? { label: labels } : { label_contains: text }) }), labelMatch) },
     // A plan's own task usually has the plan's name as its title, and is then listed under Plans. These pages are larger, to get past such tasks.
     { title: "Tasks", all: `tasks${queryOf({ title_contains: text })}`, read: mapPages(taskPages({ ...newest, limit: 200, title_contains: text }), (task) => !task.status.is_plan_parent && taskMatch(task)) },
+    { title: "Tasks by function or type", all: "tasks", read: mapPages(tasksByType(text, shownMax + 1), (task) => !task.status.is_plan_parent && !has(task.spec.title) && !has(task.step_name) && { ...taskMatch(task), all: `tasks${queryOf({ type: task.spec.type })}` }) },
   ];
 }
 
-function Matches({ title, all, found }: { title: string; all: string; found: Scan<Match> }) {
+function Matches({ title, all, found, most = shownMax }: { title: string; all?: string; found: Scan<Match>; most?: number }) {
   if (found.items.length === 0 && !found.problem) return null;
   return (
     <section aria-label={title}>
       <h2>{title}</h2>
       {found.problem && <Missing problem={found.problem} />}
       <ul class="feed">
-        {found.items.slice(0, shownMax).map((one) => (
+        {found.items.slice(0, most).map((one) => (
           <li key={one.href}>
             {one.state && <State state={one.state} />}
             <span>
@@ -82,14 +87,14 @@ function Matches({ title, all, found }: { title: string; all: string; found: Sca
           </li>
         ))}
       </ul>
-      {found.items.length > shownMax && <a href={found.items[0].all ?? all}>Show all</a>}
+      {all && found.items.length > most && <a href={found.items[0].all ?? all}>Show all</a>}
     </section>
   );
 }
 
 const hint: ComponentChildren = (
   <p class="quiet">
-    Search for an id, for part of a name, title or label value, or for whole labels, such as <code>team=shop env=prod</code>.
+    Search for an id, for part of a name, title, function, argument or label value, or for whole labels, such as <code>team=shop env=prod</code>.
   </p>
 );
 
@@ -97,13 +102,32 @@ function Results({ text }: { text: string }) {
   const sources = sourcesOf(text);
   // The number of sources is fixed, and so is that of these hooks.
   const scans = sources.map((one) => useScan(one.read, shownMax + 1));
-  const isDone = scans.every((one) => one.isDone);
-  const isEmpty = isDone && scans.every((one) => one.items.length === 0 && !one.problem);
+  const [before, setBefore] = useState<ArgumentSearch>();
+  const [most, setMost] = useState(shownMax);
+  const round = useRead(`arguments ${before?.next}`, (signal) => searchArguments(text, before, signal), false);
+  const calls = round.data ?? before;
+  const byArgument = { items: calls?.items.map(taskMatch) ?? [], isDone: !round.isLoading, problem: round.problem };
+  const isDone = [...scans, byArgument].every((one) => one.isDone);
+  const isEmpty = isDone && [...scans, byArgument].every((one) => one.items.length === 0 && !one.problem);
   return (
     <div class="results" aria-busy={!isDone}>
       {sources.map((one, at) => (
         <Matches key={one.title} title={one.title} all={one.all} found={scans[at]} />
       ))}
+      <Matches title="Tasks by argument" found={byArgument} most={most} />
+      {byArgument.items.length > most && (
+        <button type="button" class="link-like" onClick={() => setMost(most + 5 * shownMax)}>
+          Show more
+        </button>
+      )}
+      {calls?.next && byArgument.items.length <= most && (
+        <p class="quiet">
+          Arguments were searched in the newest {plural(calls.searched, calls.type ? `${calls.type} task` : "task")}.{" "}
+          <button type="button" disabled={round.isLoading} onClick={() => setBefore(calls)}>
+            Search older tasks
+          </button>
+        </p>
+      )}
       <p class="empty" role="status">
         {isEmpty ? "Nothing matches." : isDone ? "" : "Searching…"}
       </p>

@@ -9,8 +9,9 @@ import { Files } from "../parts/files";
 import { Sentence, WorkerLink } from "../parts/links";
 import { Code, Facts, Json } from "../parts/page";
 import { pairs, plural, words, withoutEscapes } from "../parts/text";
-import { Ago, Span } from "../parts/time";
+import { Span, Time } from "../parts/time";
 import { MoveRunButton } from "../versions/move";
+import { withoutCommands } from "./advice";
 import { Parking } from "./parking";
 
 /** Reads a task with everything that these sections need. */
@@ -40,14 +41,15 @@ export function TaskActions({ task, onChange, children }: { task: Task; onChange
 function Why({ id }: { id: string }) {
   const why = useQuery<Explanation>(`/tasks/${id}/explain`).data;
   if (!why) return null;
+  const details = why.details.map(withoutCommands).filter(Boolean);
   return (
     <section class="why" aria-label="Explanation">
       <p>
-        <Sentence text={why.summary} />
+        <Sentence text={withoutCommands(why.summary)} />
       </p>
-      {why.details.length > 0 && (
+      {details.length > 0 && (
         <ul>
-          {why.details.map((one) => (
+          {details.map((one) => (
             <li key={one}>
               <Sentence text={one} />
             </li>
@@ -116,8 +118,8 @@ export function Details({ task: { spec, status } }: { task: Task }) {
         ["Stage", status.stage],
         ["Queue", spec.queue ?? "default"],
         ["Priority", spec.priority || undefined],
-        ["Created", <><Ago at={status.created_at} /> {status.created_by && `by ${status.created_by}`}</>],
-        ["Updated", status.updated_at && <Ago at={status.updated_at} />],
+        ["Created", <><Time at={status.created_at} /> {status.created_by && `by ${status.created_by}`}</>],
+        ["Updated", status.updated_at && <Time at={status.updated_at} />],
         ["Duration", !status.is_array && status.started_at && <Span from={status.started_at} to={status.finished_at} />],
         ["Worker", status.worker_id && <WorkerLink id={status.worker_id} />],
         ["Required capabilities", spec.required_capabilities.join(", ")],
