@@ -87,8 +87,9 @@ class HiveBackend(BaseTaskBackend):
         return result
 
     def _function_of(self, task: Task) -> TaskFunction[Any, Any, Any]:
+        options: dict[str, Any] = {"max_attempts": 1, **self.options}
         return DjangoFunction(task).with_options(
-            **{"max_attempts": 1, **self.options},
+            **options,
             priority=int(task.priority),
             queue=task.queue_name,
             start_at=task.run_after and aware(task.run_after),

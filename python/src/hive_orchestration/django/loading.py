@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import importlib
 from collections.abc import Sequence
 from types import ModuleType
 
 import django
 
-from ..commands.loading import functions_of, worker_of_modules
+from ..commands.loading import _import, functions_of, worker_of_modules
+from ..development import MissingModuleError
 from ..errors import InvalidArgumentError
 from ..worker import Worker
 from .discovery import import_task_modules
@@ -17,11 +17,12 @@ from .timeouts import use_worker_timeout
 
 def project_worker(more_modules: Sequence[str] = ()) -> Worker:
     """A worker with the tasks of all apps and of these modules. If one of them has a Worker, it is that one."""
-    modules = [*import_task_modules(), *map(importlib.import_module, more_modules)]
+    modules = [*import_task_modules(), *map(_import, more_modules)]
     worker = worker_of_modules(modules, [function for module in modules for function in functions_of(module)])
     _add_django_tasks(worker, modules)
     if not worker._functions:
-        raise InvalidArgumentError(
+        kind = InvalidArgumentError if modules else MissingModuleError  # --dev can only wait for a file that exists
+        raise kind(
             "the project has no tasks", next_step="add a function with @task to tasks.py in an app of INSTALLED_APPS"
         )
     worker._hooks.before_import.append(django.setup)
