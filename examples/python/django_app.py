@@ -7,8 +7,8 @@ With a node running, start the app and a worker in this folder:
     python -m hive_orchestration worker django_app
     curl localhost:8000/users -d name=ada -d email=ada@example.com
 
-The mail appears as a file in the folder `mail`. In a project of your own, the worker's module must call django.setup()
-before it imports models.
+The mail appears as a file in the folder `mail`. This example connects Django and hive by hand. In a project of your
+own, use the app hive_orchestration.django instead: see docs/clients/django.md.
 """
 
 # mypy: disable-error-code="import, misc"

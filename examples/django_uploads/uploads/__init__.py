@@ -1,0 +1,1 @@
+"""Counts the words of uploaded files in the background."""
