@@ -1,0 +1,1 @@
+"""An app whose tasks are hive functions in a package."""

@@ -1,0 +1,115 @@
+"""manage.py hive_worker: its modes, its database connections and --dev."""
+
+import re
+import sys
+from contextlib import closing
+
+import pytest
+from django_project import SECONDS, Project, wait_for
+from postgres_server import PostgresServer
+
+from hive_orchestration import Client, get_client
+
+needs_tasks_api = pytest.mark.skipif(sys.version_info < (3, 10), reason="Django's tasks API needs Python 3.10")
+
+QUERY_TYPES = ["plain_query", "async_query", "thread_query", "step_query", "async_step_query"]
+SESSION = "SELECT pg_backend_pid()"
+SENTRY = """
+import sentry_sdk
+class Printer(sentry_sdk.transport.Transport):
+    def capture_envelope(self, envelope):
+        if event := envelope.get_event():
+            print("event:", event["exception"]["values"][-1]["type"], flush=True)
+sentry_sdk.init("http://key@127.0.0.1/1", transport=Printer, auto_enabling_integrations=False)
+"""
+
+
+@pytest.fixture
+def project(hive_server, tmp_path):
+    return Project(tmp_path)
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    with PostgresServer() as server:
+        yield server
+
+
+def run(task_type, client=None, **payload):
+    client = client or get_client()
+    return client.get_task(client.create_task(task_type, payload, max_attempts=1), wait=SECONDS)
+
+
+def result_of(task_type, client=None, **payload):
+    task = run(task_type, client, **payload)
+    assert task.state == "completed", f"{task_type}: {task.message}"
+    return task.result
+
+
+def sessions():
+    """The database session of each kind of task."""
+    return [result_of("shop.tasks.query", args=[SESSION]), *(result_of(name, sql=SESSION) for name in QUERY_TYPES)]
+
+
+def use_postgres(project, server, **more):
+    address = {"HOST": server.host, "PORT": server.port, "USER": server.user, "NAME": "postgres"}
+    project.append(
+        "settings.py", f"DATABASES['default'] = {dict(ENGINE='django.db.backends.postgresql', **address, **more)}"
+    )
+    project.append("shop/tasks.py", f"print('imported in session', fetch({SESSION!r}), flush=True)")
+
+
+@needs_tasks_api
+def test_no_task_fails_after_a_restart_of_postgresql(project, postgres):
+    use_postgres(project, postgres, CONN_MAX_AGE=None)
+    with project.worker():
+        before = sessions()
+        assert before[0] == before[1], "a persistent connection is reused"
+        postgres.restart()
+        assert not set(sessions()) & set(before)
+        postgres.stop()
+        assert "OperationalError" in run("plain_query", sql=SESSION).message
+        postgres.start()
+        assert all(sessions())
+
+
+@needs_tasks_api
+def test_forked_children_get_their_own_pool_and_return_each_connection(project, postgres):
+    use_postgres(project, postgres, CONN_HEALTH_CHECKS=True, OPTIONS={"pool": {"min_size": 1, "max_size": 1}})
+    with project.worker("--processes=1", "--cgroup=none"):
+        [session] = set(sessions())
+        assert session != int(re.search(r"imported in session (\d+)", project.log())[1])
+        postgres.restart()
+        assert session not in sessions()
+    assert "before the fork" not in project.log()
+
+
+@needs_tasks_api
+def test_spawned_children_run_both_kinds_of_task_and_report_each_failure_once(project):
+    project.append("settings.py", SENTRY)
+    project.append("shop/tasks.py", "from django.contrib.contenttypes import models")  # needs django.setup()
+    project.append("settings.py", "INSTALLED_APPS += ['django.contrib.contenttypes']")
+    project.append("more.py", "from shop.tasks import task\n@task\ndef extra(): return 'found'")
+    with project.worker("more", "--processes=1", "--start-method=spawn", "--cgroup=none"):
+        assert result_of("shop.tasks.double", args=[4]) == 8
+        assert result_of("more.extra") == "found"
+        assert result_of("submit_timeout") is None
+        failed = [run("shop.tasks.fail_until", args=[2]), run("shop.tasks.fail_async"), run("shop.tasks.crash")]
+    assert re.findall(r"Task id=(\S+) \S+ state=FAILED", project.log()) == [task.id for task in failed]
+    assert re.findall(r"event: (\w+)", project.log()) == ["ValueError", "KeyError", "TaskError"]
+
+
+def test_dev_starts_a_node_and_reloads_even_after_broken_models(project):
+    project.append("settings.py", "del TASKS\nINSTALLED_APPS.remove('shop')")
+    project.append("billing/models.py", "")
+    with project.worker("--dev", "--listen=127.0.0.1:0", "--http-listen=127.0.0.1:0") as dev:
+        url = wait_for(lambda: re.search(r"dashboard are at (\S+)/", project.log()))[1]
+        with closing(Client(url)) as client:
+            assert result_of("async_query", client, sql="SELECT 1") == 1
+            assert ("hive.W001" if sys.version_info >= (3, 10) else "hive.W002") in project.log()
+            project.append("billing/models.py", "if True:")
+            wait_for(lambda: "Waiting for a change" in project.log())
+            project.append("billing/tasks/queries.py", "@task\ndef added(): return 'new'")
+            project.append("billing/models.py", "    pass")
+            assert result_of("added", client) == "new"
+    assert dev.returncode == 0
