@@ -5,15 +5,15 @@ from __future__ import annotations
 import argparse
 import json
 import logging
-import os
 import signal
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from typing import Any
 
-from ..client import Client
+from ..client.submitter import submitter_client
 from ..errors import HiveError, NotFoundError, UnavailableError
+from ..transport.settings import read_settings
 from . import maintenance
 from .databases import connector_of
 from .relay import Relay, describe_database_failure
@@ -47,7 +47,7 @@ def _add_command(commands: Any, name: str, summary: str) -> argparse.ArgumentPar
 
 def _run_relay(arguments: argparse.Namespace) -> int:
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    relay = Relay(arguments.database, Client(arguments.url, token=os.environ.get("HIVE_SUBMITTER_TOKEN") or None))
+    relay = Relay(arguments.database, submitter_client(read_settings(arguments.url)))
     if arguments.once:
         with _connected(arguments.database) as connection:
             print(f"rows relayed: {relay.drain()}")

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import logging
-import os
 import threading
 import time
 from contextlib import closing
 
 from ..client import Client, get_client
+from ..client.submitter import submitter_client
 from ..errors import FailedPreconditionError, HiveError, PermissionDeniedError
-from ..transport.settings import Settings, read_settings
 from .databases import Database, connector_of
 from .maintenance import status
 from .sending import Sender
@@ -36,7 +35,7 @@ class Relay:
         ``HIVE_SUBMITTER_TOKEN`` if that is set. Nothing connects before the relay runs.
         """
         self._connect = connector_of(database)
-        self._settings = client.settings if client else _default_settings()
+        self._settings = (client or submitter_client(get_client().settings)).settings
         self._stopping = threading.Event()
         self._thread: threading.Thread | None = None
         self._quiet_until: dict[str, float] = {}
@@ -156,9 +155,3 @@ def _report_backlog(store: Store) -> None:
     found = status(store.connection)
     if found.oldest_age >= _OLD_ROW_SECONDS or found.set_aside:
         _log.warning("outbox rows: %d waiting, %d set aside; the oldest has waited %.0f s", *found)
-
-
-def _default_settings() -> Settings:
-    settings = get_client().settings
-    token = os.environ.get("HIVE_SUBMITTER_TOKEN")
-    return read_settings(settings.urls, token) if token else settings
