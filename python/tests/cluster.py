@@ -82,7 +82,8 @@ def _leads(node: Server) -> bool:
     try:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/leader", timeout=5) as answer:
             return bool(answer.status == 200)
-    except urllib.error.HTTPError:
+    except urllib.error.HTTPError as refusal:
+        refusal.close()
         return False
 
 
