@@ -1,5 +1,5 @@
 import { setDirectCaller } from "./authoring/direct.js";
-import { callDirectly } from "./worker/direct/call.js";
+import { callDirectly } from "./worker/direct_call.js";
 
 setDirectCaller(callDirectly);
 

@@ -1,4 +1,4 @@
-// The public side of calling a task function directly. worker/direct/ runs the call.
+// The public side of calling a task function directly. worker/direct_call.ts runs the call.
 import type { TaskRef } from "../base/target.js";
 import type { Approval } from "../durable/entries.js";
 

@@ -1,6 +1,6 @@
 // The node's side of a journal, in memory.
-import { type Entry, Key } from "../../durable/entries.js";
-import type * as Api from "../../generated/api.js";
+import { type Entry, Key } from "../durable/entries.js";
+import type * as Api from "../generated/api.js";
 
 /** The node's default. */
 export const ATTEMPTS = 3;

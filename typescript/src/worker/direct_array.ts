@@ -1,8 +1,8 @@
 // A child array of a direct call.
-import { invalid } from "../../base/errors.js";
-import type * as Api from "../../generated/api.js";
-import type { Child, Outcome } from "./memory_journal.js";
-import { newId } from "./run.js";
+import { invalid } from "../base/errors.js";
+import type * as Api from "../generated/api.js";
+import type { Child, Outcome } from "./direct_journal.js";
+import { newId } from "./direct_run.js";
 
 const ITEMS_MAX = 10_000;
 

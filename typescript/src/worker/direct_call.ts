@@ -1,19 +1,19 @@
 // Calls a task function and its children in this process, without a node.
-import { Context } from "../../authoring/context.js";
-import type { DirectOptions } from "../../authoring/direct.js";
-import { HiveError, invalid } from "../../base/errors.js";
-import { isRecord } from "../../base/json.js";
-import { refuseUnknown, taskSpec } from "../../base/options.js";
-import type { TaskRef } from "../../base/target.js";
-import { decode, roundTrip, validate } from "../../base/values.js";
-import { tolerateJournalErrors } from "../../durable/rejections.js";
-import { currentScope } from "../../durable/scope.js";
-import type * as Api from "../../generated/api.js";
-import { startArray } from "./array.js";
-import type { DirectAttempt, Family } from "./attempt.js";
-import { Clock } from "./clock.js";
-import type { Child } from "./memory_journal.js";
-import { Run } from "./run.js";
+import { Context } from "../authoring/context.js";
+import type { DirectOptions } from "../authoring/direct.js";
+import { HiveError, invalid } from "../base/errors.js";
+import { isRecord } from "../base/json.js";
+import { refuseUnknown, taskSpec } from "../base/options.js";
+import type { TaskRef } from "../base/target.js";
+import { decode, roundTrip, validate } from "../base/values.js";
+import { tolerateJournalErrors } from "../durable/rejections.js";
+import { currentScope } from "../durable/scope.js";
+import type * as Api from "../generated/api.js";
+import { startArray } from "./direct_array.js";
+import type { DirectAttempt, Family } from "./direct_attempt.js";
+import { Clock } from "./direct_clock.js";
+import type { Child } from "./direct_journal.js";
+import { Run } from "./direct_run.js";
 
 const SKIPS_MAX = 10_000;
 const CHILD_ADVICE = "use ctx.call(task, input) for a child, or task.handler(input, ctx) to share this task's journal";

@@ -1,12 +1,12 @@
 // One task of a direct call, through all its restarts.
 import { randomUUID } from "node:crypto";
-import { invalid } from "../../base/errors.js";
-import type { TaskRef } from "../../base/target.js";
-import { roundTrip } from "../../base/values.js";
-import type * as Api from "../../generated/api.js";
-import type { Body } from "../../reports/reporter.js";
-import { DirectAttempt, type Family, type Given } from "./attempt.js";
-import type { Child, Outcome } from "./memory_journal.js";
+import { invalid } from "../base/errors.js";
+import type { TaskRef } from "../base/target.js";
+import { roundTrip } from "../base/values.js";
+import type * as Api from "../generated/api.js";
+import type { Body } from "../reports/reporter.js";
+import { DirectAttempt, type Family, type Given } from "./direct_attempt.js";
+import type { Child, Outcome } from "./direct_journal.js";
 
 /** An id that no node knows. It is unique, because step keys begin with it. */
 export function newId(): string {

@@ -1,20 +1,20 @@
 // An attempt whose journal is in memory. It waits in place, so the handler is never replayed.
-import type { DirectOptions } from "../../authoring/direct.js";
-import { HiveError } from "../../base/errors.js";
-import { isWorkflow, type TaskRef } from "../../base/target.js";
-import { roundTrip } from "../../base/values.js";
-import { Client, getClient } from "../../client/client.js";
-import type { Key } from "../../durable/entries.js";
-import type { Files } from "../../files/transfer.js";
-import type * as Api from "../../generated/api.js";
-import { consoleLogger } from "../../http/settings.js";
-import type { Answer } from "../../reports/advice.js";
-import { failureOf } from "../../reports/failures.js";
-import type { Body } from "../../reports/reporter.js";
-import { Attempt } from "../attempt.js";
-import { assignmentOf, servicesOf } from "../dry_run.js";
-import type { Clock } from "./clock.js";
-import { ATTEMPTS, type Child, type Host, MemoryJournal } from "./memory_journal.js";
+import type { DirectOptions } from "../authoring/direct.js";
+import { HiveError } from "../base/errors.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
+import { roundTrip } from "../base/values.js";
+import { Client, getClient } from "../client/client.js";
+import type { Key } from "../durable/entries.js";
+import type { Files } from "../files/transfer.js";
+import type * as Api from "../generated/api.js";
+import { consoleLogger } from "../http/settings.js";
+import type { Answer } from "../reports/advice.js";
+import { failureOf } from "../reports/failures.js";
+import type { Body } from "../reports/reporter.js";
+import { Attempt } from "./attempt.js";
+import { assignmentOf, servicesOf } from "./dry_run.js";
+import type { Clock } from "./direct_clock.js";
+import { ATTEMPTS, type Child, type Host, MemoryJournal } from "./direct_journal.js";
 
 /** What the attempts of one direct call share. */
 export interface Family {
