@@ -8,6 +8,7 @@ include(HiveBatches)
 include(HiveTargets)
 include(HiveDependencies)
 include(HivePrecompiled)
+include(HiveQuickLink)
 
 enable_testing()
 
