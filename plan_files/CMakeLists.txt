@@ -1,5 +1,5 @@
 # hive::plan_files: plan documents from YAML, JSON, Argo and WfFormat files; graphs as dot and mermaid.
-hive_library(plan_files
+hive_library(plan_files PRECOMPILED rules
   SOURCES argo.cpp argo/dag.cpp argo/depends.cpp argo/expression.cpp argo/fields.cpp argo/findings.cpp argo/flattener.cpp
           argo/artifacts.cpp argo/library.cpp argo/pods.cpp argo/relocation.cpp argo/sub_plan.cpp
           argo/graph.cpp argo/locks.cpp argo/loop.cpp argo/schedule.cpp argo/scope.cpp
