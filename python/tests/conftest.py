@@ -1,9 +1,32 @@
 """The package's own fixtures, as if it were installed."""
 
+from collections import Counter
+
 import pytest
 
 pytest_plugins = ["hive_orchestration.pytest_plugin"]
 pytest.register_assert_rewrite("release_scene")
+
+# Files that take long for their number of tests. The summary of scripts/test lists the slowest files.
+LONG_FILES = {
+    "test_conformance.py",
+    "test_durable_conformance.py",
+    "test_durable_programs.py",
+    "test_edited_pipelines.py",
+    "test_edited_programs.py",
+    "test_files_under_faults.py",
+    "test_generated_clients.py",
+    "test_paired_reads_example.py",
+    "test_slow_links.py",
+}
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config, items):
+    """A parallel run starts with the long files and ends with the small ones, so that no core idles at its end."""
+    if hasattr(config, "workerinput"):
+        sizes = Counter(item.path for item in items)
+        items.sort(key=lambda item: (item.path.name not in LONG_FILES, -sizes[item.path], item.path))
 
 
 @pytest.hookimpl(hookwrapper=True)
