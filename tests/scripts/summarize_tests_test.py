@@ -69,6 +69,11 @@ class Summary(unittest.TestCase):
             "2 passed, 2 failed, 1 skipped",
         ]
 
+    def test_slow_tests_and_their_files_are_listed_slowest_first(self):
+        cases = (f'<testcase classname="a" name="t{seconds}" time="{seconds}"/>' for seconds in (6, 1, 20))
+        _, lines = self.summarize(*self.suite("ui", 0, "".join(cases)))
+        assert [line.strip() for line in lines if " s  " in line] == ["27 s  a", "20 s  a: t20", "6 s  a: t6"]
+
     def test_a_runner_that_broke_is_a_failure(self):
         for suite in (
             self.suite("crashed", 2, PASSED),
