@@ -1,6 +1,8 @@
 """A File that is passed on after its upload has expired is uploaded again, or refused."""
 
 import asyncio
+import json
+from contextlib import closing
 from typing import Optional
 
 import pytest
@@ -9,15 +11,18 @@ from raw_http import ask
 from waiting_for import eventually
 
 from hive_orchestration import (
+    Client,
     Context,
     File,
     InvalidArgumentError,
     PlanBuilder,
     TaskFailedError,
+    UnavailableError,
     Worker,
     set_client,
     task,
 )
+from hive_orchestration.files.renewal import due_in
 from hive_orchestration.testing import Server
 
 USES = ("result", "async_result", "step", "child", "restart", "payload", "async_payload", "signal", "plan", "schedule")
@@ -178,3 +183,13 @@ def test_the_node_refuses_a_report_that_lists_a_file_which_it_lacks(server):
     report = {"task_id": task_id, "attempt": 1, "completed": completed}
     (item,) = ask(server, "POST", f"{path}/reports", {"reports": [report]}).json()["items"]
     assert "there is no file" in item["status"]["message"]
+
+
+def test_a_node_that_is_down_is_not_reported_as_a_lost_file(tmp_path):
+    (tmp_path / "data").write_text("still stored")
+    with Server() as server, closing(Client(server.url)) as client:
+        source = File(tmp_path / "data", client=client)
+        url, reference = server.url, source.reference()
+    eventually(lambda: due_in(json.dumps(reference).encode()), "the file needs a check")
+    with closing(Client(url, timeout=0.2)) as client, pytest.raises(UnavailableError):
+        client.signal_task("task-0008000000001", "file", reference)

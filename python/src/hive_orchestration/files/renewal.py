@@ -105,6 +105,8 @@ def _renew_one(transfer: Transfer, tree: str) -> bool:
             transfer.look_up(tree)
     except PermissionDeniedError:
         pass  # the caller may pass on a file that it may not read
+    except PASSING_ERRORS:  # some are OSErrors too, but they say nothing about the file
+        raise
     except (NotFoundError, InvalidArgumentError, OSError) as failure:
         why = "" if upload is None or isinstance(failure, NotFoundError) else f", and {upload.root} has changed"
         raise FileGoneError(
