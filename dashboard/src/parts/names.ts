@@ -29,14 +29,21 @@ function shortList(nodes: Node[], json: JsonText, depth: number): string {
   return shorten(texts.join(", "), depth === 0 ? argumentsLettersMax : valueLettersMax);
 }
 
+const djangoFields: Record<string, string> = { args: "array", kwargs: "object", backend: "string", enqueued_at: "string" };
+
+/** The arguments in the payload of a Django task, which omits its empty fields. Undefined for other payloads. */
+function djangoArguments(payload: Node): Node[] | undefined {
+  const [args, kwargs, time] = ["args", "kwargs", "enqueued_at"].map((name) => findNodeAtLocation(payload, [name]));
+  const fits = payload.children?.every(({ children: [name, value] = [] }) => djangoFields[name.value] === value.type);
+  return fits && (args || kwargs || time) ? [...(args?.children ?? []), ...(kwargs?.children ?? [])] : undefined;
+}
+
 /** `order=17, reason="late"`. Numbers keep their digits. */
 export function shortArguments(json: JsonText = "{}"): string {
   const root = parseTree(json);
   if (!root) return "";
   if (root.type !== "object") return shortList([root], json, 0);
-  // A Django task has its arguments under "args" and "kwargs", beside fields that are no arguments.
-  const [args, kwargs] = ["args", "kwargs"].map((name) => findNodeAtLocation(root, [name])?.children);
-  return shortList(args && kwargs ? [...args, ...kwargs] : (root.children ?? []), json, 0);
+  return shortList(djangoArguments(root) ?? root.children ?? [], json, 0);
 }
 
 /** The name of an array's item, or else its value. Empty for other tasks. */
