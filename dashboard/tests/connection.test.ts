@@ -118,7 +118,7 @@ test("a page at a follower goes on when the node that leads is killed", async ()
     await page.getByRole("link", { name: "Tasks" }).click();
     await page.getByRole("link", { name: "after the failover" }).waitFor();
     await page.goto(`${system.nodes[follower].http}/?range=24h`);
-    await page.getByText("2 created").waitFor();
+    await page.getByText("2 submissions").waitFor();
     await page.close();
   } finally {
     await system.stop();

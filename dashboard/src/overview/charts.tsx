@@ -6,7 +6,7 @@ import type { Activity, Status } from "../api/types";
 import { useFields } from "../parts/address";
 import { Chart, type Line } from "../parts/chart";
 import { Missing } from "../parts/page";
-import { count, duration, short } from "../parts/text";
+import { count, duration, plural, short } from "../parts/text";
 
 /** The event stream keeps the first range current, and the others are read again every `refreshMs`. */
 const ranges = [
@@ -41,6 +41,7 @@ function Lines({ periods, range, status }: { periods: Activity[]; range: Range; 
   const sum = (key: "completed" | "failed") => count(periods.reduce((total, one) => total + one[key], 0));
   // The node's "created" leaves out the items of arrays, so its total cannot be compared with these.
   const totals = `${sum("completed")} completed, ${sum("failed")} failed`;
+  const submissions = periods.reduce((total, one) => total + one.created, 0);
   const worst = `highest p99: ${duration(Math.max(...periods.map((one) => one.wait_p99_ms)))}`;
   // The shortest range fills its width from the start, so that a new node shows more than a sliver.
   const last = times[times.length - 1];
@@ -53,7 +54,7 @@ function Lines({ periods, range, status }: { periods: Activity[]; range: Range; 
             Throughput <small class="quiet">{totals}</small>
           </h3>
           <Chart times={times} lines={rates} span={span} unit={perSecond} least={0.1} summary={`Throughput in the last ${range.name}: ${totals}`} />
-          <p class="quiet note">An array is one submission, but each of its items completes or fails.</p>
+          <p class="quiet note">{plural(submissions, "submission")}. An array is submitted once, but each item completes or fails.</p>
         </section>
         <section>
           <h3>
