@@ -120,6 +120,7 @@ test("a failed item is named, and the overview lists each failure once", async (
   // The same error outside the plan must not be hidden with the plan's step.
   await create({ ...once, type: "mail" });
   await runAttempt("mail", [{ failed: { message: "bounced" } }]);
+  await page.reload();
   await link("2 mail tasks failed").waitFor();
 });
 
