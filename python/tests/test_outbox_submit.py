@@ -186,3 +186,19 @@ def test_the_manual_and_sqlalchemy_describe_the_same_table(tmp_path):
     engine = sqlalchemy.create_engine(alchemy.url.replace(":", "+psycopg:", 1), poolclass=sqlalchemy.NullPool)
     outbox.sqlalchemy_table(sqlalchemy.MetaData()).create(engine)
     assert manual.layout() == alchemy.layout() == Database("postgresql", tmp_path).layout()
+
+
+def test_find_returns_an_array_instead_of_its_last_item(hive_server, tmp_path):
+    database = Database("sqlite", tmp_path)
+    with database.transaction() as connection:
+        key = outbox.submit(connection, echo.with_options(items=["a", "b"]))
+    assert outbox.Relay(database.url).drain() == 1
+    with Worker(tasks=[echo]), database.transaction() as connection:
+        outbox.find(connection, key).result(DEADLINE_SECONDS)  # now the items exist
+        assert outbox.find(connection, key).result(DEADLINE_SECONDS) == ["a", "b"]
+
+
+def test_a_connection_can_use_raw_cursors(hive_server, tmp_path):
+    url = Database("postgresql", tmp_path).url
+    with psycopg.connect(url, cursor_factory=psycopg.RawCursor) as connection:
+        check_commit_and_rollback(connection, url, hive_server.client)

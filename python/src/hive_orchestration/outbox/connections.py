@@ -65,7 +65,7 @@ async def execute_async(connection: Any, sql: Sql, **values: Any) -> Rows:
             field="connection",
             next_step="pass the one that runs your transaction; if it is not async, call the function without _async",
         )
-    async with connection.cursor(row_factory=sys.modules["psycopg.rows"].tuple_row) as cursor:
+    async with _psycopg_cursor(connection, "AsyncCursor") as cursor:
         await cursor.execute(_with_percent_parameters(sql.text), values)
         return list(await cursor.fetchall()) if sql.has_rows else []
 
@@ -79,7 +79,7 @@ def _text_and_cursor(connection: Any, sql: Sql) -> tuple[str, Any]:
     if is_instance(connection, "django.db.backends.base.base", "BaseDatabaseWrapper"):
         return _with_percent_parameters(sql.for_dialect(connection.vendor)), connection.cursor()
     if is_instance(connection, "psycopg", "Connection"):
-        cursor = connection.cursor(row_factory=sys.modules["psycopg.rows"].tuple_row)
+        cursor = _psycopg_cursor(connection, "Cursor")
     elif is_instance(connection, "psycopg2.extensions", "connection"):
         cursor = connection.cursor(cursor_factory=sys.modules["psycopg2.extensions"].cursor)
     else:
@@ -90,6 +90,15 @@ def _text_and_cursor(connection: Any, sql: Sql) -> tuple[str, Any]:
             "await the function's _async form; in Django, use hive_orchestration.django.outbox",
         )
     return _with_percent_parameters(sql.text), cursor
+
+
+def _psycopg_cursor(connection: Any, standard_class: str) -> Any:
+    """Keeps the application's cursor class, unless that takes no named parameters."""
+    tuple_row = sys.modules["psycopg.rows"].tuple_row
+    cursor = connection.cursor(row_factory=tuple_row)
+    if is_instance(cursor, "psycopg", "RawCursor", "AsyncRawCursor"):
+        return getattr(sys.modules["psycopg"], standard_class)(connection, row_factory=tuple_row)
+    return cursor
 
 
 @functools.cache

@@ -60,7 +60,8 @@ def _search(key: str, function: TaskFunction[Any, Any, Any] | None, client: Clie
         for task in page["tasks"]:
             # A rerun copies the labels of its original, but not the idempotency key.
             if task["spec"].get("idempotency_key") == key:
-                return function.handle(task["id"], client) if function else Handle(task["id"], client)
+                task_id = task.get("array_task_id") or task["id"]  # an item has its array's labels and key
+                return function.handle(task_id, client) if function else Handle(task_id, client)
         query["page_token"] = page.get("next_page_token")
         if not query["page_token"]:
             raise NotFoundError(
