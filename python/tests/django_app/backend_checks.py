@@ -7,10 +7,11 @@ from datetime import datetime, timedelta, timezone
 
 import django
 import pytest
-from billing.tasks.queries import plain_query
+from asgiref.sync import async_to_sync
+from billing.tasks.queries import async_query, async_step_query, plain_query
 from django.core import checks
 from django.core.management import CommandError, call_command
-from django.db import transaction
+from django.db import connection, transaction
 from django.test import override_settings
 from django_project import SECONDS, wait_for
 from shop import tasks
@@ -111,7 +112,12 @@ def test_run_after_delays_the_task(node, use_tz):
 
 @pytest.mark.parametrize(
     ("task", "args", "kind"),
-    [(tasks.fail_until, [2], ValueError), (tasks.fail_async, [], KeyError), (tasks.return_object, [], TypeError)],
+    [
+        (tasks.fail_until, [2], ValueError),
+        (tasks.fail_async, [], KeyError),
+        (tasks.return_object, [], TypeError),
+        (tasks.miss_order, [], tasks.Order.MissingError),
+    ],
 )
 def test_a_failure_is_final_after_one_attempt(worker, heard, task, args, kind):
     result = task.enqueue(*args)
@@ -130,13 +136,27 @@ def test_a_retried_task_finishes_once(worker, heard):
     assert result.started_at < result.last_attempted_at
     assert statuses(heard) == ["READY", *["RUNNING"] * 3, "SUCCESSFUL"]
     assert {one.backend for one in heard} == {"retried"}
+    assert tasks.fail_until.get_result(result.id).task.backend == "retried"
 
 
-def test_a_timeout_fails_the_result(worker, heard):
-    result = tasks.hang.using(backend="limited").enqueue()
+def test_a_task_does_not_inherit_the_locale_of_the_previous_one(worker):
+    results = [tasks.switch_locale.enqueue() for _ in range(2)]
+    finish(worker, *results)
+    assert [result.return_value for result in results] == [["en-us", "America/Chicago"]] * 2
+
+
+def test_a_django_task_cannot_also_be_a_task_function():
+    with pytest.raises(hive.InvalidArgumentError, match="already a Django task"):
+        hive.task(cron="@daily")(tasks.echo)
+
+
+@pytest.mark.parametrize("task", [tasks.hang, tasks.return_late])
+def test_a_timeout_fails_the_result(worker, heard, task):
+    result = task.using(backend="limited").enqueue()
     finish(worker, result)
     assert [error.exception_class for error in result.errors] == [hive.TaskFailedError]
     assert statuses(heard).count("FAILED") == 1
+    assert "SUCCESSFUL" not in statuses(heard)
 
 
 def test_a_task_whose_worker_stops_is_ready_again_and_can_be_canceled(worker, heard):
@@ -251,6 +271,25 @@ def test_eager_mode_runs_django_tasks_inside_the_transaction_of_a_test():
         assert tasks.query.enqueue("SELECT 1").return_value == plain_query("SELECT 1")
     assert tasks.double.enqueue(2).return_value == 4
     assert [error.exception_class for error in tasks.fail_async.enqueue().errors] == [KeyError]
+
+
+@pytest.mark.usefixtures("hive_eager")
+@pytest.mark.parametrize("task", [plain_query, async_query])
+def test_eager_tasks_see_the_uncommitted_rows_of_plain_and_async_tests(task):
+    async def async_test():
+        return await (await task.submit_async("SELECT * FROM uncommitted"))
+
+    with transaction.atomic():
+        connection.cursor().execute("CREATE TABLE uncommitted AS SELECT 7")
+        assert task.submit("SELECT * FROM uncommitted").result() == async_to_sync(async_test)() == 7
+        transaction.set_rollback(True)
+
+
+@pytest.mark.usefixtures("hive_eager")
+def test_an_eager_workflow_leaves_the_transaction_of_an_async_test_open():
+    with transaction.atomic():
+        assert async_to_sync(async_step_query.submit_async)("SELECT 1").result() == 1
+        assert connection.connection.in_transaction
 
 
 def test_calls_give_up_when_the_node_is_down(node):

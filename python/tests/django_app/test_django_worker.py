@@ -12,7 +12,7 @@ from hive_orchestration import Client, get_client
 
 needs_tasks_api = pytest.mark.skipif(sys.version_info < (3, 10), reason="Django's tasks API needs Python 3.10")
 
-QUERY_TYPES = ["plain_query", "async_query", "thread_query", "step_query", "async_step_query"]
+QUERY_TYPES = ["plain_query", "async_query", "thread_query", "step_query", "async_step_query", "own_loop_query"]
 SESSION = "SELECT pg_backend_pid()"
 SENTRY = """
 import sentry_sdk
@@ -71,6 +71,18 @@ def test_no_task_fails_after_a_restart_of_postgresql(project, postgres):
         assert "OperationalError" in run("plain_query", sql=SESSION).message
         postgres.start()
         assert all(sessions())
+
+
+@needs_tasks_api
+@pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
+def test_no_task_inherits_an_open_transaction(project, postgres, vendor):
+    if vendor == "postgresql":
+        use_postgres(project, postgres)
+    project.append("settings.py", "DATABASES['default']['CONN_MAX_AGE'] = None")
+    with project.worker():
+        for is_raw in (True, False, True):
+            result_of("abandon_transaction", is_raw=is_raw)  # fails if the previous task's table is still there
+    assert project.log().count("left a transaction open") == 3
 
 
 @needs_tasks_api

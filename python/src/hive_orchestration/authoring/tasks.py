@@ -69,6 +69,12 @@ class TaskFunction(Generic[P, Returned, Result]):
     __qualname__: str
 
     def __init__(self, function: Callable[..., Any], task_type: str = "", **options: Any) -> None:
+        if not callable(function) and hasattr(function, "get_backend"):
+            raise InvalidArgumentError(
+                "is already a Django task",
+                field="function",
+                next_step="put hive's decorator on a separate function that calls the task's call() or enqueue()",
+            )
         functools.update_wrapper(self, function)
         self.function = function
         self._source = FunctionSource(function, options.get("cache"))

@@ -21,6 +21,10 @@ class Framework(NamedTuple):
     """Encloses one piece of async work."""
     before_fork: Callable[[], None]
     """Runs on the thread that starts a worker with forked children."""
+    to_blocking: Callable[[Callable[..., Awaitable[Any]]], Callable[..., Any]]
+    """For eager mode: wraps an async function so that it uses the connections of its blocking caller."""
+    to_async: Callable[[Callable[..., Any]], Callable[..., Awaitable[Any]]]
+    """The same for a blocking function and its async caller."""
 
 
 installed: Framework | None = None

@@ -20,7 +20,7 @@ from ..messages.specs import Spec
 from .declared import TYPE_BYTES_MAX, declare, find_task
 from .results import aware, payload_of, ready_result, set_fields, stored_result
 from .running import DjangoFunction
-from .tasks_api import BaseTaskBackend, InvalidTask, Task, TaskResult, TaskResultDoesNotExist, signals
+from .tasks_api import BaseTaskBackend, InvalidTask, Task, TaskResult, TaskResultDoesNotExist, signals, task_backends
 
 _OPTIONS = (
     *("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter"),
@@ -82,8 +82,9 @@ class HiveBackend(BaseTaskBackend):
         if task is None:
             raise TaskResultDoesNotExist(f"{result_id} is not one of this project's Django tasks")
         result = stored_result(task, answer)
-        for part in (result, result.task):  # refresh() must come back here, even if the stored alias is gone
-            set_fields(part, backend=self.alias)
+        if result.backend not in task_backends or not isinstance(task_backends[result.backend], HiveBackend):
+            for part in (result, result.task):  # refresh() must come back to hive
+                set_fields(part, backend=self.alias)
         return result
 
     def _function_of(self, task: Task) -> TaskFunction[Any, Any, Any]:

@@ -6,6 +6,7 @@ The payload of a Django task has the optional fields ``args``, ``kwargs``, ``bac
 from __future__ import annotations
 
 import dataclasses
+import pkgutil
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
@@ -27,6 +28,19 @@ _STATUS_BY_STATE = {
     "canceled": TaskResultStatus.FAILED,
     "skipped": TaskResultStatus.FAILED,
 }
+
+
+class _TaskError(TaskError):
+    @property
+    def exception_class(self) -> type[BaseException]:
+        """Unlike Django's property, this also finds a nested class, such as a model's ``DoesNotExist``."""
+        try:
+            found = pkgutil.resolve_name(self.exception_class_path)
+        except (AttributeError, ValueError) as failure:
+            raise ImportError(f"cannot import {self.exception_class_path}") from failure
+        if isinstance(found, type) and issubclass(found, BaseException):
+            return found
+        raise ValueError(f"{self.exception_class_path} is not an exception class")
 
 
 def payload_of(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
@@ -91,7 +105,7 @@ def error_of(reported: Mapping[str, Any]) -> TaskError:
     """Converts the ``error`` of a failure report, which names built-in exceptions without their module."""
     name = reported["type"]
     path = name if "." in name else f"builtins.{name}"
-    return TaskError(exception_class_path=path, traceback=reported.get("traceback", ""))
+    return _TaskError(exception_class_path=path, traceback=reported.get("traceback", ""))
 
 
 def set_fields(frozen: object, **fields: Any) -> None:

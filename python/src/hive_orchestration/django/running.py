@@ -105,16 +105,20 @@ class _Attempt:
         return functools.partial(result.task.func, *context, *result.args, **result.kwargs)
 
     def _succeed(self, value: Any) -> None:
+        if self._is_timed_out() or self._context.seconds_over:
+            self._context.raise_if_canceled()  # the node would not accept this late result
         if value is not None or not self._context._has_seen_stop():
             self._finish(status=TaskResultStatus.SUCCESSFUL, _return_value=value)
 
     def _fail(self, failure: BaseException) -> None:
         context = self._context
-        is_timed_out = isinstance(context, Run) and context.stop_reason == TIMED_OUT
-        if is_timed_out or context._has_seen_stop() or (context._is_canceled and isinstance(failure, STOPS)):
+        if self._is_timed_out() or context._has_seen_stop() or (context._is_canceled and isinstance(failure, STOPS)):
             return  # the task was stopped, and only the node knows whether it runs again
         if context.is_last_attempt or not failure_report(failure, "", None)["is_retryable"]:
             self.finish_with(failure)
+
+    def _is_timed_out(self) -> bool:
+        return isinstance(self._context, Run) and self._context.stop_reason == TIMED_OUT
 
     def _finish(self, **fields: Any) -> None:
         set_fields(self._result, finished_at=timezone.now(), **fields)

@@ -13,6 +13,7 @@ from typing import Any, Dict, Generator, Iterator, List, Mapping, Optional, cast
 
 from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
+from ..base import framework
 from ..base.running_loop import separate_loop
 from ..client.handles import Handle
 from ..context import Context
@@ -95,6 +96,9 @@ def local_front(context: Context, signals: Any = None, approvals: Any = None) ->
 def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
     """Runs all attempts of a task, and returns the ended task."""
     if function.is_async:
+        if framework.installed is not None and asyncio._get_running_loop() is None:
+            run_blocking = framework.installed.to_blocking(_run_async)
+            return cast(Task, contextvars.copy_context().run(run_blocking, function, spec))
         with ThreadPoolExecutor(1, initializer=separate_loop) as thread:  # this thread may be running an event loop
             context = contextvars.copy_context()
             return thread.submit(lambda: context.run(lambda: asyncio.run(_run_async(function, spec)))).result()
@@ -111,6 +115,8 @@ def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
 
 async def _run_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
     if not function.is_async:
+        if framework.installed is not None and not function.may_use_journal:  # its async steps need their own loop
+            return cast(Task, await asyncio.ensure_future(framework.installed.to_async(run_in_place)(function, spec)))
         return await asyncio.to_thread(run_in_place, function, spec)
     attempts = _attempts(function, spec)
     try:

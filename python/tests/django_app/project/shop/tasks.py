@@ -2,9 +2,11 @@
 
 import asyncio
 import os
+import time
 
 import django
 from billing.tasks.queries import fetch
+from django.utils import timezone, translation
 
 from hive_orchestration import current_context
 
@@ -55,3 +57,29 @@ def crash():
 @task
 def query(sql):
     return fetch(sql)
+
+
+@task
+def return_late():
+    context = current_context()
+    context.canceled.wait()
+    time.sleep(context.seconds_left)
+    return "late"
+
+
+@task
+def switch_locale():
+    before = [translation.get_language(), timezone.get_current_timezone_name()]
+    translation.activate("de")
+    timezone.activate("Asia/Tokyo")
+    return before
+
+
+class Order:
+    class MissingError(Exception):
+        """Nested like a model's DoesNotExist."""
+
+
+@task
+def miss_order():
+    raise Order.MissingError

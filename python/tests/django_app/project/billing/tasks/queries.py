@@ -3,7 +3,7 @@
 import asyncio
 
 from asgiref.sync import sync_to_async
-from django.db import connection
+from django.db import connection, transaction
 
 from hive_orchestration import task, workflow
 from hive_orchestration.client.submit_timeout import or_default
@@ -43,3 +43,17 @@ def async_step_query(ctx, sql):
 @task
 def submit_timeout():
     return or_default(None)
+
+
+@task
+def own_loop_query(sql):
+    return asyncio.run(async_query(sql))
+
+
+@task
+def abandon_transaction(is_raw):
+    if is_raw:
+        connection.cursor().execute("BEGIN")
+    else:
+        transaction.atomic().__enter__()
+    connection.cursor().execute("CREATE TABLE abandoned (id integer)")
