@@ -50,7 +50,10 @@ export async function loadDriver(): Promise<new (config: object) => Pool> {
     return (await import("pg")).default.Pool;
   } catch (cause) {
     const message = `the outbox cannot load the package pg: ${reasonOf(cause).split("\n")[0]}`;
-    throw new HiveError("failed_precondition", message, { cause, nextStep: "run npm install pg, or pass a pg.Pool" });
+    const nextStep = message.includes("Dynamic require")
+      ? "bundle with --external:pg, and include module in any --conditions"
+      : "run npm install pg, or pass a pg.Pool";
+    throw new HiveError("failed_precondition", message, { cause, nextStep });
   }
 }
 

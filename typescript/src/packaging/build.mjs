@@ -4,15 +4,36 @@
 //   *.js        ES modules that re-export commonjs/, so that `import` and `require` share all state and classes
 //   bundlers/   the same code as ES modules, because an ESM bundle cannot `require` the modules of Node.js.
 //               Bundlers select it with the export condition "module", for both `import` and `require`.
+//   builtins.js lets commonjs/ load the modules of Node.js in an ESM bundle that was built without that condition
 import { spawnSync } from "node:child_process";
-import { readdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join, sep } from "node:path";
 import { build } from "esbuild";
 
 const ENTRIES = ["index", "testing"];
 const COMMAND = join("src", "command.ts");
 const SESSION_THREAD = join("src", "worker", "session_thread.ts");
 const FOR_NODE = { platform: "node", target: "node20", outbase: "src", logLevel: "warning" };
+
+const BUILTIN_IMPORT = /^(var import_\w+ = (?:__toESM\()?)require\(("node:[\w/]+")\)/gm;
+// Bundlers accept a missing optional package only if its require is directly inside the try block.
+const DEFERRED_REQUIRE = /await Promise\.resolve\(\)\.then\(\(\) => (__toESM\(require\("\w+"\)(?:, 1)?\))\)/g;
+// The plain require comes first, so that test runners can mock the module.
+const BUILTIN_LOADER = `exports.fallback = process.getBuiltinModule;
+exports.load = (name, requireIt) => {
+  try {
+    return requireIt();
+  } catch (error) {
+    if (!exports.fallback) throw error;
+    return exports.fallback(name);
+  }
+};
+`;
+// Node.js has getBuiltinModule only from 20.16 and 22.3.
+const BUILTIN_FALLBACK = `import { createRequire } from "node:module";
+import builtins from "./commonjs/builtins.js";
+builtins.fallback ??= createRequire(process.execPath);
+`;
 
 function writeDeclarations() {
   const { status } = spawnSync("tsc --project tsconfig.build.json", { shell: true, stdio: "inherit" });
@@ -35,10 +56,22 @@ async function writeCode() {
   return metafile.outputs;
 }
 
+function makeCommonJsBundleable() {
+  for (const name of readdirSync("dist/commonjs", { recursive: true }).filter((name) => name.endsWith(".js"))) {
+    const path = join("dist/commonjs", name);
+    const root = "../".repeat(name.split(sep).length - 1) || "./";
+    const load = `$1require("${root}builtins.js").load($2, () => require($2))`;
+    writeFileSync(path, readFileSync(path, "utf8").replace(BUILTIN_IMPORT, load).replace(DEFERRED_REQUIRE, "$1"));
+  }
+  writeFileSync("dist/commonjs/builtins.js", BUILTIN_LOADER);
+  writeFileSync("dist/builtins.js", BUILTIN_FALLBACK);
+}
+
 function writeEntries(modules) {
   for (const entry of ENTRIES) {
     const names = modules[`dist/bundlers/${entry}.js`].exports; // `export *` would also export __esModule
-    writeFileSync(`dist/${entry}.js`, `export { ${names.join(", ")} } from "./commonjs/${entry}.js";\n`);
+    const code = `import "./builtins.js";\nexport { ${names.join(", ")} } from "./commonjs/${entry}.js";\n`;
+    writeFileSync(`dist/${entry}.js`, code);
     writeFileSync(`dist/${entry}.d.ts`, `export * from "./commonjs/${entry}.js";\n`);
   }
   writeFileSync("dist/command.js", '#!/usr/bin/env node\nimport "./commonjs/command.js";\n', { mode: 0o755 });
@@ -49,3 +82,4 @@ function writeEntries(modules) {
 rmSync("dist", { recursive: true, force: true });
 writeDeclarations();
 writeEntries(await writeCode());
+makeCommonJsBundleable();
