@@ -37,7 +37,7 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     this.config = { input, output, retryIf, onChange, onBug, structured, keepLimits };
     this.options = options;
     const call = (value: Input, how?: DirectOptions): Promise<unknown> => directCaller(callable, value, how);
-    Object.defineProperty(call, "name", { value: type });
+    for (const key of ["name", "length"]) Reflect.deleteProperty(call, key); // programs may set their own
     const callable: this = Object.assign(Object.setPrototypeOf(call, new.target.prototype), this);
     // biome-ignore lint/correctness/noConstructorReturn: only a function can be called
     return callable;
@@ -70,7 +70,22 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
   }
 }
 
-Object.setPrototypeOf(TaskFunction.prototype, Function.prototype);
+function fieldsOf(this: object): object {
+  return { ...this };
+}
+
+// Programs treat tasks as objects, so a task does not inherit from Function. Test runners read the tag to decide how
+// to mock a value.
+for (const [key, value] of [
+  ["call", Function.prototype.call],
+  ["apply", Function.prototype.apply],
+  ["bind", Function.prototype.bind],
+  ["toJSON", fieldsOf],
+  [Symbol.for("nodejs.util.inspect.custom"), fieldsOf],
+  [Symbol.toStringTag, "Object"],
+] as const) {
+  Object.defineProperty(TaskFunction.prototype, key, { value, writable: true, configurable: true });
+}
 
 // biome-ignore lint/correctness/noUnusedVariables: the type parameters must be those of the class
 export interface TaskFunction<Input, Result, Parsed = Input, Output = Result> {
