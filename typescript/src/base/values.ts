@@ -4,7 +4,7 @@ import type * as Api from "../generated/api.js";
 import { isRecord, parse, Raw, stringify } from "./json.js";
 
 export const JSON_TYPE = "application/json";
-const BINARY_TYPE = "application/octet-stream";
+export const BINARY_TYPE = "application/octet-stream";
 const RESULT_CHARACTERS_MAX = 11 << 20; // the highest `tasks.payload_bytes_max`, in base64
 
 type Json = string | number | boolean | null | undefined | readonly Json[] | { readonly [key: string]: Json };
@@ -97,7 +97,11 @@ export interface Schema<Input = unknown, Output = Input> {
 
 /** The schema's output for a value. Throws an error that names the first field that does not fit. */
 export async function validate(schema: Schema, value: unknown, field: string): Promise<unknown> {
-  const verdict = await schema["~standard"].validate(value);
+  return outputOf(await schema["~standard"].validate(value), field);
+}
+
+/** The output in a schema's verdict. Throws like {@link validate}. */
+export function outputOf(verdict: Verdict, field: string): unknown {
   if (!verdict.issues) return verdict.value;
   const [issue] = verdict.issues;
   const keys = Array.from(issue?.path ?? [], (part) => (typeof part === "object" ? part.key : part));

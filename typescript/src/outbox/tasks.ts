@@ -4,7 +4,7 @@ import { HiveError, invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
 import { refuseUnknown, type TaskOptions, taskSpec } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
-import { roundTrip, validate } from "../base/values.js";
+import { outputOf, roundTrip } from "../base/values.js";
 import { type Client, getClient } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import type * as Api from "../generated/api.js";
@@ -18,6 +18,12 @@ const DAY_MS = 86_400_000;
 const INSERT = `WITH added AS (
   INSERT INTO hive_outbox (task_key, request, created_ms, due_ms, refusals, error) VALUES ($1, $2, $3, 0, 0, '')
 ) SELECT pg_notify('hive_outbox', '') WHERE current_setting('hive.outbox_notify', true) IS DISTINCT FROM 'off'`;
+const TRANSACTION_ID = "SELECT txid_current()::text AS id";
+const INSERT_IN_TRANSACTION = `WITH added AS (
+  INSERT INTO hive_outbox (task_key, request, created_ms, due_ms, refusals, error)
+  SELECT $1, $2, $3, 0, 0, '' WHERE txid_current()::text = $4 RETURNING 1
+) SELECT CASE WHEN current_setting('hive.outbox_notify', true) IS DISTINCT FROM 'off'
+  THEN pg_notify('hive_outbox', '')::text END FROM added`;
 
 /** The node has refused a row for good, so it has no task. */
 export class SetAsideError extends HiveError {
@@ -50,6 +56,19 @@ function requestOf(spec: Api.TaskSpec, key: string, nowMs: number): string {
   throw invalid("payload", "is larger than the outbox's limit of 16 MiB", "store the data elsewhere, and pass its id");
 }
 
+/** Inserts a row after an asynchronous validation, unless the caller's transaction has ended meanwhile. */
+async function insertAfter(validation: Promise<unknown>, connection: Queryable, row: unknown[]): Promise<void> {
+  const readId = async () => (await rowsOf<{ id: string }>(connection, TRANSACTION_ID))[0]?.id;
+  // Both queries are queued before the caller's next one. Their ids differ only in autocommit mode.
+  const [first, second] = await Promise.all([readId(), readId(), validation]);
+  if (first !== second) {
+    await rowsOf(connection, INSERT, row);
+  } else if ((await rowsOf(connection, INSERT_IN_TRANSACTION, [...row, first])).length === 0) {
+    const message = "the task was not submitted, because its transaction ended while the input was being validated";
+    throw new HiveError("failed_precondition", message, { nextStep: "await outbox.submit() before you commit" });
+  }
+}
+
 /**
  * Writes a task into the connection's transaction, and returns its key for {@link find}. Needs no node: a relay creates
  * the task after the commit. Await the call before you end the transaction.
@@ -72,8 +91,16 @@ export async function submit<Input = unknown>(
   checkKey(key, "idempotencyKey");
   const nowMs = Date.now();
   const request = requestOf(spec, key, nowMs);
-  if (config.input) await validate(config.input, roundTrip(input, "payload"), "payload");
-  await rowsOf(connection, INSERT, [key, request, nowMs]);
+  const row = [key, request, nowMs];
+  // An await before the first query would let the caller's ROLLBACK overtake it.
+  const verdict = config.input?.["~standard"].validate(roundTrip(input, "payload"));
+  if (verdict && "then" in verdict) {
+    const validation = verdict.then((settled) => outputOf(settled, "payload"));
+    await insertAfter(validation, connection, row);
+  } else {
+    if (verdict) outputOf(verdict, "payload");
+    await rowsOf(connection, INSERT, row);
+  }
   return key;
 }
 

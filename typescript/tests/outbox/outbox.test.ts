@@ -55,6 +55,23 @@ describe("submit", () => {
     expect(pool.idleCount).toBe(pool.totalCount);
   });
 
+  test("a rollback during the validation leaves no row", async () => {
+    const checked = gate();
+    const slow = task("slow", { input: z.number().refine((value) => checked.opened.then(() => value > 0)) });
+    const db = await pool.connect();
+    onTestFinished(() => db.release());
+    await db.query("BEGIN");
+    const submits = Promise.all([outbox.submit(db, slow, 1), outbox.submit(db, double, 1)]);
+    await db.query("ROLLBACK");
+    checked.open();
+    await expect(submits).rejects.toThrow("its transaction ended");
+    await expect(outbox.submit(db, slow, 0)).rejects.toMatchObject({ field: "payload" });
+    expect(await rows()).toEqual([]);
+    await outbox.submit(db, slow, 2);
+    await transaction((other) => outbox.submit(other, slow, 3));
+    expect(await drain()).toBe(2);
+  });
+
   test("a delay is stored as a time, unless startAt is later", async () => {
     const startAt = new Date(Date.now() + 86_400_000);
     await commit(1, { delay: "1h" });
