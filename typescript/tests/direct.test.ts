@@ -1,6 +1,7 @@
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type Context, type DirectOptions, StepFailed, type TaskFailedError, task, workflow } from "hive-orchestration";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { ownNode, work } from "./scene.js";
 
@@ -147,4 +148,37 @@ test.each([
   [{ onLog: true }, "onLog"],
 ])("the options %j are refused", async (options, field) => {
   await expect(double(1, options as DirectOptions)).rejects.toMatchObject({ code: "invalid_argument", field });
+});
+
+test("a deadline beats a step or child that does not end", async () => {
+  const hang = (ctx: Context) => once(ctx.abortSignal, "abort").then(() => "stopped");
+  const hung = task("hung", (_, ctx) => hang(ctx));
+  const race = workflow("race", (_, ctx) =>
+    ctx.first([ctx.step("hang", () => hang(ctx)), ctx.call(hung), ctx.sleep("limit", 20)]),
+  );
+  expect((await race()).index).toBe(2);
+});
+
+test("a real task does not skip the waits of a direct call silently", async () => {
+  const warn = vi.spyOn(console, "warn");
+  onTestFinished(() => warn.mockRestore());
+  const durable = workflow("durable", (_, ctx) => ctx.step("nap", () => nap(1).catch(String)));
+  const plain = task("plain", () => nap(1));
+  const { client } = await ownNode();
+  await work([durable, plain], { client });
+  expect(await (await client.submit(durable)).result()).toContain("not allowed on a worker");
+  await (await client.submit(plain)).result();
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("direct call of nap skips a sleep"));
+});
+
+test("empty bytes and an empty array end as on a node", async () => {
+  const empty = task("empty", () => new Uint8Array());
+  const parent = workflow("parent", async (_, ctx) => [
+    typeof (await ctx.call(empty)),
+    await ctx.call({ task: double, items: [] }).catch((error) => [error.name, error.reason]),
+  ]);
+  const { client } = await ownNode();
+  await work([parent, empty], { client });
+  expect(await empty()).toEqual(await (await client.submit(empty)).result());
+  expect(await parent()).toEqual(await (await client.submit(parent)).result());
 });

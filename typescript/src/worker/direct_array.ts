@@ -56,6 +56,7 @@ export function startArray(fanOut: Api.FanOut, startItem: StartItem): Child {
   return {
     id: newId(),
     ended: Promise.all(lanes).then((): Outcome => {
+      if (total === 0) return { outcome: "failed", message: "an array must have at least one item" };
       if (counts.failed <= (failuresMax ?? 0)) return { outcome: "completed", items: counts };
       const message = `${counts.failed} of ${total} items failed; the first: ${firstFailure?.message}`;
       return { outcome: "failed", child_state: "failed", child_reason: "items_failed", message };

@@ -12,9 +12,9 @@ import type { Answer } from "../reports/advice.js";
 import { failureOf } from "../reports/failures.js";
 import type { Body } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
-import { assignmentOf, servicesOf } from "./dry_run.js";
 import type { Clock } from "./direct_clock.js";
 import { ATTEMPTS, type Child, type Host, MemoryJournal } from "./direct_journal.js";
+import { assignmentOf, servicesOf } from "./dry_run.js";
 
 /** What the attempts of one direct call share. */
 export interface Family {

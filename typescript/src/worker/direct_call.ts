@@ -9,11 +9,13 @@ import { decode, roundTrip, validate } from "../base/values.js";
 import { tolerateJournalErrors } from "../durable/rejections.js";
 import { currentScope } from "../durable/scope.js";
 import type * as Api from "../generated/api.js";
+import { consoleLogger } from "../http/settings.js";
 import { startArray } from "./direct_array.js";
-import type { DirectAttempt, Family } from "./direct_attempt.js";
+import { DirectAttempt, type Family } from "./direct_attempt.js";
 import { Clock } from "./direct_clock.js";
 import type { Child } from "./direct_journal.js";
 import { Run } from "./direct_run.js";
+import { executing } from "./executing.js";
 
 const SKIPS_MAX = 10_000;
 const CHILD_ADVICE = "use ctx.call(task, input) for a child, or task.handler(input, ctx) to share this task's journal";
@@ -49,11 +51,16 @@ function checkOptions(options: DirectOptions): void {
 }
 
 class DirectCall implements Family {
-  readonly clock = new Clock(() => this.#giveUp(this.#stuckError()));
+  readonly clock = new Clock(
+    () => this.#giveUp(this.#stuckError()),
+    () => this.#maySkipTime(),
+  );
   readonly attempts = new Set<DirectAttempt>();
   readonly #options: DirectOptions;
   readonly #approvals: Map<string, (boolean | object)[]>;
   readonly #children: Promise<unknown>[] = [];
+  readonly #caller = currentScope()?.activity.owner;
+  #hasWarned = false;
   #failure: { error: unknown } | undefined;
   #hasReturned = false;
   #skips = 0;
@@ -98,6 +105,22 @@ class DirectCall implements Family {
   fail(error: unknown): void {
     this.#failure ??= { error };
     this.#haltAll();
+  }
+
+  /** A real task must not lose a wait. Only durable functions are always followed, so for others this can only warn. */
+  #maySkipTime(): boolean {
+    const [first] = this.attempts;
+    const message = `the direct call of ${first?.task.type} skips a sleep or timeout`;
+    const nextStep = "outside unit tests, use ctx.call(task, input) or task.run(input)";
+    if (this.#caller?.isFunction && !(this.#caller instanceof DirectAttempt)) {
+      this.fail(refusal(`${message}, which is not allowed on a worker`, nextStep));
+      return false;
+    }
+    if (!this.#hasWarned && executing.size > 0) {
+      this.#hasWarned = true;
+      consoleLogger.warn(`${message} while this process runs real tasks; ${nextStep}`);
+    }
+    return true;
   }
 
   /** Detached children may wait or loop for ever, so that is an error only before the function's end. */

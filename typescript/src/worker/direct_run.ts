@@ -1,8 +1,9 @@
 // One task of a direct call, through all its restarts.
 import { randomUUID } from "node:crypto";
 import { invalid } from "../base/errors.js";
+import { isRecord } from "../base/json.js";
 import type { TaskRef } from "../base/target.js";
-import { roundTrip } from "../base/values.js";
+import { BINARY_TYPE, roundTrip } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import type { Body } from "../reports/reporter.js";
 import { DirectAttempt, type Family, type Given } from "./direct_attempt.js";
@@ -15,7 +16,10 @@ export function newId(): string {
 
 function outcomeOf({ completed, failed, parked }: Body): Outcome {
   if (completed) {
-    return { outcome: "completed", value: roundTrip(completed.result, "result"), content_type: completed.content_type };
+    const { content_type } = completed;
+    const value = roundTrip(completed.result, "result");
+    const isEmptyBytes = content_type === BINARY_TYPE && isRecord(value) && value.base64 === ""; // the node omits them
+    return isEmptyBytes ? { outcome: "completed" } : { outcome: "completed", value, content_type };
   }
   const failure = failed ?? parked;
   if (!failure) return { outcome: "failed", child_state: "canceled", message: "the task was stopped" };

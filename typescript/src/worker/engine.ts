@@ -9,6 +9,7 @@ import { Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../base/target.js";
 import { Attempt } from "./attempt.js";
+import { executing } from "./executing.js";
 import { Bell } from "../reports/bell.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
@@ -293,7 +294,10 @@ export class Engine implements Services {
     this.#begun.push(attempt);
     this.#startTimer ??= setTimeout(() => this.#reportStarts(), START_MS);
     const hasRequest = attempt.assignment.grant || attempt.spec.resources || attempt.spec.resource_variants;
-    this.#end(attempt, await (hasRequest ? this.#shares.execute(attempt) : attempt.execute()));
+    executing.add(attempt);
+    const report = await (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
+    executing.delete(attempt);
+    this.#end(attempt, report);
   }
 
   #reportStarts(): void {
