@@ -10,7 +10,7 @@ import { createTable, discard, listRefused, type RefusedRow, retry, status } fro
 
 const HELP = `Usage: hive-orchestration relay DATABASE [--url URL] [--once]
        hive-orchestration outbox create DATABASE
-       hive-orchestration outbox status DATABASE [--json]
+       hive-orchestration outbox status DATABASE [-o json]
        hive-orchestration outbox retry|discard DATABASE (--key KEY | --all)
 
 DATABASE is a postgresql:// URL. Put its password in PGPASSWORD. These commands need the package pg.
@@ -26,6 +26,7 @@ DATABASE is a postgresql:// URL. Put its password in PGPASSWORD. These commands 
 Exit status: 0 on success, 1 if refused rows remain after --once, 2 on any error.
 `;
 const TEXT = { type: "string" } as const;
+const OUTPUT = { type: "string", short: "o", default: "text" } as const;
 const FLAG = { type: "boolean" } as const;
 
 type Result = [output: string, exitStatus: number];
@@ -83,8 +84,9 @@ async function tableCommand([action, ...args]: string[]): Promise<string> {
   if (action === "retry") return `rows to be retried: ${await repairCommand(retry, args)}\n`;
   if (action === "discard") return `rows discarded: ${await repairCommand(discard, args)}\n`;
   if (action !== "status") throw usageError("create, status, retry or discard");
-  const { values, database } = parse(args, { json: FLAG });
-  return connected(database, (connection) => statusText(connection, values.json));
+  const { values, database } = parse(args, { output: OUTPUT });
+  if (values.output !== "text" && values.output !== "json") throw invalid("--output", "must be text or json");
+  return connected(database, (connection) => statusText(connection, values.output === "json"));
 }
 
 /** Runs a command. Every failure becomes a HiveError, which is printed without a stack. */

@@ -125,9 +125,9 @@ export async function find<Result = unknown>(
   );
   if (row?.waits) return undefined;
   if (row) throw new SetAsideError(key, row.error);
-  for await (const { id, spec } of client.listTasks({ label: `${KEY_LABEL}=${key}`, newest_first: true, limit: 1 })) {
-    // A rerun has the labels of its original, but not its idempotency key.
-    if (spec.idempotency_key === key) return client.handle(id, task);
+  for await (const found of client.listTasks({ label: `${KEY_LABEL}=${key}`, newest_first: true, limit: 1 })) {
+    // A rerun has the labels of its original, but not its idempotency key. An item has both from its array.
+    if (found.spec.idempotency_key === key) return client.handle(found.array_task_id || found.id, task);
   }
   const causes = "its transaction has not committed, its task was purged, or another task had its unique key";
   throw new HiveError("not_found", `no outbox row or task has the key ${key}: ${causes}`, { field: "key" });

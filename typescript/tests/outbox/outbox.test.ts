@@ -41,6 +41,13 @@ async function answeredWith(status: number, body: unknown): Promise<Client> {
 }
 
 describe("submit", () => {
+  test("the key of an array, which Python can write, finds the array and not an item", async () => {
+    const array = await client.submitArray(double, [1, 2], { idempotencyKey: "many", labels: { "hive.outbox": "many" } });
+    await work([double]);
+    await array.result();
+    expect(await (await found("many")).result()).toEqual([2, 4]);
+  });
+
   test("a worker's relay runs a committed task, and not one that was rolled back", async () => {
     const lost = await transaction((db) => outbox.submit(db, double, 1), "ROLLBACK");
     const key = await transaction((db) => outbox.submit(db, double, 21));
@@ -282,7 +289,7 @@ describe("the commands", () => {
     await expect.poll(() => outbox.status(pool)).toMatchObject({ setAside: 1 });
     await kill(relay, "SIGTERM");
     expect(relay.exitCode).toBe(0);
-    const shown = JSON.parse((await command("outbox", "status", url, "--json")).stdout);
+    const shown = JSON.parse((await command("outbox", "status", url, "-o", "json")).stdout);
     expect(shown).toMatchObject({ waiting: 0, set_aside: 1, refused: [{ key, is_set_aside: true }] });
     expect((await command("outbox", "discard", url, "--all")).stdout).toBe("rows discarded: 1\n");
   });
