@@ -14,16 +14,20 @@ const echo = workflow("echo", (_, ctx) => ctx.signal("word"));
 
 test("a direct call converts and checks values as run() does", async () => {
   const length = task("length", { input: z.string().transform((text) => text.length) }, (size) => new Date(size));
-  const result: string = await length("abc");
+  const result: string = await length.invoke("abc");
   expect(result).toBe("1970-01-01T00:00:00.003Z");
   // @ts-expect-error: the input must be a string
-  await expect(length(1)).rejects.toMatchObject({ code: "invalid_argument", field: "payload" });
-  await expect(task("map", () => new Map())()).rejects.toThrow("JSON cannot hold a Map");
+  await expect(length.invoke(1)).rejects.toMatchObject({ code: "invalid_argument", field: "payload" });
+  await expect(task("map", () => new Map()).invoke()).rejects.toThrow("JSON cannot hold a Map");
   const same = task("same", (value: unknown) => value);
   for (const value of [undefined, null, 0, 2n ** 60n, Buffer.from([255]), { $file: "a".repeat(64), bytes: 1 }]) {
-    expect(await same(value)).toEqual(value);
+    expect(await same.invoke(value)).toEqual(value);
   }
-  expect(await double.call(undefined, 2)).toBe(4);
+});
+
+test("a task stays an object, which released programs rely on", () => {
+  expect(typeof double).toBe("object");
+  expect(task("declared")).toEqual(task("declared"));
 });
 
 test("the options fill the context, and the folder is removed", async () => {
@@ -34,7 +38,7 @@ test("the options fill the context, and the folder is removed", async () => {
     return { folder: ctx.folder, seen: [ctx.attempt, ctx.isLastAttempt, ctx.item, ctx.itemIndex, ctx.inputs] };
   });
   const options = { attempt: 3, item: "b", itemIndex: 1, inputs: { a: 1 }, onProgress, onLog };
-  const { folder, seen } = await look(undefined, options);
+  const { folder, seen } = await look.invoke(undefined, options);
   expect(seen).toEqual([3, true, "b", 1, { a: 1 }]);
   expect([onProgress.mock.calls, onLog.mock.calls]).toEqual([[[0.5, "half"]], [["hello", "stdout"]]]);
   expect(existsSync(folder)).toBe(false);
@@ -45,7 +49,7 @@ describe.each([
   ["workflow", workflow],
 ])("a %s", (_, define) => {
   const call = (handler: (ctx: Context) => unknown, options?: DirectOptions) =>
-    define("subject", (_, ctx) => handler(ctx))(undefined, options);
+    define("subject", (_, ctx) => handler(ctx)).invoke(undefined, options);
 
   test("throws its own error after one attempt", async () => {
     const error = new RangeError("no");
@@ -71,7 +75,7 @@ describe.each([
       const next = await ctx.signal<number>("add");
       return next ? ctx.restart(total + next) : total;
     });
-    expect(await sum(1, { signals: { add: [2, 3, 0] } })).toBe(6);
+    expect(await sum.invoke(1, { signals: { add: [2, 3, 0] } })).toBe(6);
   });
 
   test("says why it cannot go on, even if it catches everything", async () => {
@@ -121,7 +125,7 @@ describe.each([
     });
     const { client } = await ownNode({ skipTime: true });
     await work([subject, double, odd, nap, echo], { client, slots: 1 });
-    expect(await subject()).toEqual(await (await client.submit(subject)).result());
+    expect(await subject.invoke()).toEqual(await (await client.submit(subject)).result());
   });
 });
 
@@ -129,13 +133,13 @@ test("an endless function fails", async () => {
   const endless = task("endless", async (_, ctx) => {
     for (;;) await ctx.sleep("tick", "1h");
   });
-  await expect(endless()).rejects.toThrow("at most 10000 timers");
+  await expect(endless.invoke()).rejects.toThrow("at most 10000 timers");
 });
 
 test("a workflow may call a task directly only inside a step", async () => {
-  await expect(workflow("outside", () => double(1))()).rejects.toThrow("use ctx.call");
-  expect(await workflow("inside", (_, ctx) => ctx.step("double", () => double(1)))()).toBe(2);
-  expect(await task("plain", () => double(1))()).toBe(2);
+  await expect(workflow("outside", () => double.invoke(1)).invoke()).rejects.toThrow("use ctx.call");
+  expect(await workflow("inside", (_, ctx) => ctx.step("double", () => double.invoke(1))).invoke()).toBe(2);
+  expect(await task("plain", () => double.invoke(1)).invoke()).toBe(2);
 });
 
 test.each([
@@ -147,7 +151,7 @@ test.each([
   [{ attempt: 0 }, "attempt"],
   [{ onLog: true }, "onLog"],
 ])("the options %j are refused", async (options, field) => {
-  await expect(double(1, options as DirectOptions)).rejects.toMatchObject({ code: "invalid_argument", field });
+  await expect(double.invoke(1, options as DirectOptions)).rejects.toMatchObject({ code: "invalid_argument", field });
 });
 
 test("a deadline beats a step or child that does not end", async () => {
@@ -156,14 +160,14 @@ test("a deadline beats a step or child that does not end", async () => {
   const race = workflow("race", (_, ctx) =>
     ctx.first([ctx.step("hang", () => hang(ctx)), ctx.call(hung), ctx.sleep("limit", 20)]),
   );
-  expect((await race()).index).toBe(2);
+  expect((await race.invoke()).index).toBe(2);
 });
 
 test("a real task does not skip the waits of a direct call silently", async () => {
   const warn = vi.spyOn(console, "warn");
   onTestFinished(() => warn.mockRestore());
-  const durable = workflow("durable", (_, ctx) => ctx.step("nap", () => nap(1).catch(String)));
-  const plain = task("plain", () => nap(1));
+  const durable = workflow("durable", (_, ctx) => ctx.step("nap", () => nap.invoke(1).catch(String)));
+  const plain = task("plain", () => nap.invoke(1));
   const { client } = await ownNode();
   await work([durable, plain], { client });
   expect(await (await client.submit(durable)).result()).toContain("not allowed on a worker");
@@ -179,6 +183,6 @@ test("empty bytes and an empty array end as on a node", async () => {
   ]);
   const { client } = await ownNode();
   await work([parent, empty], { client });
-  expect(await empty()).toEqual(await (await client.submit(empty)).result());
-  expect(await parent()).toEqual(await (await client.submit(parent)).result());
+  expect(await empty.invoke()).toEqual(await (await client.submit(empty)).result());
+  expect(await parent.invoke()).toEqual(await (await client.submit(parent)).result());
 });

@@ -18,7 +18,6 @@ function checkChoice(field: keyof DurableOptions, value: unknown, choices: reado
 }
 
 /** A kind of task, defined once for its callers and its workers. Create one with {@link task}. */
-// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the constructor returns the function that the interface declares
 export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implements TaskRef<Input, Result> {
   readonly options: TaskOptions;
   readonly config: TaskRef["config"];
@@ -36,11 +35,6 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     checkChoice("keepLimits", keepLimits, [true, false]);
     this.config = { input, output, retryIf, onChange, onBug, structured, keepLimits };
     this.options = options;
-    const call = (value: Input, how?: DirectOptions): Promise<unknown> => directCaller(callable, value, how);
-    for (const key of ["name", "length"]) Reflect.deleteProperty(call, key); // programs may set their own
-    const callable: this = Object.assign(Object.setPrototypeOf(call, new.target.prototype), this);
-    // biome-ignore lint/correctness/noConstructorReturn: only a function can be called
-    return callable;
   }
 
   /** The same task with a handler. Callers then need not import the worker's code. */
@@ -59,6 +53,14 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     return (await this.submit(input, options)).result();
   }
 
+  /**
+   * For unit tests: runs the handler here, once, without a node. Steps and children run in place, and waits are skipped.
+   * To create a task, use `submit` or `run`.
+   */
+  invoke(input: Input, options?: DirectOptions): Promise<Result> {
+    return directCaller(this, input, options) as Promise<Result>;
+  }
+
   /** Creates an array, which runs the task once for each item. */
   submitArray(items: Items<Input>, options?: ArrayOptions): Promise<Handle<Result[]>> {
     return getClient().submitArray(this, items, options);
@@ -68,33 +70,6 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
   handle(taskId: string): Handle<Result> {
     return getClient().handle(taskId, this);
   }
-}
-
-function fieldsOf(this: object): object {
-  return { ...this };
-}
-
-// Programs treat tasks as objects, so a task does not inherit from Function. Test runners read the tag to decide how
-// to mock a value.
-for (const [key, value] of [
-  ["call", Function.prototype.call],
-  ["apply", Function.prototype.apply],
-  ["bind", Function.prototype.bind],
-  ["toJSON", fieldsOf],
-  [Symbol.for("nodejs.util.inspect.custom"), fieldsOf],
-  [Symbol.toStringTag, "Object"],
-] as const) {
-  Object.defineProperty(TaskFunction.prototype, key, { value, writable: true, configurable: true });
-}
-
-// biome-ignore lint/correctness/noUnusedVariables: the type parameters must be those of the class
-export interface TaskFunction<Input, Result, Parsed = Input, Output = Result> {
-  /**
-   * For unit tests: runs the handler here, once, without a node. Steps and children run in place, and waits are skipped.
-   * To create a task, use `submit` or `run`.
-   */
-  // biome-ignore lint/style/useShorthandFunctionType: only an interface merges with the class
-  (input: Input, options?: DirectOptions): Promise<Result>;
 }
 
 /**

@@ -46,7 +46,6 @@ function write(value: unknown, depth: number, visit: Visitor | undefined): strin
     case "object":
       return value === null ? "null" : writeObject(value, depth + 1, visit);
     default:
-      if (typeof value === "function" && "toJSON" in value) return writeObject(value, depth + 1, visit);
       throw new Unfit(`JSON cannot hold a ${typeof value}`);
   }
 }

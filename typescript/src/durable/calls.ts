@@ -42,11 +42,6 @@ export type Winner<List extends readonly unknown[]> = {
   };
 }[number];
 
-/** A task function can be called too, but stands for a child. */
-function isPlainFunction(value: unknown): value is () => unknown {
-  return typeof value === "function" && !("config" in value && "handler" in value);
-}
-
 /** Like one member of `Promise.allSettled`, but a restart passes through. */
 async function endOf(promise: unknown): Promise<PromiseSettledResult<unknown>> {
   try {
@@ -104,7 +99,7 @@ export class DurableCalls {
    * A replay knows a step only by its name and count, so in a loop the name should identify the item.
    */
   step<Value>(name: string, run: () => Value, how: DurableStepOptions = {}): Promise<Stored<Awaited<Value>>> {
-    if (!isPlainFunction(run)) throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
+    if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
     const [retry, { timeout, ...unknown }] = options.splitRetry(how);
     options.refuseUnknown(unknown);
     encodeJson(retry, "retry"); // throws here, and not when a try has failed
@@ -180,7 +175,7 @@ export class DurableCalls {
   ): Started<Result>;
   start(...args: Parameters<typeof childOf>): Started {
     const [call] = args;
-    if (isPlainFunction(call)) return startBranch(this.#source.caller, call);
+    if (typeof call === "function") return startBranch(this.#source.caller, call as () => unknown);
     if (call instanceof Promise) return startPromise(this.#source.activity, call);
     return new Started(call instanceof Pending ? call : this.#call(args));
   }
@@ -191,7 +186,7 @@ export class DurableCalls {
    * such steps and children. A cancel that arrives meanwhile reaches the next call outside a shield.
    */
   shield<Value>(run: () => Value): Value {
-    if (!isPlainFunction(run)) throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
+    if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
     const { caller } = this.#source;
     const scope = caller.scopeForNew("ctx.shield");
     const rethrow = (error: unknown): never => {

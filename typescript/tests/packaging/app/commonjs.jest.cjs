@@ -7,9 +7,9 @@ afterEach(() => jest.useRealTimers());
 
 test("direct calls work with fake timers", async () => {
   jest.useFakeTimers();
-  expect(await double(2)).toBe(4);
+  expect(await double.invoke(2)).toBe(4);
   jest.useFakeTimers({ doNotFake: ["setImmediate", "queueMicrotask"] });
-  expect(await answer(20)).toBe(42);
+  expect(await answer.invoke(20)).toBe(42);
 });
 
 test("a worker handles bytes and errors from outside Jest's sandbox", async () => {

@@ -8,7 +8,7 @@ async function main() {
   const worker = await new Worker({ tasks: Object.values(tasks), grace: "1m" }).start();
   const error = await tasks.refuse.run().catch((thrown) => thrown);
   const failure = [error instanceof TaskFailedError, error.errorType, /attempt 1/.test(error.message)];
-  console.log([await tasks.answer.run(20), await tasks.answer(1), ...failure].join(" "));
+  console.log([await tasks.answer.run(20), await tasks.answer.invoke(1), ...failure].join(" "));
   await worker.drain();
 }
 

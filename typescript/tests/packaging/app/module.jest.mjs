@@ -2,5 +2,5 @@ import { TaskError } from "hive-orchestration";
 import tasks from "./tasks.cjs";
 
 test("an ES module shares its classes with CommonJS", async () => {
-  await expect(tasks.refuse()).rejects.toBeInstanceOf(TaskError);
+  await expect(tasks.refuse.invoke()).rejects.toBeInstanceOf(TaskError);
 });

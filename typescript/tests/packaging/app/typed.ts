@@ -5,6 +5,6 @@ export const clientOf = (server: Server): Client => server.client;
 export const error = new TaskError("no", { cause: 1 });
 export const greet = task("greet", (name: string) => `hello ${name}`);
 // @ts-expect-error: the name must be a string
-export const wrong = () => greet(1);
+export const wrong = () => greet.invoke(1);
 
-greet("Ada").then((text) => console.log(text.toUpperCase()));
+greet.invoke("Ada").then((text) => console.log(text.toUpperCase()));
