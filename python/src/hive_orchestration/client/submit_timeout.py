@@ -14,6 +14,7 @@ _NO_ANSWER = (UnavailableError, NotLeaderError, DeadlineExceededError)
 _MAY_EXIST = "the task may have been created, so submit it again only if it has an idempotency_key or can run twice"
 
 _default: float | None = None
+_is_default_chosen = False
 
 
 def set_submit_timeout(timeout: Duration | None) -> None:
@@ -21,8 +22,16 @@ def set_submit_timeout(timeout: Duration | None) -> None:
 
     With None, each of their requests has the client's timeout again, which is 60 s unless it was changed.
     """
-    global _default
+    global _default, _is_default_chosen
     _default = checked_timeout(timeout, "submit_timeout")
+    _is_default_chosen = True
+
+
+def suggest_submit_timeout(seconds: float | None) -> None:
+    """Sets a framework's default, unless the application has called :func:`set_submit_timeout`."""
+    global _default
+    if not _is_default_chosen:
+        _default = seconds
 
 
 def checked_timeout(timeout: Duration | None, field: str) -> float | None:

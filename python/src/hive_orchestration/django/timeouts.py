@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from ..client.submit_timeout import or_default, set_submit_timeout
+from ..client.submit_timeout import suggest_submit_timeout
 
 _WEB_SECONDS = 5.0  # enough for a cluster to elect a leader
 
 
 def use_web_timeout() -> None:
     """Keeps a request from blocking for a minute while the node is down."""
-    set_submit_timeout(or_default(None) or _WEB_SECONDS)
+    suggest_submit_timeout(_WEB_SECONDS)
 
 
 def use_worker_timeout() -> None:
     """Lets a task wait for a restart of the node, instead of spending an attempt."""
-    if or_default(None) is _WEB_SECONDS:  # an equal value is the project's own
-        set_submit_timeout(None)
+    suggest_submit_timeout(None)
