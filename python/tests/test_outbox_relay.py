@@ -240,7 +240,7 @@ def test_the_commands_show_and_repair_rows(hive_server, tmp_path, capsys, kind):
     assert main(["relay", database.url, "--once"]) == 1
     assert f"{retried}  set aside" in capsys.readouterr().out
     update(database, "created_ms = created_ms - 3600000", *database.submit("old"))
-    assert main(["outbox", "status", database.url, "--json"]) == 0
+    assert main(["outbox", "status", database.url, "-o", "json"]) == 0
     shown = json.loads(capsys.readouterr().out)
     assert (shown["waiting"], shown["set_aside"], shown["oldest_age"] // 3600) == (1, 2, 1)
     hive_server.client.set_limit("db", max_running=2)

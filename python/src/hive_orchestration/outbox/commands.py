@@ -32,7 +32,9 @@ def add_commands(commands: Any) -> None:
     actions = outbox.add_subparsers(dest="action", required=True)
     _add_command(actions, "create", "Create the table if it is missing")
     status = _add_command(actions, "status", "Show the age of the oldest row, and the refused rows")
-    status.add_argument("--json", action="store_true", help="Print JSON")
+    status.add_argument(
+        "-o", "--output", choices=("text", "json"), default="text", help="Output format (default: text)"
+    )
     for name, summary in (("retry", "Send set-aside rows again"), ("discard", "Delete set-aside rows")):
         rows = _add_command(actions, name, summary).add_mutually_exclusive_group(required=True)
         rows.add_argument("--key", help="Only the rows with this key")
@@ -68,7 +70,7 @@ def _run_action(arguments: argparse.Namespace) -> int:
             maintenance.create_table(connection)
             connection.commit()
         elif arguments.action == "status":
-            _print_status(connection, arguments.json)
+            _print_status(connection, arguments.output == "json")
         else:
             is_retry = arguments.action == "retry"
             count = (maintenance.retry if is_retry else maintenance.discard)(connection, arguments.key)
