@@ -52,9 +52,9 @@ def _parser() -> argparse.ArgumentParser:
     dev.add_argument("modules", metavar="MODULE", nargs="*", help=_MODULE_HELP)
     add_shared_flags(dev)
     add_node_flags(dev)
-    outbox_help = "relay the outbox of this database: postgresql://USER@HOST/NAME or sqlite:///PATH"
+    outbox_help = "relay the outbox of this database: postgresql://USER@HOST/NAME or sqlite:///PATH; repeatable"
     for command in (worker, dev):
-        command.add_argument("--outbox", metavar="URL", help=outbox_help)
+        command.add_argument("--outbox", action="append", metavar="URL", help=outbox_help)
     _add_rehearse(commands)
     add_outbox_commands(commands)
     return parser
@@ -89,11 +89,11 @@ def _develop(chosen: Mapping[str, Any]) -> int:
     if chosen["outbox"] is not None:
         if not chosen["modules"]:
             raise InvalidArgumentError("needs a worker to run in", field="--outbox", next_step="name a MODULE")
-        worker.append(f"--outbox={chosen['outbox']}")
+        worker.extend(f"--outbox={url}" for url in chosen["outbox"])
     return develop(worker if chosen["modules"] else None, chosen["data_dir"], chosen["listen"], chosen["http_listen"])
 
 
-def _load(modules: Sequence[str], outbox: Optional[str]) -> Worker:
+def _load(modules: Sequence[str], outbox: Optional[Sequence[str]]) -> Worker:
     worker = find_worker(modules)
     if outbox is not None:
         worker._override(outbox=outbox)

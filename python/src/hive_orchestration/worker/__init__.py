@@ -104,7 +104,7 @@ class Worker:
         check_modules: bool = False,
         version: str = "",
         submitter_token: Optional[str] = None,
-        outbox: Optional[Database] = None,
+        outbox: Database | list[Database] | None = None,
         app: str = "",
         schedules: bool = True,
     ) -> None:
@@ -135,6 +135,7 @@ class Worker:
         tasks may then finish. The worker gets no task whose run timeout ends after its lifetime.
 
         ``outbox``: a database whose outbox the worker relays, as for :class:`hive_orchestration.outbox.Relay`.
+        With a list, it runs one relay for each database.
         ``schedules``: create and update the schedules that the functions declare. ``app``: a prefix for their names,
         which keeps the applications of one cluster apart. ``submitter_token``: the token for the relay and the
         schedules; default: ``HIVE_SUBMITTER_TOKEN``, else the worker's own credentials."""
@@ -324,15 +325,16 @@ class Worker:
         recipe = None
         if self._options.start_method == "spawn":
             recipe = Recipe(self, self._functions, self._hooks, self._options, self._imports)
-        self._engine = Engine(spec, self._functions, self._hooks, self._options, recipe, relay=self._new_relay())
+        self._engine = Engine(spec, self._functions, self._hooks, self._options, recipe, relays=self._new_relays())
         return self._engine
 
-    def _new_relay(self) -> Optional[Relay]:
+    def _new_relays(self) -> tuple[Relay, ...]:
         if self._outbox is None:
-            return None
+            return ()
         from ..outbox import Relay  # most workers do not need it
 
-        return Relay(self._outbox, client=self._options.submitter())
+        databases = self._outbox if isinstance(self._outbox, list) else [self._outbox]
+        return tuple(Relay(database, client=self._options.submitter()) for database in databases)
 
     def _override(self, **options: Any) -> None:
         """Replace options with those of the command line."""

@@ -66,7 +66,7 @@ class Engine:
         options: WorkerOptions,
         recipe: Optional[Recipe] = None,
         *,
-        relay: Optional[Relay] = None,
+        relays: tuple[Relay, ...] = (),
     ) -> None:
         """Runs the start hooks, and raises if one fails. With a ``recipe``, child processes are spawned."""
         settings = self._settings = options.settings()
@@ -79,7 +79,7 @@ class Engine:
         self._name = spec["name"]
         self._functions = dict(functions)
         self._options = options
-        self._relay = relay
+        self._relays = relays
         self._schedules = None
         if options.schedules:
             self._schedules = ScheduleKeeper(self._functions, options, lambda: self.is_ending)
@@ -103,7 +103,7 @@ class Engine:
         self._around = self._hooks.around_on(self._slots.loop)
         self._final_failures = FinalFailures(self._hooks.failure_on(self._slots.loop), options.slot_count)
         self._cleanup.callback(self._final_failures.close, lambda: time.monotonic() < (self._stops_at or 0.0))
-        for part in (self._schedules, relay):
+        for part in (self._schedules, *relays):
             if part is not None:
                 self._cleanup.callback(part.stop)
         self._services = Services(
@@ -141,8 +141,8 @@ class Engine:
 
     def start(self) -> None:
         """Begins to connect and work."""
-        if self._relay is not None:
-            self._relay.start()  # only now, so that no child process inherits its connections
+        for relay in self._relays:
+            relay.start()  # only now, so that no child process inherits its connections
         retiring = (self._retire,) if self._options.idle_exit or self._options.lifetime else ()
         for work in (self._take_tasks, self._tell, self._sender.send_large_ends, self._watch_node, *retiring):
             name = "hive_" + work.__name__.lstrip("_")

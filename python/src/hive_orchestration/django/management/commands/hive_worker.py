@@ -33,8 +33,8 @@ class Command(BaseCommand):
         add("--dev", action="store_true", help="also run a local node, and restart the worker when its source changes")
         add_node_flags(parser)
         add_worker_flags(parser, version_flag="--code-version")
-        outbox_help = "also relay the outbox of this database (default: %(const)s)"
-        add("--outbox", dest="outbox_alias", nargs="?", const=DEFAULT_DB_ALIAS, metavar="ALIAS", help=outbox_help)
+        outbox_help = "also relay the outbox of this database (default: %(const)s); repeatable"
+        add("--outbox", action="append", nargs="?", const=DEFAULT_DB_ALIAS, metavar="ALIAS", help=outbox_help)
         add("--skip-checks", action="store_true", help="skip the system checks")
 
     def handle(self, **options: Any) -> None:
@@ -46,7 +46,9 @@ class Command(BaseCommand):
             sys.exit(status)
 
     def _run(self, options: dict[str, Any]) -> int:
-        if options["outbox_alias"] not in (None, *settings.DATABASES):
+        if isinstance(options["outbox"], str):  # a keyword of call_command()
+            options["outbox"] = [options["outbox"]]
+        if any(alias not in settings.DATABASES for alias in options["outbox"] or ()):
             aliases = ", ".join(settings.DATABASES)
             raise InvalidArgumentError("must be an alias in DATABASES", field="--outbox", next_step=f"use {aliases}")
         if options["data_dir"] and not options["dev"]:
@@ -63,8 +65,8 @@ class Command(BaseCommand):
         if not options["skip_checks"]:
             self.check()
         worker = project_worker(options["modules"])
-        if options["outbox_alias"]:
-            worker._override(outbox=outbox.database(options["outbox_alias"]))
+        if options["outbox"]:
+            worker._override(outbox=[outbox.database(alias) for alias in options["outbox"]])
         if not settings.LOGGING:  # the worker logs to the console too, so each of Django's lines would appear twice
             logger = logging.getLogger("django")
             logger.handlers = [handler for handler in logger.handlers if handler.name != "console"]
