@@ -13,6 +13,7 @@ from django.core import checks
 from django.core.management import CommandError, call_command
 from django.db import connection, transaction
 from django.test import override_settings
+from django.utils import translation
 from django_project import SECONDS, wait_for
 from shop import tasks
 
@@ -116,6 +117,8 @@ def test_run_after_delays_the_task(node, use_tz):
         (tasks.fail_until, [2], ValueError),
         (tasks.fail_async, [], KeyError),
         (tasks.return_object, [], TypeError),
+        (tasks.query, ["BEGIN"], transaction.TransactionManagementError),
+        (tasks.query_async, ["BEGIN"], transaction.TransactionManagementError),
         (tasks.miss_order, [], tasks.Order.MissingError),
     ],
 )
@@ -126,6 +129,54 @@ def test_a_failure_is_final_after_one_attempt(worker, heard, task, args, kind):
     assert statuses(heard) == ["READY", "RUNNING", "FAILED"]
     assert [error.exception_class for error in result.errors + heard[-1].errors] == [kind, kind]
     assert "Traceback" in result.errors[0].traceback
+
+
+def test_each_kind_of_task_and_step_fails_if_it_leaves_a_transaction_open(worker):
+    steps = ["step", "async_step", "inline_step", "thread_step", "loop_step"]
+    with worker:
+        for kind in ["plain", "async", "thread", "own_loop", *steps]:
+            task = hive.get_task(hive.create_task(f"{kind}_query", {"sql": "BEGIN"}, max_attempts=1), wait=SECONDS)
+            assert task.state == "failed", kind
+            assert "open transaction on the database 'default'" in task.message
+            assert ("StepFailed" in task.message) == (kind in steps)
+
+
+def test_a_transaction_can_enclose_a_task_but_not_a_step(worker):
+    ran = []
+    worker.around_task(lambda _: transaction.atomic())
+
+    @worker.workflow(on_bug="fail")
+    def enclosed(ctx):
+        ctx.step("write", lambda: ran.append(1))
+
+    with worker:
+        assert hive.get_task(tasks.query.enqueue("SELECT 1").id, wait=SECONDS).result == 1
+        with pytest.raises(hive.TaskFailedError, match="called inside a transaction"):
+            enclosed.submit().result(SECONDS)
+    assert not ran
+
+
+def test_a_step_on_another_thread_has_the_language_of_its_caller(worker):
+    @worker.workflow
+    def plain(ctx):
+        with translation.override("de"):
+            return ctx.step("read", translation.get_language, step_timeout=SECONDS)
+
+    @worker.workflow
+    async def on_loop(ctx):
+        with translation.override("fr"):
+            return await ctx.step("read", translation.get_language)
+
+    with worker:
+        assert [one.submit().result(SECONDS) for one in (plain, on_loop)] == ["de", "fr"]
+
+
+@pytest.mark.parametrize("seconds", [None, timeouts._WEB_SECONDS])
+def test_the_timeout_of_the_project_stays(seconds):
+    hive.set_submit_timeout(seconds)
+    for use_timeout in (timeouts.use_web_timeout, timeouts.use_worker_timeout):
+        use_timeout()
+        assert or_default(None) == seconds
 
 
 def test_a_retried_task_finishes_once(worker, heard):
@@ -242,7 +293,10 @@ def test_submit_on_commit_submits_only_what_commits(node, task):
         assert submitted() == []
     with transaction.atomic(using="other"):
         submit_on_commit_of("other", task, sql="later")
-        submit_on_commit(task, sql="at once")
+        submit_on_commit_of("default", task, sql="at once")
+        for submit in (submit_on_commit, outbox.submit):
+            with pytest.raises(hive.FailedPreconditionError, match="transaction is on the database 'other'"):
+                submit(task, sql="on the wrong database")
     assert submitted() == [["kept"], "at once", "later"]
 
 

@@ -13,6 +13,7 @@ from hive_orchestration import Client, get_client
 needs_tasks_api = pytest.mark.skipif(sys.version_info < (3, 10), reason="Django's tasks API needs Python 3.10")
 
 QUERY_TYPES = ["plain_query", "async_query", "thread_query", "step_query", "async_step_query", "own_loop_query"]
+QUERY_TYPES += ["thread_step_query", "loop_step_query"]
 SESSION = "SELECT pg_backend_pid()"
 SENTRY = """
 import sentry_sdk
@@ -81,8 +82,31 @@ def test_no_task_inherits_an_open_transaction(project, postgres, vendor):
     project.append("settings.py", "DATABASES['default']['CONN_MAX_AGE'] = None")
     with project.worker():
         for is_raw in (True, False, True):
-            result_of("abandon_transaction", is_raw=is_raw)  # fails if the previous task's table is still there
+            # The error would be another one if the previous task's table were still there.
+            assert "returned with an open transaction" in run("abandon_transaction", is_raw=is_raw).message
     assert project.log().count("left a transaction open") == 3
+
+
+@needs_tasks_api
+def test_a_step_does_not_inherit_a_broken_connection(project, postgres):
+    use_postgres(project, postgres, CONN_MAX_AGE=None)
+    with project.worker():
+        assert result_of("reconnect") == result_of("reconnect_async") == 1
+
+
+@needs_tasks_api
+def test_each_outbox_flag_gets_a_relay(project):
+    program = """
+from django.core.management import call_command
+from hive_orchestration.django import outbox
+from shop.tasks import echo
+for alias in ("default", "other"):
+    call_command("migrate", database=alias)
+    outbox.using(alias).submit(echo)
+"""
+    assert project.run("manage.py", "shell", "-c", program) == 0
+    with project.worker("--outbox", "--outbox=other"):
+        wait_for(lambda: len(get_client().list_tasks()) == 2)
 
 
 @needs_tasks_api

@@ -5,7 +5,7 @@ Such connections belong to a thread. Besides its slots, a worker has threads for
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import Any, NamedTuple, TypeVar
 
@@ -25,6 +25,12 @@ class Framework(NamedTuple):
     """For eager mode: wraps an async function so that it uses the connections of its blocking caller."""
     to_async: Callable[[Callable[..., Any]], Callable[..., Awaitable[Any]]]
     """The same for a blocking function and its async caller."""
+    inner_scope: Callable[[], AbstractContextManager[None]]
+    """Encloses a step that runs on its caller's thread, and shares its connections."""
+    open_transactions: Callable[[], Collection[str]]
+    """The databases on which this thread is in a transaction."""
+    capture_locale: Callable[[], Callable[[], None]]
+    """Returns a function that activates the caller's language and time zone on another thread."""
 
 
 installed: Framework | None = None

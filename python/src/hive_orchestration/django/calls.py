@@ -14,6 +14,7 @@ from ..client.submit_timeout import or_default
 from ..errors import InvalidArgumentError
 from ..messages.exchange import encode
 from ..messages.specs import Spec
+from .transactions import check_default_is_meant
 
 
 class PreparedCall(NamedTuple):
@@ -50,6 +51,7 @@ def submit_on_commit(task: Any, /, *args: Any, **kwargs: Any) -> None:
     ``task`` is a hive task function or a Django task. Arguments that cannot be sent raise here, before the commit.
     If the node is down, the error comes after the commit and the task may be missing; the outbox closes that gap.
     """
+    check_default_is_meant("submit_on_commit_of({}, ...)")
     submit_on_commit_of(DEFAULT_DB_ALIAS, task, *args, **kwargs)
 
 

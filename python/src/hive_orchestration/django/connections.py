@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Container, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
-from typing import Any
 
 from asgiref.sync import SyncToAsync, ThreadSensitiveContext, async_to_sync, sync_to_async
 from django.core.cache import caches
@@ -15,27 +14,44 @@ from django.utils import timezone, translation
 
 from ..base.framework import Framework
 from ..errors import FailedPreconditionError
+from .transactions import open_transactions, raise_if_rolled_back, roll_back_since
 
 _log = logging.getLogger("hive_orchestration.django")
-
-_IN_TRANSACTION = (2, 3)  # libpq's PQTRANS_INTRANS and PQTRANS_INERROR
 
 
 @contextmanager
 def _scope() -> Iterator[None]:
     reset_queries()
-    enclosing = [one.alias for one in connections.all(initialized_only=True) if one.in_atomic_block]
     _close_connections(keep_usable=True)
+    # Only atomic() encloses a scope, as in a test. Nobody would commit a start hook's raw transaction.
+    roll_back_since(
+        {alias: depth for alias, depth in open_transactions().items() if connections[alias].in_atomic_block}
+    )
     try:
-        with _restoring_locale(), _own_orm_thread():
+        with _restoring_locale(), inner_scope():
             yield
     finally:
-        _roll_back_abandoned(enclosing)
         _close_connections(keep_usable=True)
+
+
+@contextmanager
+def inner_scope() -> Iterator[None]:
+    """Fails blocking code that returns with its own transaction open. Keeps this thread's usable connections."""
+    before = open_transactions()
+    with _own_orm_thread() as context:
+        try:
+            yield
+        finally:
+            aliases = roll_back_since(before)
+            _close_broken_connections()
+        if thread := SyncToAsync.context_to_thread_executor.get(context):
+            aliases += thread.submit(_end_orm_thread).result()
+    raise_if_rolled_back(aliases)
 
 
 @asynccontextmanager
 async def _async_scope() -> AsyncIterator[None]:
+    aliases: list[str] = []
     with _own_orm_thread() as context:
         try:
             yield
@@ -43,22 +59,32 @@ async def _async_scope() -> AsyncIterator[None]:
             # The task keeps its slot until its last query has ended. In eager mode, sync_to_async could reach the
             # caller's thread instead, and end the caller's transaction.
             if thread := SyncToAsync.context_to_thread_executor.get(context):
-                await asyncio.wrap_future(thread.submit(_end_orm_thread))
+                aliases = await asyncio.wrap_future(thread.submit(_end_orm_thread))
+    raise_if_rolled_back(aliases)
 
 
 @contextmanager
 def _restoring_locale() -> Iterator[None]:
     """The next task on this thread must not inherit a language or time zone that this one activates."""
-    language, zone = translation.get_language(), timezone.get_current_timezone()
+    restore = _capture_locale()
     try:
         yield
     finally:
+        restore()
+
+
+def _capture_locale() -> Callable[[], None]:
+    language, zone = translation.get_language(), timezone.get_current_timezone()
+
+    def activate() -> None:
         if timezone.get_current_timezone() != zone:
             timezone.activate(zone)
         if language is None:
             translation.deactivate_all()
         elif translation.get_language() != language:
             translation.activate(language)
+
+    return activate
 
 
 @contextmanager
@@ -79,29 +105,18 @@ def _own_orm_thread() -> Iterator[object]:
             thread.shutdown(wait=False)
 
 
-def _end_orm_thread() -> None:
-    _roll_back_abandoned()
+def _end_orm_thread() -> list[str]:
+    aliases = roll_back_since({})
     _close_connections(keep_usable=False)
+    return aliases
 
 
-def _roll_back_abandoned(enclosing: Container[str] = ()) -> None:
-    """Later tasks would write into an open transaction, which nobody commits. Skips the aliases in ``enclosing``."""
+def _close_broken_connections() -> None:
+    """Lets the next try of a step reconnect."""
     for connection in connections.all(initialized_only=True):
-        with suppress(Exception):  # a broken connection has no transaction
-            if connection.alias not in enclosing and _is_in_transaction(connection):
-                _log.warning("a task or hook left a transaction open, so it is rolled back alias=%s", connection.alias)
-                connection.in_atomic_block = connection.closed_in_transaction = False  # lets Django reconnect
+        with suppress(Exception):
+            if connection.errors_occurred and not connection.in_atomic_block and not connection.is_usable():
                 connection.close()
-
-
-def _is_in_transaction(connection: Any) -> bool:
-    """Also asks the driver, because Django does not notice a BEGIN in raw SQL."""
-    if connection.in_atomic_block:
-        return True
-    driver = connection.connection
-    if driver is not None and connection.vendor == "postgresql":
-        return driver.info.transaction_status in _IN_TRANSACTION
-    return bool(getattr(driver, "in_transaction", False))
 
 
 def _close_connections(*, keep_usable: bool) -> None:
@@ -132,4 +147,13 @@ def _close_before_fork() -> None:
     caches.close_all()
 
 
-FRAMEWORK = Framework(_scope, _async_scope, _close_before_fork, async_to_sync, sync_to_async)
+FRAMEWORK = Framework(
+    _scope,
+    _async_scope,
+    _close_before_fork,
+    async_to_sync,
+    sync_to_async,
+    inner_scope,
+    open_transactions,
+    _capture_locale,
+)

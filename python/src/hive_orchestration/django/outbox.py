@@ -23,6 +23,7 @@ from ..client.submit_timeout import or_default
 from ..outbox import SetAsideError, Status, finding, maintenance, submitting
 from ..outbox.databases import POSTGRES_DEFAULTS, Connect
 from .calls import prepare_call
+from .transactions import check_default_is_meant
 
 __all__ = ["Outbox", "SetAsideError", "database", "find", "find_async", "status", "submit", "submit_async", "using"]
 
@@ -32,9 +33,12 @@ class Outbox:
     """The outbox of one database. Routers do not apply, because the row must share the caller's transaction."""
 
     alias: str
+    is_alias_implied: bool = False
 
     def submit(self, function: Any, /, *args: Any, **kwargs: Any) -> str:
         """Inserts a call of a task of hive or of Django in the current transaction, and returns its key."""
+        if self.is_alias_implied:
+            check_default_is_meant("outbox.using({}).submit(...)")
         connection = _connection(self.alias)
         if isinstance(function, TaskFunction) or not hasattr(function, "get_backend"):
             return submitting.submit(connection, function, *args, **kwargs)
@@ -98,7 +102,7 @@ def _connection(alias: str) -> Any:
     return connection
 
 
-_default = Outbox(DEFAULT_DB_ALIAS)
+_default = Outbox(DEFAULT_DB_ALIAS, is_alias_implied=True)
 submit = _default.submit
 submit_async = _default.submit_async
 find = _default.find

@@ -18,9 +18,11 @@ from ..reports.failures import failure_report, traceback_of
 from ..worker import sentry
 from ..worker.durable_runs import STOPS
 from ..worker.run import TIMED_OUT, Run
+from .connections import inner_scope
 from .declared import tasks_to_run
 from .results import error_of, ready_result, set_fields
 from .tasks_api import Task, TaskContext, TaskResultStatus, normalize_json, signals, task_backends
+from .transactions import open_transactions, raise_if_rolled_back, roll_back_since
 
 
 class DjangoFunction(TaskFunction[Any, Any, Any]):
@@ -75,7 +77,8 @@ class _Attempt:
         call = self._bound_call()
         self._send(signals.task_started)
         try:
-            value = _as_json(call())
+            with inner_scope():
+                value = _as_json(call())
         except BaseException as failure:
             self._fail(failure)
             raise
@@ -86,8 +89,13 @@ class _Attempt:
         """Receivers run on a thread, where they can use the ORM."""
         call = self._bound_call()
         await sync_to_async(self._send)(signals.task_started)
+        before = await sync_to_async(open_transactions)()
         try:
-            value = _as_json(await call())
+            try:
+                value = _as_json(await call())
+            finally:
+                aliases = await sync_to_async(roll_back_since)(before)
+            raise_if_rolled_back(aliases)
         except BaseException as failure:
             await sync_to_async(self._fail)(failure)
             raise
@@ -126,7 +134,9 @@ class _Attempt:
 
     def _send(self, signal: Any) -> None:
         """Django logs a receiver's exception. It must not fail or repeat the task."""
+        before = open_transactions()
         signal.send_robust(self._sender, task_result=self._result)
+        roll_back_since(before)
 
 
 def _as_json(value: Any) -> Any:

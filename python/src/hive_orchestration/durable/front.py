@@ -13,6 +13,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
+from ..base import framework
 from ..base.running_loop import running_loop
 from ..context import Context, TaskStoppedError
 from ..errors import FailedPreconditionError, InvalidArgumentError
@@ -121,7 +122,8 @@ class Front:
                 if call.arguments and (driver or not waits):
                     call.given = args, kwargs
             kind = LoopStep if driver else Step if waits and not timeout else ThreadStep
-            call.work = kind(journal, call, Body(bound, codec, retry, timeout, contextvars.copy_context()))
+            locale = framework.installed.capture_locale() if framework.installed else None
+            call.work = kind(journal, call, Body(bound, codec, retry, timeout, contextvars.copy_context(), locale))
         return self._give(driver, call, waits)
 
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:

@@ -12,6 +12,7 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, Callable, NamedTuple
 
+from ..base import framework
 from ..base.framework import await_in_scope, call_in_scope
 from ..base.running_loop import running_loop
 from ..context import Context, TaskError
@@ -43,6 +44,13 @@ class Body(NamedTuple):
     retry: Mapping[str, int]
     timeout_seconds: float
     variables: contextvars.Context
+    activate_locale: Callable[[], None] | None = None
+
+    def call_on_own_thread(self) -> Any:
+        """Calls the function with its caller's locale, and with connections of its own."""
+        if self.activate_locale is not None:
+            self.activate_locale()
+        return call_in_scope(self.function)
 
 
 class Step(Work):
@@ -146,8 +154,14 @@ class Step(Work):
 
     def _call(self) -> Any:
         in_step.set(self)
-        value = self._step.function()
+        value = self._call_function()
         return asyncio.run(await_in_scope(self._interruptible(value))) if inspect.isawaitable(value) else value
+
+    def _call_function(self) -> Any:
+        if framework.installed is None:
+            return self._step.function()
+        with framework.installed.inner_scope():
+            return self._step.function()
 
     async def _interruptible(self, value: Awaitable[Any]) -> Any:
         self._task = asyncio.current_task()
@@ -168,6 +182,8 @@ class Step(Work):
             may_run = not is_stopped and (not self._must_open or self.key in journal.ledger.open)
             if may_run and self.call.given is not None:
                 self._check_arguments()
+            if may_run and blocks:
+                self._check_no_transaction()
             if journal.ending is not None:
                 journal.release(None)
                 return False
@@ -191,6 +207,16 @@ class Step(Work):
         if given is not None and fingerprint(*given) != self.call.arguments:
             message = f"the arguments of the step {self.key} were modified between its call and its start; pass a copy"
             self.journal.note(Finding(message, self.journal.rules.is_strict, USAGE))
+
+    def _check_no_transaction(self) -> None:
+        """A local run is exempt, because it can share the transaction of a test."""
+        if framework.installed is None or self.journal.link.is_local:
+            return
+        if databases := framework.installed.open_transactions():
+            self.journal.misuse(
+                f"the step {self.key} is called inside a transaction on the database {min(databases)!r}, whose rollback"
+                " would undo a recorded step; open the transaction inside the step's function"
+            )
 
     def _completed(self, value: Any) -> Mapping[str, Any]:
         if self._has_ended or (value is None and self._is_asked_to_stop and self._has_seen_stop()):
@@ -272,6 +298,9 @@ class ThreadStep(Step):
     def start(self) -> None:
         in_background("hive-step", super().start)
 
+    def _call_function(self) -> Any:
+        return self._step.call_on_own_thread()
+
 
 class LoopStep(Step):
     """A step of an async function. A plain body runs on a thread, so that it does not hold up the event loop."""
@@ -311,7 +340,7 @@ class LoopStep(Step):
         try:
             value = function() if inspect.iscoroutinefunction(function) else await self._on_thread()
             if inspect.isawaitable(value):
-                value = await self._interruptible(value)
+                value = await await_in_scope(self._interruptible(value))
         except BaseException as failure:
             self._end(self._failed(failure), blocks=False)
         else:
@@ -323,7 +352,7 @@ class LoopStep(Step):
 
         def call() -> None:
             try:
-                result.set_result((call_in_scope(self._step.function), None))
+                result.set_result((self._step.call_on_own_thread(), None))
             except BaseException as failure:  # a future cannot carry StopIteration
                 result.set_result((None, failure))
 

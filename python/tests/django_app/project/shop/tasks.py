@@ -5,7 +5,7 @@ import os
 import time
 
 import django
-from billing.tasks.queries import fetch
+from billing.tasks.queries import async_query, fetch
 from django.utils import timezone, translation
 
 from hive_orchestration import current_context
@@ -57,6 +57,11 @@ def crash():
 @task
 def query(sql):
     return fetch(sql)
+
+
+@task
+async def query_async(sql):
+    return await async_query(sql)
 
 
 @task

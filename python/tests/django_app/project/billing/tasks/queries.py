@@ -1,18 +1,21 @@
 """Queries from each kind of thread on which a worker runs code."""
 
 import asyncio
+from contextlib import suppress
 
 from asgiref.sync import sync_to_async
 from django.db import connection, transaction
 
-from hive_orchestration import task, workflow
+from hive_orchestration import StepFailed, task, workflow
 from hive_orchestration.client.submit_timeout import or_default
+
+DISCONNECT = "SELECT pg_terminate_backend(pg_backend_pid())"
 
 
 def fetch(sql):
     with connection.cursor() as cursor:
         cursor.execute(sql)
-        return cursor.fetchone()[0]
+        return cursor.fetchone()[0] if cursor.description else None
 
 
 @task
@@ -38,6 +41,35 @@ async def step_query(ctx, sql):
 @workflow
 def async_step_query(ctx, sql):
     return ctx.step("fetch", async_query.function, sql)
+
+
+@workflow
+def inline_step_query(ctx, sql):
+    return ctx.step("fetch", fetch, sql)
+
+
+@workflow
+def thread_step_query(ctx, sql):
+    return ctx.step("fetch", fetch, sql, step_timeout=600)
+
+
+@workflow
+async def loop_step_query(ctx, sql):
+    return await ctx.step("fetch", async_query.function, sql)
+
+
+@workflow
+def reconnect(ctx):
+    with suppress(StepFailed):
+        ctx.step("disconnect", fetch, DISCONNECT)
+    return ctx.step("fetch", fetch, "SELECT 1")
+
+
+@workflow
+async def reconnect_async(ctx):
+    with suppress(StepFailed):
+        await ctx.step("disconnect", async_query.function, DISCONNECT)
+    return await ctx.step("fetch", async_query.function, "SELECT 1")
 
 
 @task
