@@ -233,6 +233,36 @@ test("an edit does not overwrite a change that was made meanwhile", async () => 
   expect(JSON.parse(await storedSpec("shared"))).toMatchObject({ cron: [], every_ms: 86_400_000, jitter_ms: 9 });
 });
 
+/** Submits the open form, and holds its request until `meanwhile` has ended. */
+async function submitSlowly(path: string, meanwhile: () => Promise<unknown>) {
+  await page.route(`**/api/v1${path}`, (route) => meanwhile().then(() => route.continue()), { times: 1 });
+  await submitButton().click();
+}
+
+test("a rejection that loses to another person's approval is reported", async () => {
+  const id = await create({ type: "payout" });
+  const key = { kind: "approval", name: "manager", count: 1 };
+  await runAttempt("payout", [{ record: { key, wait: { prompt: "Pay?" } } }, { suspended: { awaited: [key] } }]);
+  await show(`/tasks/${id}`);
+  await press("Reject");
+  await submitSlowly(`/tasks/${id}/approve`, () => post(`/tasks/${id}/approve`, { name: "manager" }).then(closed));
+  await page.getByRole("status").getByText("Your answer was not recorded").waitFor();
+});
+
+test("a refusal that arrives after its form was closed is reported", async () => {
+  await show("/tasks");
+  await press("Start a task");
+  await field("Function or task type").fill("x".repeat(1_000));
+  await submitSlowly("/tasks", () => press("Back").then(closed));
+  await page.getByRole("status").getByText(/^Start: /).waitFor();
+});
+
+test("a search finds an argument with a backslash", async () => {
+  const id = await create({ type: "copy", title: "a Windows path", payload: { path: "C:\\tmp\\a" } });
+  await show(`/search?q=${encodeURIComponent("C:\\tmp")}`);
+  expect(await link("a Windows path").getAttribute("href")).toBe(`tasks/${id}`);
+});
+
 test("a search for arguments says how far it got, and continues on request", async () => {
   await create({ type: "import", payload: { file: "needle.csv" } });
   for (let count = 0; count < 4; ++count) await create({ type: "import", payload: "x".repeat(530_000) });

@@ -16,6 +16,7 @@ test.each([
   ['{"backend":"s3"}', 'backend="s3"'],
   ['{"tool":"ls","args":["-l"]}', 'tool="ls", args=["-l"]'],
   ['{"user":{"password":"x"},"max_tokens":5}', "user={password=…}, max_tokens=5"],
+  ['{"a":"postgres://u:p@ss@h/db","b":"http://h:80/a@b"}', 'a="postgres://u:…@h/db", b="http://h:80/a@b"'],
   ["[[[1]],[]]", "[[[…]], []]"],
   [`"${"😀".repeat(41)}"`, `"${"😀".repeat(39)}…"`],
 ])("the arguments %s are shortened to %s", (json, short) => expect(shortArguments(json)).toBe(short));
@@ -45,4 +46,10 @@ test("an edit drops only the hidden fields that belong to a replaced value", () 
   expect(edited({ definition }, { parameters: '{"a": 7, "b": 9}' }).definition).toEqual({ ...definition, arguments: { a: 7, b: 9 }, number_spellings: { a: "007" } });
   expect(edited({ definition }, { definition: "e" }).definition).not.toHaveProperty("version");
   expect(edited({ task: { type: "a", type_module: "m", newer: 1 } }, { type: "b" }).task).toEqual({ type: "b", priority: 0, newer: 1 });
+});
+
+test("an interval that is too short for the hidden offset is refused with that offset", () => {
+  const spec = '{"every_ms":3600000,"offset_ms":420000,"task":{"type":"a"}}';
+  expect(() => scheduleSpecOf({ ...scheduleDraftOf(spec), interval: "7m" }, spec)).toThrow("offset of 7m");
+  expect(scheduleSpecOf({ ...scheduleDraftOf(spec), interval: "8m" }, spec)).toContain('"offset_ms":420000');
 });

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { caller, may } from "../api/caller";
 import { useQuery } from "../api/query";
-import { postOnce } from "../api/request";
+import { Problem, postOnce } from "../api/request";
 import type { GetPlanStatusResponse } from "../api/schema_types";
 import type { Plan, Task } from "../api/types";
 import { LargeParameters } from "../plan/parameters";
@@ -19,8 +19,14 @@ function isApprover(approvers: string[], name: string): boolean {
 function AnswerForm({ label, path, body, close, onDone, children }: { label: "Approve" | "Reject"; path: string; body?: object; close: () => void; onDone: () => void; children: ComponentChildren }) {
   const [{ message }, bind] = useTexts({ message: "" });
   const submit = async (key: string) => {
-    await postOnce(path, { ...body, message, is_rejected: label === "Reject" }, key);
-    tell(label === "Reject" ? "Rejected" : "Approved");
+    try {
+      await postOnce(path, { ...body, message, is_rejected: label === "Reject" }, key);
+      tell(label === "Reject" ? "Rejected" : "Approved");
+    } catch (failure) {
+      if (!(failure instanceof Problem) || !["failed_precondition", "not_found", "already_exists"].includes(failure.code)) throw failure;
+      // The question has closed. The next update removes this form, along with any error in it.
+      tell(`Your answer was not recorded: ${failure.message}`, true);
+    }
     close();
     onDone();
   };

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { may } from "../api/caller";
 import { Problem } from "../api/request";
-import { Dialog } from "./actions";
+import { Dialog, tell } from "./actions";
 
 export const messageOf = (failure: unknown) => (failure instanceof Error ? failure.message : String(failure));
 
@@ -13,6 +13,8 @@ const newKey = () => `dashboard-${crypto.getRandomValues(new BigUint64Array(2)).
 /** Whether the node has refused a request without doing any of it. A backfill can be refused "after 50 runs". */
 const isRefusal = (failure: unknown) => failure instanceof Problem && failure.status >= 400 && failure.status < 500 && !/after \d+ runs/.test(failure.message);
 
+const resendAdvice = "\nThe request may have arrived. It is safe to send this form again without changes. If you edit or reopen it, it counts as a new request.";
+
 /**
  * A form that shows why it was refused, and keeps what was typed. `onSubmit` gets an idempotency key that stays the same until
  * the form is edited, so submitting again after a lost response does nothing twice.
@@ -20,6 +22,7 @@ const isRefusal = (failure: unknown) => failure instanceof Problem && failure.st
 export function Form({ label, onSubmit, buttons, children }: { label: string; onSubmit: (key: string) => Promise<void>; buttons?: ComponentChildren; children: ComponentChildren }) {
   const [failure, setFailure] = useState("");
   const isBusy = useSignal(false);
+  const form = useRef<HTMLFormElement>(null);
   const call = useRef({ key: newKey(), tries: 0 });
   const edit = () => {
     call.current = { key: newKey(), tries: 0 };
@@ -36,12 +39,13 @@ export function Form({ label, onSubmit, buttons, children }: { label: string; on
       // The node would repeat its refusal for this key. A new key is safe only if no other try can have succeeded.
       if (own.tries === 1 && isRefusal(problem)) edit();
       const isUnknown = problem instanceof Problem && [0, 502, 503, 504].includes(problem.status);
-      setFailure(messageOf(problem) + (isUnknown ? "\nThe request may have arrived. It is safe to send this form again without changes." : ""));
+      if (form.current) setFailure(messageOf(problem) + (isUnknown ? resendAdvice : ""));
+      else tell(`${label}: ${messageOf(problem)}${isUnknown ? " (the request may have arrived, so check before you repeat it)" : ""}`, true);
     });
     isBusy.value = false;
   };
   return (
-    <form class="form" onSubmit={submit} onInput={edit}>
+    <form ref={form} class="form" onSubmit={submit} onInput={edit}>
       {children}
       {failure && (
         <p class="problem" role="alert">

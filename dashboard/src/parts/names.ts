@@ -7,6 +7,7 @@ const valueLettersMax = 40;
 const argumentsLettersMax = 80;
 /** A name ends up in the browser's history and on shared screens. */
 const secretName = /password|passwd|secret|token|authorization|credential|(api|private|access)[_-]?key/i;
+const urlPassword = /(:\/\/[^\s/:]*:)[^\s/]+@/g;
 
 function shorten(text: string, lettersMax: number): string {
   const letters = [...text.slice(0, 2 * lettersMax + 1)];
@@ -14,7 +15,7 @@ function shorten(text: string, lettersMax: number): string {
 }
 
 function shortValue(node: Node, json: JsonText, depth: number): string {
-  if (node.type === "string") return JSON.stringify(shorten(node.value, valueLettersMax));
+  if (node.type === "string") return JSON.stringify(shorten(node.value.replace(urlPassword, "$1…@"), valueLettersMax));
   if (!node.children) return shorten(json.slice(node.offset, node.offset + node.length), valueLettersMax);
   if (node.type === "property") {
     const [name, value] = node.children;

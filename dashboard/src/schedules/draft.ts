@@ -61,6 +61,8 @@ function timingOf(draft: ScheduleDraft, before: ScheduleDraft): Record<string, J
 export function scheduleSpecOf(draft: ScheduleDraft, spec: JsonText): JsonText {
   const before = scheduleDraftOf(spec);
   const changes = timingOf(draft, before);
+  const { offset_ms } = JSON.parse(spec);
+  if (offset_ms >= Number(changes.every_ms)) throw new Error(`Interval: enter more than the schedule's offset of ${intervalText(offset_ms)}, or change the offset with hivectl schedule update --offset.`);
   if (draft.name !== before.name) changes.name = JSON.stringify(draft.name.trim());
   if (draft.overlap !== before.overlap) changes.overlap = JSON.stringify(draft.overlap);
   if (draft.work === "task") changes.task = taskSpecOf(draft, memberOf(spec, "task"));

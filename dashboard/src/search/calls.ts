@@ -28,7 +28,8 @@ const wordsOf = (text: string): string[] => text.toLowerCase().replaceAll('"', "
 
 function hasWords({ spec }: Task, words: string[]): boolean {
   const call = `${spec.type} ${shortArguments(spec.payload)} ${spec.payload?.replaceAll('":', "=") ?? ""}`.toLowerCase().replaceAll('"', "");
-  return words.every((word) => call.includes(word));
+  // JSON doubles each backslash.
+  return words.every((word) => call.includes(word) || call.includes(word.replaceAll("\\", "\\\\")));
 }
 
 export interface ArgumentSearch {
