@@ -3,6 +3,7 @@ import { HiveError, invalid } from "../base/errors.js";
 
 const CONNECT_MS = 10_000;
 const UNDEFINED_TABLE = "42P01";
+const ADAPTER_ADVICE = "with an ORM, pass { query(text, values) }, which runs the statement and resolves with { rows }";
 
 /** A client or pool of `pg`, or anything else with the same `query` method. */
 export interface Queryable {
@@ -75,9 +76,14 @@ export function reasonOf(error: unknown): string {
 
 /** Runs a statement. Errors of `pg` pass unchanged, so that a caller can retry a serialization failure. */
 export async function rowsOf<Row>(connection: Queryable, text: string, values?: unknown[]): Promise<Row[]> {
-  if (typeof connection?.query !== "function") throw invalid("connection", "must be a client of the package pg");
+  if (typeof connection?.query !== "function") {
+    throw invalid("connection", "must be a client of the package pg", ADAPTER_ADVICE);
+  }
   try {
-    return (await connection.query(text, values)).rows as Row[];
+    const rows = (await connection.query(text, values))?.rows;
+    if (Array.isArray(rows)) return rows as Row[];
+    // An ORM's query builder that was never executed would otherwise pass for a successful insert.
+    throw invalid("connection", "its query() did not resolve with { rows }", ADAPTER_ADVICE);
   } catch (cause) {
     if (Object(cause).code !== UNDEFINED_TABLE) throw cause;
     const nextStep = "call outbox.createTable(), or run hive-orchestration outbox create";
