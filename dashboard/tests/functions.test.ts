@@ -156,6 +156,10 @@ test("a schedule is created and backfilled once, and its times follow the switch
   await submitRepeatedly();
   expect(await storedSpec("yearly")).toContain(`"payload":${exact}`);
   await press("Backfill");
+  await field("From").fill("2017-01-01");
+  await field("Until (not included)").fill("2018-01-01");
+  await press("Start the backfill");
+  await page.getByText("From: the schedule has no runs in this range").waitFor();
   await field("From").fill("2016-02-29 11:00");
   await field("Until (not included)").fill("2024-02-29 11:00");
   await picture("backfill");

@@ -1,6 +1,6 @@
 // The form that runs a schedule for its times in a past period.
 import { nodeTime } from "../api/live";
-import { postOnce } from "../api/request";
+import { postOnce, Problem } from "../api/request";
 import type { Schedule, TriggerScheduleResponse } from "../api/schema_types";
 import { tell } from "../parts/actions";
 import { dateTime, parseDateTime, zoneName } from "../parts/clock";
@@ -9,6 +9,11 @@ import { Back, DialogButton, Form } from "../parts/form";
 import { schedulePath } from "../parts/links";
 import { plural } from "../parts/text";
 
+function withFormLabels(failure: unknown): never {
+  if (failure instanceof Problem) failure.message = failure.message.replaceAll("from_unix_ms", "From").replaceAll("to_unix_ms", "Until");
+  throw failure;
+}
+
 function BackfillForm({ schedule: { spec }, close, onDone }: { schedule: Schedule; close: () => void; onDone: () => void }) {
   const [period, bind] = useTexts({ from: "", until: dateTime(nodeTime()) });
   const submit = async (key: string) => {
@@ -16,7 +21,7 @@ function BackfillForm({ schedule: { spec }, close, onDone }: { schedule: Schedul
     if (body.from_at >= body.to_at) throw new Error("From: enter a time before the end of the period.");
     // The page knows the node's clock only roughly, so the node decides close cases.
     if (Date.parse(body.to_at) > nodeTime() + 60_000) throw new Error("Until: enter a time in the past.");
-    const { task_ids } = await postOnce<TriggerScheduleResponse>(`/${schedulePath(spec.name)}/trigger`, body, key);
+    const { task_ids } = await postOnce<TriggerScheduleResponse>(`/${schedulePath(spec.name)}/trigger`, body, key).catch(withFormLabels);
     tell(`${plural(task_ids.length, "run")} created`);
     close();
     onDone();
