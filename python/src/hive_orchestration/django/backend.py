@@ -115,4 +115,4 @@ def _check_options(options: Mapping[str, Any]) -> None:
             hint = f"set the environment variable HIVE_{name.upper()}"
         raise InvalidArgumentError("unknown option", field=name, next_step=hint)
     if options:
-        TaskFunction(lambda: None, **options).spec_of((), {})
+        TaskFunction(lambda: None, idempotency_key="never sent", **options).spec_of((), {})

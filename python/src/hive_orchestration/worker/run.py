@@ -25,6 +25,7 @@ from . import sentry
 from .durable_runs import STOPS, finish, finish_async, is_parking, watch, watch_for_stalls
 from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, enter_hooks, enter_hooks_async
+from .replayed_submits import stop_warning, warn_if_replayed
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
@@ -80,6 +81,7 @@ class Run(Context):
         "stop_reason",
         "task",
         "thread_id",
+        "warned_submits",
     )
     _durable: Optional[Front]
 
@@ -109,6 +111,7 @@ class Run(Context):
         self.task: Optional[asyncio.Task[Any]] = None
         """Of an async function, while it runs."""
         self.thread_id = 0
+        self.warned_submits: Optional[set[str]] = None  # None unless a workflow's function is running
         self._tell: Optional[Tell] = tell
         self._read_inputs = read_inputs
         self._around = around
@@ -142,6 +145,7 @@ class Run(Context):
                 value = _SWALLOWED  # a hook may swallow the exception
                 with ExitStack() as hooks:
                     enter_hooks(hooks, self._around, self, self._warn_of_swallowed)
+                    hooks.callback(stop_warning, self)
                     value = self._begin()
             else:
                 value = self._begin()
@@ -166,6 +170,7 @@ class Run(Context):
                 value = _SWALLOWED
                 async with AsyncExitStack() as hooks:
                     await enter_hooks_async(hooks, self._around, self, self._warn_of_swallowed)
+                    hooks.callback(stop_warning, self)
                     value = await self._begin()
             else:
                 value = await self._begin()
@@ -178,6 +183,9 @@ class Run(Context):
             report = await asyncio.to_thread(self._with_files, report)
         report.source_hash = self._source_hash()
         return report
+
+    def _note_submit(self, task_type: str) -> None:
+        warn_if_replayed(self, task_type)
 
     def _source_hash(self) -> str:
         cache = self._assignment["spec"].get("cache")
