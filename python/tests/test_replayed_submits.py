@@ -4,7 +4,7 @@ import re
 import sqlite3
 from contextlib import closing
 
-from durable_scene import in_all_modes, scene  # noqa: F401
+from durable_scene import in_all_modes, only_async, scene  # noqa: F401
 from waiting_for import SECONDS
 
 from hive_orchestration import Worker, outbox, task
@@ -62,3 +62,14 @@ def test_steps_keys_children_hooks_and_plain_tasks_get_no_warning(scene):
     with worker:
         assert warned_calls(scene, careful) == []
         assert warned_calls(scene, plain) == []
+
+
+@only_async
+def test_the_idle_connection_of_an_async_submit_is_not_a_timer_of_the_workflow(scene):
+    @scene.workflow(on_bug="fail")
+    async def keyed(ctx):
+        await mail.with_options(idempotency_key=ctx.task_id).submit_async()
+        await ctx.sleep("pause", 0.05)
+
+    scene.work()
+    assert warned_calls(scene, keyed) == []

@@ -143,7 +143,13 @@ class OutsideWork:
         self._racers = []
 
     def _timers(self, survey: Survey) -> list[Any]:
-        return [timer for timer in survey.timers.get(self._owner, ()) if not timer._context.get(in_hook)]
+        timers = survey.timers.get(self._owner, ())
+        return [timer for timer in timers if not timer._context.get(in_hook) and not _closes_idle_connections(timer)]
+
+
+def _closes_idle_connections(timer: Any) -> bool:
+    """aiohttp leaves such a timer after a request, such as ``submit_async``. It never wakes the function."""
+    return getattr(timer._callback, "__qualname__", "") == "_weakref_handle"
 
 
 def is_outer_gevent_timeout(failure: BaseException) -> bool:
