@@ -41,6 +41,19 @@ def test_a_handle_follows_its_task(hive_server):
     assert handle.result() == 3
 
 
+def test_a_progress_message_that_is_no_string_does_not_fail_the_task(hive_server):
+    @task(max_attempts=1)
+    def report(ctx, message):
+        ctx.progress(0.5, message)
+
+    for runner in (eager(), Worker(tasks=[report])):
+        with runner:
+            for message, shown in [(None, ""), (0, "0"), ({"page": 1}, "{'page': 1}")]:
+                handle = report.submit(message)
+                handle.result(timeout=SECONDS)
+                assert handle.progress().message == shown
+
+
 def test_a_task_that_waits_is_out_of_reach_and_is_deleted(hive_server):
     handle = task("later", delay=3600)(lambda: None).submit()
     assert handle.status() == "pending"

@@ -44,6 +44,14 @@ test("the options fill the context, and the folder is removed", async () => {
   expect(existsSync(folder)).toBe(false);
 });
 
+test("progress takes any message as text, and refuses a fraction that is no number", async () => {
+  const onProgress = vi.fn();
+  const report = task("report", (values: unknown[], ctx) => ctx.progress(...(values as [number, string])));
+  for (const message of [null, 0, { page: 1 }, "5%%"]) await report.invoke([0.5, message], { onProgress });
+  expect(onProgress.mock.calls.map(([, message]) => message)).toEqual(["", "0", "{ page: 1 }", "5%%"]);
+  await expect(report.invoke([{ page: 1 }])).rejects.toMatchObject({ field: "fraction" });
+});
+
 describe.each([
   ["task", task],
   ["workflow", workflow],

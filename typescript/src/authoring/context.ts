@@ -1,3 +1,4 @@
+import { format } from "node:util";
 import { DurableCalls } from "../durable/calls.js";
 import { invalid } from "../base/errors.js";
 import type { Files } from "../files/transfer.js";
@@ -138,7 +139,9 @@ export class Context extends DurableCalls {
 
   /** Reports progress, from 0 to 1. */
   progress(fraction: number, message = ""): void {
-    if (this.#attempt.phase === "running") this.#attempt.reporter.progress(fraction, message);
+    if (this.#attempt.phase !== "running") return;
+    if (Number.isNaN(Number(fraction || 0))) throw invalid("fraction", "must be a number from 0 to 1");
+    this.#attempt.reporter.progress(fraction, format("%s", message ?? ""));
   }
 
   /** Writes a line to the task's log. A durable function does not write it again when it is replayed. */

@@ -67,6 +67,11 @@ def sendable(text: str) -> str:
     return text if text.isascii() else text.encode(errors="backslashreplace").decode()
 
 
+def as_message(value: object) -> str:
+    """Convert any value to sendable text. None is no message."""
+    return "" if value is None else sendable(value if isinstance(value, str) else str(value))
+
+
 def _is_own(frame: FrameType) -> bool:
     return str(frame.f_globals.get("__package__")).partition(".")[0] == PACKAGE
 

@@ -27,7 +27,7 @@ from ..messages.exchange import encode
 from ..messages.records import EAGER_PREFIX
 from ..messages.specs import Spec
 from ..reports.encoding import Report
-from ..reports.failures import sendable
+from ..reports.failures import as_message
 from .eager_store import EagerStore
 from .run import CANCELED, DEFAULT_ATTEMPTS, Run
 
@@ -51,7 +51,7 @@ class _EagerRun(Run):
         _store.add_log(self.task_id, text if text.endswith("\n") else text + "\n")
 
     def progress(self, fraction: float, message: str = "") -> None:
-        self.status.update(progress_ppm=round(min(max(fraction, 0.0), 1.0) * 1e6), progress_message=sendable(message))
+        self.status.update(progress_ppm=round(min(max(fraction, 0.0), 1.0) * 1e6), progress_message=as_message(message))
         _store.set_status(self.task_id, self.status)
 
     def failed(self, failure: BaseException) -> Report:

@@ -20,7 +20,7 @@ from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
-from ..reports.failures import failure_report, sendable, traceback_of
+from ..reports.failures import as_message, failure_report, sendable, traceback_of
 from . import sentry
 from .durable_runs import STOPS, finish, finish_async, is_parking, watch, watch_for_stalls
 from .empty_results import missing_bytes, with_empty_bytes
@@ -483,7 +483,7 @@ class Run(Context):
     def progress_report(self, fraction: float, message: str) -> bytes:
         """The report of :meth:`progress`."""
         ppm = round(min(max(fraction, 0.0), 1.0) * 1_000_000)
-        return Report("progress", {"ppm": ppm, "message": sendable(message)}).encode(self.name)
+        return Report("progress", {"ppm": ppm, "message": as_message(message)}).encode(self.name)
 
     def log(self, text: str, stream: str = "stdout") -> None:
         if self._tell is None:
