@@ -50,6 +50,12 @@ function requestOf(spec: Api.TaskSpec, key: string, nowMs: number): string {
   if (Object.keys(labels).length > LABELS_MAX) {
     throw invalid("labels", `must be at most ${LABELS_MAX - 1}, because the outbox adds one`);
   }
+  for (const [name, value] of Object.entries(labels)) {
+    // Objects are left to the node, because some become strings in JSON.
+    if (value === null || ["number", "bigint", "boolean"].includes(typeof value)) {
+      throw invalid(`labels.${name}`, `must be a string, got ${value}`);
+    }
+  }
   const start = { delay_ms: undefined, not_before_at: startOf(spec, nowMs) };
   const request = stringify({ ...spec, ...start, idempotency_key: key, labels }, "options");
   if (Buffer.byteLength(request) <= REQUEST_BYTES_MAX) return request;

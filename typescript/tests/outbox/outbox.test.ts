@@ -110,6 +110,7 @@ describe("submit", () => {
         ["payload", () => outbox.submit(db, double, "one" as never)],
         ["payload", () => outbox.submit(db, "any", "x".repeat(16 << 20))],
         ["labels", () => outbox.submit(db, double, 1, { labels })],
+        ["labels.user", () => outbox.submit(db, double, 1, { labels: { user: 7 as never } })],
         ["delay", () => outbox.submit(db, double, 1, { delay: "4000d" })],
         ["idempotencyKey", () => outbox.submit(db, double, 1, { idempotencyKey: "é".repeat(65) })],
         ["key", () => outbox.find(db, "a\0")],
