@@ -107,6 +107,7 @@ def test_an_old_worker_does_not_undo_a_deployment_but_a_rollback_does(client, lo
             checked(old)
             assert (updated.cron, updated.revision) == ([NEW], client.get_schedule("clean").revision)
             logged(f"the worker {new.name} still runs")
+            logged("expected during a deployment")
         eventually(lambda: client.get_schedule("clean").cron == [OLD], "the rollback applies")
         with worker_with(cron=NEW):
             eventually(lambda: client.get_schedule("clean").cron == [NEW], "the second deployment applies")

@@ -98,6 +98,8 @@ class Reconciler:
         is_newer = is_same_code and other.digest in history[: history.index(own.digest)]
         advice = "if that is another application, give each its own name with --app or Worker(app=...)"
         if not is_newer and (worker := self._worker_with(other)):
+            if is_same_code:
+                advice = f"this is expected during a deployment or a rollback; {advice}"
             details = f"the worker {worker} still runs with another declaration, from {other.origin}; {advice}"
             self._log_once(logging.WARNING, "a declared schedule is not in effect", own.name, details)
             return
