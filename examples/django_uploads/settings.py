@@ -25,4 +25,5 @@ MIDDLEWARE = [
 ROOT_URLCONF = "uploads.urls"
 SECRET_KEY = "django-insecure-example"
 TEMPLATES = [{"BACKEND": "django.template.backends.django.DjangoTemplates", "APP_DIRS": True}]
+TIME_ZONE = "UTC"
 USE_TZ = True
