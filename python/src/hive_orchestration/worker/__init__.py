@@ -37,7 +37,7 @@ from .engine import Engine
 from .hooks import Hooks
 from .offer import spec_of_functions
 from .options import WorkerOptions, check_version
-from .signals import ending_by_signals
+from .signals import ending_by_signals, wait_handling_signals
 from .spawning import Recipe, check_not_importing
 from .stderr_logging import LOG_FORMAT as LOG_FORMAT
 from .stderr_logging import logging_to_stderr
@@ -344,7 +344,7 @@ class Worker:
     def wait(self, timeout: Optional[Duration] = None) -> bool:
         """Blocks until the worker has ended; False if it has not after ``timeout`` seconds. Raises as :meth:`run`."""
         engine = self._started()
-        is_done = engine.done.wait(seconds_of(timeout))
+        is_done = wait_handling_signals(engine.done, seconds_of(timeout))
         if engine.failure is not None:
             raise engine.failure
         return is_done

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import math
 import os
 import signal
 import threading
+import time
 from contextlib import contextmanager
 from types import FrameType
 from typing import Any, Callable, Dict, Iterator, Optional
 
 _NUMBERS = [getattr(signal, name) for name in ("SIGTERM", "SIGINT", "SIGHUP") if hasattr(signal, name)]
+_WAKE_SECONDS = 0.5
 
 _replaced: Dict[int, Any] = {}  # the handlers that ending_by_signals has replaced, while it does
 _forking = threading.local()  # mask: the signals that were blocked in this thread before it forked
@@ -36,6 +39,16 @@ def ending_by_signals(drain: Callable[[], None], stop: Callable[[], None]) -> It
         yield
     finally:
         _restore_handlers()
+
+
+def wait_handling_signals(event: threading.Event, timeout: Optional[float]) -> bool:
+    """Like ``event.wait``, but wakes regularly. Python runs signal handlers only on the main thread, and does not wake
+    that thread when the kernel has given the signal to another."""
+    ends_at = math.inf if timeout is None else time.monotonic() + timeout
+    while (left := ends_at - time.monotonic()) > _WAKE_SECONDS:
+        if event.wait(_WAKE_SECONDS):
+            return True
+    return event.wait(left)
 
 
 def _restore_handlers() -> None:
