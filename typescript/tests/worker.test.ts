@@ -182,7 +182,8 @@ test.each(offers)("a task waits for an abandoned attempt's %o", async (pools) =>
   await first.cancel();
   await reaches(first, "canceled");
   // A namesake makes the node forget the attempt, so that only the worker can protect its share.
-  await own.request("POST", "/sessions", { body: { name: "w" } });
+  // The request is refused if the worker reconnects before it is answered.
+  await vi.waitFor(() => own.request("POST", "/sessions", { body: { name: "w" } }), { timeout: 20_000 });
   const second = await own.submit(hold, "second");
   await expect.poll(async () => (await second.get()).status.state).toMatch(/running|completed/);
   open();
