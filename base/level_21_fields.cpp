@@ -14,6 +14,12 @@ bool needs_level_21(const google::protobuf::FieldDescriptor& field) {
   static const auto* const names = new std::set<std::string_view>{
       // clang-format off
       "hive.v1.CachePolicy.vary",
+      "hive.v1.Caller.claims",
+      "hive.v1.Caller.scope",
+      "hive.v1.Command.set_signing_key",
+      "hive.v1.CreateToken.scope",
+      "hive.v1.CreateTokenRequest.queues",
+      "hive.v1.CreateTokenRequest.task_types",
       "hive.v1.DefinePlan.apply_set",
       "hive.v1.DefinePlanRequest.apply_set",
       "hive.v1.FanOut.items_of",

@@ -32,6 +32,9 @@ constexpr role_set all_roles() {
   return role::client | role::worker | role::node | role::operator_ | role::reader | role::admin;
 }
 
+/// The roles that can have a scope.
+constexpr role_set scopable_roles() { return role::client | role::worker | role::reader; }
+
 /// "client", "worker", "node", "operator", "reader", "admin".
 std::string to_string(role one);
 /// "client, worker"; "none" for an empty set.

@@ -1,5 +1,5 @@
 # hive::proto: the generated hive.v1 types.
-set(names status call common resource run task journal messages files worker plan token event command api event_api node_api plan_api
+set(names status access call common resource run task journal messages files worker plan token event command api event_api node_api plan_api
           cluster replication array family limit schedule definition bulk webhook operation services)
 set(services node task_manager worker_registry dispatcher plan_supervisor event_bus cluster_manager file_service)
 list(TRANSFORM services PREPEND services/ OUTPUT_VARIABLE service_names)
@@ -55,7 +55,7 @@ function(message_batch target batch)
   list(REMOVE_ITEM unbatched ${ARGN})
   set(unbatched ${unbatched} PARENT_SCOPE)
 endfunction()
-message_batch(hive_proto task_messages status call common resource run task worker event array family)
+message_batch(hive_proto task_messages status access call common resource run task worker event array family)
 message_batch(hive_proto plan_messages plan journal files schedule)
 message_batch(hive_proto log_messages command limit replication)
 message_batch(hive_proto_requests api_messages api messages event_api node_api plan_api)

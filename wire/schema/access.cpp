@@ -25,12 +25,40 @@ role_set allowed_roles(const v1::Operation& rules) {
   return who;
 }
 
+role_set allowed_scoped_roles(const v1::Operation& rules) {
+  v1::Operation scoped;
+  scoped.set_kind(rules.kind());
+  *scoped.mutable_roles() = rules.scoped_roles();
+  role_set who = allowed_roles(scoped);
+  who.bits &= scopable_roles().bits;
+  return who;
+}
+
 result<void> authorize(role_set who, const operation& what) {
   const role_set allowed = allowed_roles(what.rules);
   if (who.has_any_of(allowed)) return {};
   return error{errc::permission_denied,
                what.name + " needs one of the roles " + described(allowed) + "; you have " + described(who),
                {}};
+}
+
+result<void> authorize(const gate::identity& who, const operation& what) {
+  if (auto allowed = authorize(who.roles, what); !allowed) return allowed;
+  if (!who.has_scope() || who.roles.has_any_of(allowed_scoped_roles(what.rules))) return {};
+  return error{
+      errc::permission_denied, what.name + " cannot be limited to a scope; use a token or certificate without one", {}};
+}
+
+v1::Caller caller_of(const gate::identity& who) {
+  v1::Caller caller;
+  if (!who.has_scope() && who.claims.empty()) return caller;
+  caller.set_name(who.subject());
+  caller.mutable_claims()->Assign(who.claims.begin(), who.claims.end());
+  if (!who.has_scope()) return caller;
+  caller.mutable_scope()->mutable_task_types()->Assign(who.task_types.begin(), who.task_types.end());
+  caller.mutable_scope()->mutable_queues()->Assign(who.queues.begin(), who.queues.end());
+  caller.set_is_only_worker(!who.roles.has_any_of(role::client | role::reader));
+  return caller;
 }
 
 role_set role_of(v1::TokenRole of_token) {

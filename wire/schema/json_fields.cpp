@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/text.hpp"
+#include "hive/v1/access.pb.h"
 #include "hive/v1/command.pb.h"
 #include "hive/v1/plan.pb.h"
 #include "hive/v1/task.pb.h"
@@ -70,6 +71,8 @@ bool is_labels(const FieldDescriptor& field) {
 
 bool is_hidden(const FieldDescriptor& field) {
   if (field.message_type() == v1::Wording::descriptor()) return true;
+  // What the node alone may say about a caller.
+  if (field.message_type() == v1::Caller::descriptor() || field.name() == "token_creator") return true;
   if (field.name() == "document_number" || field.name() == "has_documents" || field.name() == "reuse_next") return true;
   if (field.name() == "marker_offsets" || field.name() == "has_marker_lookalikes") return true;
   if (field.name() == "array_id" && field.containing_type()->name() == "TaskStatus") return true;
