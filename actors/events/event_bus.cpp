@@ -26,6 +26,14 @@ subscriber_actor to_subscriber(const event_bus_state::subscriber& entry) {
   return caf::actor_cast<subscriber_actor>(entry.handle);
 }
 
+/// A caller with a scope may touch only the subscriptions of its own process.
+template <class Request>
+bool is_foreign(const event_bus_state& state, const Request& request) {
+  if (!request.caller().has_scope()) return false;
+  const auto entry = state.subscribers.find(request.subscription_id());
+  return entry != state.subscribers.end() && entry->second.handle->node() != state.self->current_sender()->node();
+}
+
 v1::PublishEventsResponse to_publish_response(std::vector<v1::Outcome>&& outcomes) {
   v1::PublishEventsResponse response;
   response.mutable_items()->Reserve(static_cast<int>(outcomes.size()));
@@ -172,6 +180,7 @@ caf::result<v1::SubscribeResponse> event_bus_state::serve(v1::SubscribeRequest& 
 }
 
 void event_bus_state::serve(v1::AckEvents& ack) {
+  if (is_foreign(*this, ack)) return;
   const bool was_full = table->is_full(ack.subscription_id());
   table->acknowledge(ack.subscription_id(), ack.cursor(), self->clock().now());
   if (was_full) schedule_pump(ack.subscription_id());
@@ -179,6 +188,7 @@ void event_bus_state::serve(v1::AckEvents& ack) {
 
 caf::result<v1::UnsubscribeResponse> event_bus_state::serve(v1::UnsubscribeRequest& request) {
   v1::UnsubscribeResponse response;
+  if (is_foreign(*this, request)) return response;
   response.set_found(table->contains(request.subscription_id()));
   forget(request.subscription_id());
   return response;

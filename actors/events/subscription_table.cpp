@@ -45,6 +45,7 @@ result<v1::SubscribeResponse> subscription_table::subscribe(const v1::SubscribeR
   }
   subscription added;
   added.filter = request.filter();
+  added.caller = request.caller();
   added.passes_all = is_unfiltered(request.filter());
   added.sent = request.from_now() ? newest : request.after_seq();
   added.reported = added.acknowledged = added.sent;
@@ -104,7 +105,7 @@ result<std::optional<subscription_table::delivery>> subscription_table::next_bat
   out.subscription_id = subscription_id;
   while (target.sent < head_ && target.in_flight_events < target.window && out.batch.events().empty()) {
     const auto room = std::min(target.window - target.in_flight_events, limits_.batch_events_max);
-    const bool is_in_ring = !ring_.empty() && ring_.front().seq() <= target.sent + 1;
+    const bool is_in_ring = !target.caller.has_scope() && !ring_.empty() && ring_.front().seq() <= target.sent + 1;
     if (is_in_ring) {
       fill_from_ring(target, room, out.batch);
     } else if (auto filled = fill_from_log(target, room, out.batch, read_page); !filled) {
@@ -147,6 +148,7 @@ result<void> subscription_table::fill_from_log(subscription& target, std::size_t
                                                const event_page_reader& read_page) const {
   v1::ReadEventsRequest request;
   *request.mutable_filter() = target.filter;
+  if (target.caller.has_scope()) *request.mutable_caller() = target.caller;
   request.set_after_seq(target.sent);
   request.set_limit(static_cast<std::uint32_t>(room));
   auto page = read_page(request);

@@ -94,6 +94,7 @@ class subscription_table {
   };
   struct subscription {
     v1::EventFilter filter;
+    v1::Caller caller;  // with a scope, it reads from the log, where the tables say what is in it
     bool passes_all = false;
     std::uint64_t sent = 0;      // cursor of what was looked at; >= reported
     std::uint64_t reported = 0;  // cursor of the last batch that was sent

@@ -1,6 +1,7 @@
 #include "actors/files/file_operations.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "base/store_mark.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/records/uploader_rows.hpp"
 
 namespace hive {
 namespace {
@@ -67,13 +69,15 @@ file_operations::file_operations(caf::actor_system& system, service_context_ptr 
   context_->file_bytes_max = context_->config.files.bytes_max;
 }
 
-result<v1::Outcome> file_operations::submit(v1::ChangeFiles change, const v1::CallIdentity& call, bool is_lookup) {
+result<v1::Outcome> file_operations::submit(v1::ChangeFiles change, const v1::CallIdentity& call, bool is_lookup,
+                                            const v1::Caller& caller) {
   auto request = std::make_shared<ledger_request>();
   if (!call.id().empty()) request->call = call;
   request->has_idempotency_key = is_lookup;
   // A listing may be larger than other messages: the pools bound what waits here.
   const std::uint64_t bytes = std::min<std::uint64_t>(change.ByteSizeLong(), message_overhead_bytes);
   *request->commands.emplace_back().mutable_change_files() = std::move(change);
+  if (caller.has_scope()) *request->commands.back().mutable_caller() = caller;
   if (auto admitted = admit(*context_, *request, bytes, /*is_ending_work=*/true); !admitted) return admitted.failure();
   result<v1::Outcome> done = v1::Outcome{};
   const caf::scoped_actor self{system_, /*hide=*/true};
@@ -87,8 +91,8 @@ result<v1::Outcome> file_operations::submit(v1::ChangeFiles change, const v1::Ca
   return done;
 }
 
-result<v1::FilesOutcome> file_operations::commit(v1::ChangeFiles change) {
-  auto done = submit(std::move(change), {});
+result<v1::FilesOutcome> file_operations::commit(v1::ChangeFiles change, const v1::Caller& caller) {
+  auto done = submit(std::move(change), {}, /*is_lookup=*/false, caller);
   if (!done) return done.failure();
   return std::move(*done->mutable_files());
 }
@@ -157,8 +161,31 @@ result<v1::WantPiecesResponse> file_operations::serve(v1::WantPiecesRequest& req
   }
   if (alone) alone.unlock();
   v1::WantPiecesResponse response = keeper_->find_missing(request, announcement_look_time);
+  if (request.caller().has_scope()) add_unproven(request, response);
   uploads_.add(request, response, held_at);
   return response;
+}
+
+void file_operations::add_unproven(const v1::WantPiecesRequest& request, v1::WantPiecesResponse& response) const {
+  const auto tables = context_->store->read();
+  std::set<std::string> listed{response.missing().begin(), response.missing().end()};
+  for (const v1::WantedPiece& piece : request.pieces()) {
+    if (core::has_uploaded(*tables, request.caller(), core::upload_kind::piece, piece.hash())) continue;
+    if (listed.insert(piece.hash()).second) response.add_missing(piece.hash());
+  }
+}
+
+result<v1::PutPieceResponse> file_operations::note_upload(const v1::PutPieceRequest& request) {
+  if (!request.caller().has_scope()) return v1::PutPieceResponse{};
+  const auto piece = core::read_piece(*context_->store->read(), request.hash());
+  if (!piece || !piece->is_stored()) return not_announced(request.hash());
+  v1::ChangeFiles change;
+  change.mutable_stored()->set_hash(request.hash());
+  change.mutable_stored()->set_generation(piece->generation());
+  const auto done = commit(std::move(change), request.caller());
+  if (!done) return done.failure();
+  if (!done->missing().empty()) return not_announced(request.hash());
+  return v1::PutPieceResponse{};
 }
 
 result<v1::PutPieceResponse> file_operations::serve(v1::PutPieceRequest& request) {
@@ -174,11 +201,11 @@ result<v1::PutPieceResponse> file_operations::serve(v1::PutPieceRequest& request
   }
   if (!is_announced()) return not_announced(request.hash());
   renew_upload(request.hash());
-  if (keeper_->is_in_store(request.hash(), *piece)) return v1::PutPieceResponse{};
+  if (keeper_->is_in_store(request.hash(), *piece)) return note_upload(request);
   const auto is_kept = keeper_->write(request.hash(), *piece, request.data());
   if (!is_kept) return is_kept.failure();
   if (!*is_kept) return not_announced(request.hash());
-  return v1::PutPieceResponse{};
+  return note_upload(request);
 }
 
 result<v1::AddTreeResponse> file_operations::serve(v1::AddTreeRequest& request) {
@@ -187,7 +214,7 @@ result<v1::AddTreeResponse> file_operations::serve(v1::AddTreeRequest& request) 
   change.mutable_add_tree()->mutable_entries()->Swap(request.mutable_entries());
   if (auto normal = normalize_listing(*change.mutable_add_tree()); !normal) return normal.failure();
   change.set_hold_ms(context_->config.files.hold_ms);
-  const auto done = commit(std::move(change));
+  const auto done = commit(std::move(change), request.caller());
   if (!done) return done.failure();
   v1::AddTreeResponse response;
   *response.mutable_file() = done->file();

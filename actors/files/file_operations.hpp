@@ -29,8 +29,9 @@ class file_operations {
 
  private:
   /// `call`: as in ledger_request, unless it has no id. `is_lookup`: do not remember a success as the call's answer.
-  result<v1::Outcome> submit(v1::ChangeFiles change, const v1::CallIdentity& call, bool is_lookup = false);
-  result<v1::FilesOutcome> commit(v1::ChangeFiles change);
+  result<v1::Outcome> submit(v1::ChangeFiles change, const v1::CallIdentity& call, bool is_lookup = false,
+                             const v1::Caller& caller = {});
+  result<v1::FilesOutcome> commit(v1::ChangeFiles change, const v1::Caller& caller = {});
   /// Refuses unless this node has a store and leads. Gives the cluster its mark if it has none.
   result<void> prepare_change();
   /// Waits until the tables have every change that any leader has acknowledged.
@@ -39,6 +40,10 @@ class file_operations {
   result<bool> hold_pieces(v1::WantPiecesRequest pieces, std::uint64_t later_bytes);
   /// Holds all pieces of this piece's upload again, once a third of their hold has passed.
   void renew_upload(const std::string& hash);
+  /// Adds the pieces that are stored, but that a caller with a scope has yet to show.
+  void add_unproven(const v1::WantPiecesRequest& request, v1::WantPiecesResponse& response) const;
+  /// Records that a caller with a scope has shown this piece, which is in the store.
+  result<v1::PutPieceResponse> note_upload(const v1::PutPieceRequest& request);
   result<v1::GetPieceResponse> read_piece(const std::string& tree, const std::string& hash);
 
   caf::actor_system& system_;

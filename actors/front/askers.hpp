@@ -26,6 +26,9 @@ class askers {
     if constexpr (requires { request.call_identity(); }) {
       if (!request.call_identity().id().empty()) call_ = request.call_identity();
     }
+    if constexpr (requires { request.caller(); }) {
+      if (request.has_caller()) caller_ = request.caller();
+    }
   }
 
   /// The call that the request is a try of, for ledger_request::call. Nothing if the client gave it no id.
@@ -37,6 +40,15 @@ class askers {
     return place < others_.size() ? others_[place] : others_.size() == 1 ? others_.front() : sender_;
   }
 
+  /// What limits or extends the caller's role, as check_caller() has left it.
+  [[nodiscard]] const std::optional<v1::Caller>& caller() const { return caller_; }
+
+  /// Tells the rules who has asked for the item at this place.
+  void sign(v1::Command& command, int item = 0) const {
+    command.set_by(of(item));
+    if (caller_) *command.mutable_caller() = *caller_;
+  }
+
  private:
   askers(const caf::strong_actor_ptr& sender, const service_context& context,
          const google::protobuf::RepeatedPtrField<std::string>& on_behalf_of);
@@ -44,6 +56,7 @@ class askers {
   std::string sender_;
   std::vector<std::string> others_;
   std::optional<v1::CallIdentity> call_;
+  std::optional<v1::Caller> caller_;
 };
 
 }  // namespace hive

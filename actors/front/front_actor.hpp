@@ -20,6 +20,7 @@
 #include <caf/typed_event_based_actor.hpp>
 
 #include "actors/context/service_context.hpp"
+#include "actors/front/caller_check.hpp"
 #include "config/logging.hpp"
 #include "core/tables/table.hpp"
 #include "wire/messages/message_types.hpp"
@@ -242,7 +243,16 @@ namespace detail {
 
 template <class Request, class State>
 auto handler_of(State& state) {
-  return guarded(state.self, [&state](Request& request) { return state.serve(request); });
+  return guarded(state.self, [&state](Request& request) -> decltype(state.serve(request)) {
+    if (const auto allowed = check_caller(*state.context, state.self->current_sender(), request); !allowed) {
+      if constexpr (std::is_void_v<decltype(state.serve(request))>) {
+        return;
+      } else {
+        return make_error(allowed.failure());
+      }
+    }
+    return state.serve(request);
+  });
 }
 
 template <class State, class... Requests, class... Responses, class... Others>

@@ -53,7 +53,7 @@ caf::result<Response> delegate_to(Self* self, const ledger_actor& writer, ledger
 /// One command, which has no body yet, and who asked for it.
 inline ledger_request_ptr change_asked_by(const askers& who) {
   auto request = std::make_shared<ledger_request>();
-  request->commands.emplace_back().set_by(who.of());
+  who.sign(request->commands.emplace_back());
   request->call = who.call();
   return request;
 }
@@ -75,7 +75,7 @@ class change_batch {
   v1::Command& add_command(int index) {
     positions_.push_back(static_cast<std::size_t>(index));
     auto& command = request_->commands.emplace_back();
-    command.set_by(who_.of(index));
+    who_.sign(command, index);
     return command;
   }
   [[nodiscard]] ledger_request& request() { return *request_; }

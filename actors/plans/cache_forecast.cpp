@@ -120,12 +120,12 @@ class forecast_reader {
 template <class Take>
 result<void> forecast_steps(const service_context& context, const core::plan_draft& plan,
                             const google::protobuf::RepeatedPtrField<v1::TreeListing>& local_trees,
-                            const std::string& rerun_revision, Take take) {
+                            const std::string& rerun_revision, const v1::Caller& caller, Take take) {
   core::step_search cached{plan.begin.documents(), [](const v1::PlannedStep& one) { return one.step().is_cached(); }};
   const auto uses_cache = [&](const v1::PlannedStep& one) { return !one.step().has_reuse() && cached.finds_in(one); };
   if (std::none_of(plan.steps.begin(), plan.steps.end(), uses_cache)) return {};
   const auto snapshot = context.store->read();
-  plan_rehearsal rehearsal{*snapshot, context.limits, context.rules_level, log_now_unix_ms(context)};
+  plan_rehearsal rehearsal{*snapshot, context.limits, context.rules_level, log_now_unix_ms(context), caller};
   const auto id = rehearsal.run(plan, local_trees, rerun_revision);
   if (!id) return id.failure();
   const forecast_reader reader{rehearsal.tables(), plan, *id};
@@ -148,9 +148,10 @@ void count_forecast(const StepForecast& step, Counts& counts) {
 }  // namespace
 
 result<v1::CacheForecast> forecast_cache(const service_context& context, const core::plan_draft& plan,
-                                         const google::protobuf::RepeatedPtrField<v1::TreeListing>& local_trees) {
+                                         const google::protobuf::RepeatedPtrField<v1::TreeListing>& local_trees,
+                                         const v1::Caller& caller) {
   v1::CacheForecast all;
-  const auto made = forecast_steps(context, plan, local_trees, {}, [&](int index, StepForecast step, bool) {
+  const auto made = forecast_steps(context, plan, local_trees, {}, caller, [&](int index, StepForecast step, bool) {
     count_forecast(step, all);
     if (step.outcome() == StepForecast::OUTCOME_RUN) all.set_run_count(all.run_count() + 1);
     if (index >= forecast_steps_max) return all.set_steps_omitted(all.steps_omitted() + 1);
@@ -168,7 +169,8 @@ void add_rerun_forecast(const service_context& context, const core::plan_draft& 
         response.steps(index).action() == v1::RerunPlanResponse::RerunStep::ACTION_RUN)
       *response.mutable_steps(index)->mutable_forecast() = std::move(step);
   };
-  if (const auto made = forecast_steps(context, plan, request.local_trees(), rerun_revision, take); !made)
+  if (const auto made = forecast_steps(context, plan, request.local_trees(), rerun_revision, request.caller(), take);
+      !made)
     response.add_warnings("cannot tell which steps would hit the cache: " + made.failure().message);
 }
 

@@ -9,6 +9,7 @@
 #include "base/edition.hpp"
 #include "base/released_words.hpp"
 #include "base/syntax_scope.hpp"
+#include "base/task_scope.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "core/plan_validation/no_cache_check.hpp"
@@ -39,12 +40,15 @@ result<plan_commands> validate_request(const service_context& context, v1::Creat
 
 /// A dry run also looks up the definitions that the plan runs as sub-plans, as the rules will.
 result<plan_commands> validate_and_link(const service_context& context, v1::CreatePlanRequest request) {
+  const v1::Caller caller = request.caller();
   auto commands = validate_request(context, std::move(request));
   if (!commands) return commands;
   v1::BeginPlan& begin = commands->begin;
   const auto linked = core::link_definitions(*context.store->read(), *begin.mutable_documents(),
                                              begin.document().arguments(), context.limits);
-  return linked ? std::move(commands) : result<plan_commands>{linked.failure()};
+  if (!linked) return linked.failure();
+  const auto allowed = check_dry_run_scope(scope_in(caller), begin, commands->steps);
+  return allowed ? std::move(commands) : result<plan_commands>{allowed.failure()};
 }
 
 /// Refuses a definition that runs its own newest version. A longer cycle shows when the definition is started.
@@ -61,7 +65,8 @@ result<void> add_forecast(const service_context& context, v1::CreatePlanRequest 
   auto valid = validate_and_link(context, std::move(plan));
   if (!valid) return valid.failure();
   response.set_step_count(valid->begin.step_count());
-  auto forecast = forecast_cache(context, {std::move(valid->begin), std::move(valid->steps)}, request.local_trees());
+  auto forecast = forecast_cache(context, {std::move(valid->begin), std::move(valid->steps)}, request.local_trees(),
+                                 request.caller());
   if (!forecast) return forecast.failure();
   *response.mutable_forecast() = *std::move(forecast);
   return {};
@@ -74,6 +79,7 @@ result<prepared_submission<v1::SubmitPlanFileResponse>> forecast_document(const 
     return core::invalid("document", "cannot be combined with file, arguments, targets or no_cache");
   v1::CreatePlanRequest plan;
   *plan.mutable_document() = request.document();
+  if (request.has_caller()) *plan.mutable_caller() = request.caller();
   *plan.mutable_parent_spec() = request.parent_spec();
   prepared_submission<v1::SubmitPlanFileResponse> prepared;
   if (auto added = add_forecast(context, std::move(plan), request, prepared.response); !added) return added.failure();
@@ -95,6 +101,7 @@ v1::CreatePlanRequest make_plan_request(const Request& request, const v1::Defini
   *plan.mutable_document() = std::move(document);
   *plan.mutable_parent_spec() = request.parent_spec();
   plan.set_idempotency_key(request.idempotency_key());
+  if (request.has_caller()) *plan.mutable_caller() = request.caller();
   return plan;
 }
 
@@ -168,8 +175,8 @@ result<prepared_submission<v1::SubmitPlanFileResponse>> prepare_plan_file(const 
   if (request.skip_arguments()) make_parameters_optional(*plan.mutable_document());
   const auto valid = (request.skip_arguments() ? validate_request : validate_and_link)(context, std::move(plan));
   if (!valid) return valid.failure();
-  if (auto checked =
-          add_link_warnings(*context.store->read(), valid->begin, valid->steps, *prepared.response.mutable_warnings());
+  if (auto checked = add_link_warnings(*context.store->read(), request.caller(), valid->begin, valid->steps,
+                                       *prepared.response.mutable_warnings());
       !checked)
     return checked.failure();
   core::add_request_warnings(*context.store->read(), valid->begin, valid->steps, context.limits,
@@ -201,8 +208,8 @@ result<prepared_submission<v1::RunDefinitionResponse>> prepare_run(const service
   const auto valid = validate_and_link(context, std::move(plan));
   if (!valid) return valid.failure();
   *prepared.response.mutable_warnings() = valid->warnings;
-  if (auto checked =
-          add_link_warnings(*context.store->read(), valid->begin, valid->steps, *prepared.response.mutable_warnings());
+  if (auto checked = add_link_warnings(*context.store->read(), request.caller(), valid->begin, valid->steps,
+                                       *prepared.response.mutable_warnings());
       !checked)
     return checked.failure();
   core::add_request_warnings(*context.store->read(), valid->begin, valid->steps, context.limits,

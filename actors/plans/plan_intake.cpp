@@ -20,6 +20,7 @@
 #include "core/queries/request_warnings.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/content_hash.hpp"
+#include "core/validation/scoped_steps.hpp"
 #include "core/validation/spec_rules.hpp"
 
 namespace hive {
@@ -59,9 +60,9 @@ void finish(intake_pointer self, bool is_replay) {
   self->quit();
 }
 
-result<void> warn_of_links(const service_context& node, plan_commands& plan) {
+result<void> warn_of_links(const service_context& node, const v1::Caller& caller, plan_commands& plan) {
   if (plan.begin.document().arguments().find("$file") == std::string::npos) return {};
-  return add_link_warnings(*node.store->read(), plan.begin, plan.steps, plan.warnings);
+  return add_link_warnings(*node.store->read(), caller, plan.begin, plan.steps, plan.warnings);
 }
 
 void warn_of_requests(const service_context& node, plan_commands& plan) {
@@ -75,6 +76,7 @@ void warn_of_requests(const service_context& node, plan_commands& plan) {
 auto send_command(intake_pointer self, v1::Command&& command) {
   auto change = std::make_shared<ledger_request>();
   command.set_by(self->state.by);
+  if (self->state.caller.has_scope()) *command.mutable_caller() = self->state.caller;
   // Only the command that makes the plan visible belongs to the call: a staged plan changes nothing.
   if (command.has_create_plan() || command.has_commit_plan()) change->call = self->state.call;
   change->has_idempotency_key = command.has_commit_plan() && !self->state.commands.begin.idempotency_key().empty();
@@ -273,6 +275,14 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   return prepared;
 }
 
+result<void> check_dry_run_scope(const v1::TaskScope* scope, const v1::BeginPlan& begin,
+                                 const std::vector<v1::PlannedStep>& steps) {
+  if (scope == nullptr) return {};
+  auto denied = core::check_head_scope(*scope, begin.parent_spec(), begin.documents());
+  for (std::size_t i = 0; !denied && i < steps.size(); ++i) denied = core::check_step_scope(*scope, steps[i]);
+  return denied ? result<void>{*denied} : result<void>{};
+}
+
 plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_context_ptr context, ledger_actor writer,
                                              plan_origin origin) {
   self->state.context = std::move(context);
@@ -282,6 +292,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
       guarded(self,
               [self](boxed_plan_request& request) -> caf::result<v1::CreatePlanResponse> {
                 if (request->on_behalf_of_size() > 0) self->state.by = request->on_behalf_of(0);
+                self->state.caller = request->caller();
                 if (!request->call_identity().id().empty()) self->state.call = request->call_identity();
                 const service_context& node = *self->state.context;
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
@@ -299,7 +310,9 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 self->state.commands = std::move(*prepared);
                 set_origin(self->state.origin, self->state.commands.begin);
                 self->state.document_warnings = self->state.commands.warnings.size();
-                if (const auto checked = rerun ? result<void>{} : warn_of_links(node, self->state.commands); !checked) {
+                if (const auto checked =
+                        rerun ? result<void>{} : warn_of_links(node, self->state.caller, self->state.commands);
+                    !checked) {
                   self->quit();
                   return make_error(checked.failure());
                 }

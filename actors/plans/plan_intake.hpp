@@ -39,6 +39,10 @@ struct plan_commands {
 result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::core_limits& limits,
                                    const core::table_reader* queue_defaults);
 
+/// Refuses in a dry run what the rules would refuse for the plan's scope, which may be null.
+result<void> check_dry_run_scope(const v1::TaskScope* scope, const v1::BeginPlan& begin,
+                                 const std::vector<v1::PlannedStep>& steps);
+
 /// The definition that a plan is started from, or the plan that it runs again; empty for other plans.
 struct plan_origin {
   std::string definition;
@@ -53,7 +57,8 @@ struct plan_intake_state {
   static inline const char* const name = "plan_intake";
   service_context_ptr context;
   ledger_actor writer;
-  std::string by;  // who asked for it
+  std::string by;     // who asked for it
+  v1::Caller caller;  // if it has a scope
   std::optional<v1::CallIdentity> call;
   plan_origin origin;
   plan_commands commands;

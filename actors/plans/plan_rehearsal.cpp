@@ -7,6 +7,7 @@
 
 #include "base/file_tree.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/uploader_rows.hpp"
 
 namespace hive {
 namespace {
@@ -55,18 +56,20 @@ void remove_delays(v1::TaskSpec& task) {
 }  // namespace
 
 plan_rehearsal::plan_rehearsal(const core::table_reader& snapshot, const core::core_limits& limits,
-                               std::uint32_t rules_level, std::int64_t now_unix_ms)
+                               std::uint32_t rules_level, std::int64_t now_unix_ms, v1::Caller caller)
     : below_(std::make_unique<tables_without_timers>(snapshot)),
       tables_(*below_),
       rules_(limits),
       rules_level_(rules_level),
-      now_unix_ms_(now_unix_ms) {
+      now_unix_ms_(now_unix_ms),
+      caller_(std::move(caller)) {
   rules_.skip_digest();
 }
 
 result<v1::Outcome> plan_rehearsal::apply(v1::Command command) {
   if (tables_.growth_bytes() > written_bytes_max) return too_large_to_rehearse();
   command.set_time_unix_ms(now_unix_ms_);
+  if (caller_.has_scope() && !command.has_tick() && !command.has_raise_rules()) *command.mutable_caller() = caller_;
   core::effects dropped;
   v1::Outcome outcome = rules_.apply(command, tables_, dropped);
   if (!is_ok(outcome.status())) return to_error(outcome.status());
@@ -82,6 +85,8 @@ result<void> plan_rehearsal::add_tree(v1::TreeListing listing) {
       piece.set_bytes(static_cast<std::uint32_t>(piece_bytes(entry, i)));
       piece.set_is_stored(true);
       tables_.put(core::table::file_piece, entry.pieces(i), piece.SerializeAsString());
+      tables_.put(core::table::file_uploader, core::uploader_row(core::upload_kind::piece, entry.pieces(i), caller_),
+                  {});
     }
   }
   v1::Command command;

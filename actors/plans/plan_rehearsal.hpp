@@ -19,7 +19,7 @@ class plan_rehearsal {
 
   /// `snapshot` must outlive this. Its rules are raised to `rules_level`, as the node's next change would do.
   plan_rehearsal(const core::table_reader& snapshot, const core::core_limits& limits, std::uint32_t rules_level,
-                 std::int64_t now_unix_ms);
+                 std::int64_t now_unix_ms, v1::Caller caller);
 
   /// Call once. `local_trees` count as uploaded. A rerun needs the revision of its earlier plan. Fails with the rules'
   /// own refusal, or with resource_exhausted beyond one of the limits above.
@@ -40,6 +40,7 @@ class plan_rehearsal {
   core::machine rules_;
   std::uint32_t rules_level_;
   std::int64_t now_unix_ms_;
+  v1::Caller caller_;
 };
 
 }  // namespace hive

@@ -11,8 +11,10 @@
 #include "actors/plans/prepare_then.hpp"
 #include "base/argument_limits.hpp"
 #include "base/syntax_scope.hpp"
+#include "base/task_scope.hpp"
 #include "base/type_module.hpp"
 #include "core/queries/request_warnings.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/rerun/repeated_workflows.hpp"
 #include "core/rerun/reuse_choice.hpp"
 #include "core/state/rules_level.hpp"
@@ -43,6 +45,7 @@ result<plan_commands> prepare_same_version(const service_context& context, const
 
 std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
   request.clear_on_behalf_of();
+  request.clear_caller();
   request.clear_call_identity();
   clear_type_modules(request);
   core::content_hash hash;
@@ -72,11 +75,15 @@ result<prepared_rerun> prepare_rerun(const service_context& context, const v1::R
   if (!response) return response.failure();
   prepared_rerun prepared{{}, *std::move(response)};
   prepared.response.mutable_warnings()->MergeFrom(commands->warnings);
-  if (auto checked = add_link_warnings(*tables, draft.begin, draft.steps, *prepared.response.mutable_warnings());
+  if (auto checked =
+          add_link_warnings(*tables, request.caller(), draft.begin, draft.steps, *prepared.response.mutable_warnings());
       !checked)
     return checked.failure();
   core::add_request_warnings(*tables, draft.begin, draft.steps, context.limits, *prepared.response.mutable_warnings());
   if (request.dry_run()) {
+    const auto stored = core::views::read_plan(*tables, request.plan_id());
+    if (auto allowed = check_dry_run_scope(stored ? scope_in(*stored) : nullptr, draft.begin, draft.steps); !allowed)
+      return allowed.failure();
     add_rerun_forecast(context, draft, earlier->revision, request, prepared.response);
     return prepared;
   }

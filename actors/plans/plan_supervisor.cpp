@@ -59,6 +59,7 @@ void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const 
   request.clear_on_behalf_of();
   request.add_on_behalf_of(who.of());
   if (who.call()) *request.mutable_call_identity() = *who.call();
+  if (who.caller()) *request.mutable_caller() = *who.caller();
   const bool is_large =
       request.document().steps_size() > inline_steps_max || are_large_arguments(request.document().arguments().size());
   auto intake = is_large ? self->spawn<caf::detached>(plan_intake, context, writer, std::move(origin))
@@ -89,6 +90,7 @@ caf::result<v1::UploadPlanPartResponse> plan_supervisor_state::serve(v1::UploadP
   const auto upload_id = part.upload_id();
   const auto part_number = part.part();
   const v1::CallIdentity call = part.call_identity();
+  const v1::Caller caller = part.caller();
   auto whole = uploads->add(std::move(part), self->clock().now());
   if (!whole) return refuse(*context, name, whole.failure());
   if (!whole->has_value()) {
@@ -97,6 +99,8 @@ caf::result<v1::UploadPlanPartResponse> plan_supervisor_state::serve(v1::UploadP
     return response;
   }
   *(*whole)->mutable_call_identity() = call;
+  // The head has not been checked, but any scope that it names can only limit the plan.
+  if (caller.has_scope()) *(*whole)->mutable_caller() = caller;
   return take_in<v1::UploadPlanPartResponse>(*this, std::move(**whole), [part_number](v1::CreatePlanResponse&& plan) {
     v1::UploadPlanPartResponse response;
     response.set_next_part(part_number + 1);

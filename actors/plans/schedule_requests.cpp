@@ -18,6 +18,7 @@
 #include "base/edition.hpp"
 #include "base/syntax_scope.hpp"
 #include "core/cron/firings.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/plan_validation/gate_warnings.hpp"
 #include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/definition_queries.hpp"
@@ -270,6 +271,10 @@ caf::result<v1::SetScheduleResponse> plan_supervisor_state::serve(v1::SetSchedul
   if (!response && response.failure().code == errc::not_found && cluster && !cluster->leadership().is_leader())
     return refuse(*context, name, {errc::not_leader, "this node does not lead the cluster", {}});
   if (!response) return refuse(*context, name, response.failure());
+  if (request.is_dry_run() && request.caller().has_scope()) {
+    if (const auto denied = core::check_schedule_scope(*context->store->read(), request.caller().scope(), command))
+      return refuse(*context, name, *denied);
+  }
   if (request.is_dry_run()) {
     response->mutable_schedule()->mutable_spec()->Swap(command.mutable_spec());
     response->mutable_schedule()->mutable_status()->set_next_fire_unix_ms(command.next_fire_unix_ms());
@@ -346,7 +351,7 @@ caf::result<v1::TriggerScheduleResponse> plan_supervisor_state::serve(v1::Trigge
     if (parts.empty() || parts.back()->commands.size() * weight >= request_weight_max)
       parts.push_back(std::make_shared<ledger_request>());
     v1::Command& command = parts.back()->commands.emplace_back();
-    command.set_by(who.of());
+    who.sign(command);
     v1::FireSchedule& fire = *command.mutable_fire_schedule();
     fire.set_schedule_id(schedule->record.id());
     fire.set_fire_unix_ms(at);

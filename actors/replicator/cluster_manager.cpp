@@ -3,6 +3,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "base/random.hpp"
+#include "base/task_scope.hpp"
 #include "core/queries/queries.hpp"
 #include "wire/gate/access/access_token.hpp"
 #include "wire/schema/access.hpp"
@@ -124,6 +125,11 @@ caf::result<v1::CreateTokenResponse> cluster_manager_state::serve(v1::CreateToke
   create.set_name(request.name().empty() ? made_up_name(request.role()) : request.name());
   create.set_role(request.role());
   create.set_lifetime_ms(request.lifetime_ms());
+  if (!request.task_types().empty() || !request.queues().empty()) {
+    auto scope = make_scope(request);
+    if (!scope) return refuse(*context, name, scope.failure());
+    *create.mutable_scope() = *std::move(scope);
+  }
   create.set_secret_hash(gate::hash_of_token(*secret));
   if (auto admitted = admit(*context, *change, request.ByteSizeLong()); !admitted)
     return refuse(*context, name, admitted.failure());

@@ -22,6 +22,7 @@ template <class Request>
 void copy_request(const Request& request, Request& command) {
   command = request;
   command.clear_on_behalf_of();
+  command.clear_caller();
   command.clear_call_identity();
 }
 
@@ -82,6 +83,7 @@ caf::result<v1::SignalTaskResponse> task_manager_state::serve(v1::SignalByKeyReq
   signal.set_is_request(request.is_request());
   signal.set_allocated_start(request.release_start());
   *signal.mutable_on_behalf_of() = request.on_behalf_of();
+  signal.set_allocated_caller(request.release_caller());
   *signal.mutable_call_identity() = request.call_identity();
   return serve(signal);
 }

@@ -4,16 +4,33 @@
 
 #include "actors/tasks/task_manager.hpp"
 #include "core/queries/message_queries.hpp"
+#include "core/queries/scoped_reads.hpp"
 #include "core/validation/text_rules.hpp"
 #include "wire/messages/read_news.hpp"
 
 namespace hive {
 namespace {
 
-/// Answers with `query`: at once, or with `wait_ms` as soon as it has news.
+/// Only the answer says which task a unique key leads to.
+template <class Response, class Request>
+auto within_callers_scope(result<Response> (*query)(const core::table_reader&, const Request&)) {
+  return [query](const core::table_reader& tables, const Request& request) -> result<Response> {
+    result<Response> read = query(tables, request);
+    if (!read || read->task_id() == 0 || request.unique_key().empty()) return read;
+    // The end of a stream tells nothing about a task that has been purged.
+    if constexpr (std::is_same_v<Response, v1::GetStreamResponse>) {
+      if (read->state() == v1::TASK_STATE_UNSPECIFIED && read->items().empty()) return read;
+    }
+    const auto denied = core::check_read_by_key(tables, request.caller(), read->task_id());
+    return denied ? result<Response>{*denied} : std::move(read);
+  };
+}
+
+/// Answers with what `unlimited` reads: at once, or with `wait_ms` as soon as it has news.
 template <class Response, class Request>
 caf::result<Response> read_or_wait(task_manager_state& state, Request& request,
-                                   result<Response> (*query)(const core::table_reader&, const Request&)) {
+                                   result<Response> (*unlimited)(const core::table_reader&, const Request&)) {
+  const auto query = within_callers_scope(unlimited);
   const std::int64_t wait_ms = request.wait_ms();
   if (wait_ms < 0 || wait_ms > read_wait_ms_max)
     return refuse(*state.context, state.name, core::out_of_range("wait_ms", wait_ms, 0, read_wait_ms_max));
@@ -36,6 +53,7 @@ Request general_read(const ByKey& by_key) {
   request.set_unique_key(by_key.unique_key());
   request.set_after(by_key.after());
   request.set_wait_ms(by_key.wait_ms());
+  if (by_key.has_caller()) *request.mutable_caller() = by_key.caller();
   return request;
 }
 

@@ -8,6 +8,8 @@
 #include "core/listing/list_filter.hpp"
 #include "core/queries/demand.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/scoped_reads.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/tables/content_hash.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/views/step_columns.hpp"
@@ -51,6 +53,11 @@ result<v1::GetTasksResponse> get_tasks(const core::table_reader& tables, const v
     if (bytes >= bytes_max) {
       *item.mutable_status() =
           to_status({errc::resource_exhausted, "the response is too large: request fewer tasks at a time", {}});
+      continue;
+    }
+    const auto status = request.caller().has_scope() ? core::views::read_status(tables, id) : std::nullopt;
+    if (const auto denied = status ? core::check_task_read(tables, request.caller(), id, *status) : std::nullopt) {
+      *item.mutable_status() = to_status(*denied);
       continue;
     }
     auto task = core::get_task(tables, {id}, request.with_payload(), request.with_result());
@@ -123,6 +130,9 @@ caf::result<v1::UpdateTaskStatusesResponse> task_manager_state::serve(v1::Update
     return refuse(*context, name, fits.failure());
   }
   const std::uint64_t bytes = request.ByteSizeLong();
+  // Claims count only for the answer to an approval, and each command would carry them all into the log.
+  if (request.has_caller() && (request.updates_size() > 1 || !core::views::is_final_state(request.updates(0).state())))
+    request.mutable_caller()->clear_claims();
   change_batch batch(request.updates_size(), {self, *context, request});
   for (int i = 0; i < request.updates_size(); ++i) {
     auto& update = *request.mutable_updates(i);
@@ -231,6 +241,8 @@ caf::result<v1::ExplainTaskResponse> task_manager_state::serve(v1::ExplainTaskRe
     auto why = id ? core::explain_task(tables, *id, log_now_unix_ms(node), liveness) : id.failure();
     if (why && !asked.step().empty()) why->set_task_id(id->value);
     if (why) core::explain_hangs(tables, *id, hung_of, *why);
+    // Those of a task that waits are about workers, limits and other tasks.
+    if (why && asked.caller().has_scope() && !core::views::is_final_state(why->state())) why->clear_details();
     return why;
   });
 }

@@ -12,6 +12,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/workers/registration.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/version_queries.hpp"
 #include "core/records/abandoned_rows.hpp"
@@ -348,6 +349,9 @@ caf::result<v1::GetWorkerResponse> worker_registry_state::serve(v1::GetWorkerReq
   auto worker = request.worker_id() != 0 ? core::get_worker(*snapshot, {request.worker_id()})
                                          : core::get_worker_by_name(*snapshot, request.name());
   if (!worker) return make_error(worker.failure());
+  const v1::Caller& caller = request.caller();
+  if (const auto denied = caller.has_scope() ? core::check_own_worker(*snapshot, caller, worker->id()) : std::nullopt)
+    return refuse(*context, name, *denied);
   overlay(*worker);
   v1::GetWorkerResponse response;
   response.mutable_worker()->Swap(&*worker);

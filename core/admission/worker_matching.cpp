@@ -11,7 +11,7 @@ bool may_take(const machine_state& state, const worker_entry& worker, std::uint3
   const auto& wanted = state.signatures.at(signature);
   const v1::WorkerSpec& spec = worker.record.spec();
   if (wanted.has_limits() || !fits(wanted.record, spec) || !could_take(wanted, worker)) return false;
-  if (is_drained_for(worker.record, wanted.record)) return false;
+  if (is_drained_for(worker.record, wanted.record) || !is_in_scope_of(worker.record, wanted.record)) return false;
   return state.meta.rules_level < level_19 || serves(spec, wanted.record);
 }
 

@@ -126,7 +126,8 @@ void check_tokens(check_run& run) {
   std::set<std::string> names;
   run.for_each<v1::Token>(table::token, [&](std::string_view hash, const v1::Token& token) {
     const std::string subject = "token '" + token.name() + "'";
-    run.expect(hash.size() == token_hash_bytes, subject, "its key is not a SHA-256 hash");
+    const bool has_scope = !token.task_types().empty() || !token.queues().empty();
+    run.expect(hash.size() == token_hash_bytes + (has_scope ? 1 : 0), subject, "its key is not a SHA-256 hash");
     run.expect(names.insert(token.name()).second, subject, "two tokens have this name");
     run.expect(token.role() != v1::TOKEN_ROLE_UNSPECIFIED && v1::TokenRole_IsValid(token.role()), subject,
                "its role is unknown");

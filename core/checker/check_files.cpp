@@ -8,6 +8,7 @@
 #include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/records/timer_rows.hpp"
+#include "core/records/uploader_rows.hpp"
 #include "core/tables/features.hpp"
 
 namespace hive::core::views {
@@ -30,6 +31,16 @@ void collect_file_timers(file_walk& on) {
     if (value.size() == 1) on.timers.emplace(value);
     for (std::size_t from = 1; from < value.size(); from += hash_digits)
       on.timers.insert(joined(value.substr(0, 1), value.substr(from, hash_digits)));
+    return true;
+  });
+}
+
+void check_uploaders(check_run& run) {
+  run.tables.scan(table::file_uploader, {}, [&run](std::string_view at, std::string_view) {
+    const std::string_view hash = at.substr(0, hash_digits);
+    const bool is_tree = at.starts_with(uploaders_prefix(upload_kind::tree, hash));
+    run.expect(run.has(is_tree ? table::file_tree : table::file_piece, hash), "table file_uploader",
+               "has a row of no tree or piece");
     return true;
   });
 }
@@ -204,6 +215,7 @@ void check_files(check_run& run) {
   file_walk on{run};
   collect_file_timers(on);
   check_pieces(on);
+  check_uploaders(run);
   check_trees(on);
   check_uses(on);
   check_lineage(run);

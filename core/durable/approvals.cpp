@@ -84,7 +84,7 @@ v1::Outcome apply_approve_task(context& on, const v1::ApproveTaskRequest& comman
   const result<v1::JournalKey> name = find_approval(journal, command.name());
   if (!name) return refuse(name.failure());
   const v1::JournalEntry before = journal.require(*name);
-  if (const auto refused = check_approver(before.approvers(), on.by)) return refuse(*refused);
+  if (const auto refused = check_approver(before.approvers(), on.by, *on.caller)) return refuse(*refused);
   if (const auto full = check_journal_room(*status, 0, command.data().size())) return refuse(*full);
 
   v1::JournalEntry entry = before;

@@ -8,9 +8,11 @@
 #include "core/children/children.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/journal/call_results.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/seeds.hpp"
 #include "core/state/task_at_work.hpp"
+#include "core/state/within_scope.hpp"
 
 namespace hive::core {
 namespace {
@@ -64,6 +66,10 @@ result<task_id> start_called(const open_journal& journal, const v1::Command& com
   link.set_is_detached(call.is_detached());
   link.set_is_shielded(record.is_shielded());
   if (on.has(feature::call_attribution)) *link.mutable_called_by() = calling_worker_of(on, command);
+  const auto of_plan = on.has(feature::scopes) ? find_enclosing_scope(on.tables, journal.status) : std::nullopt;
+  const auto scope = narrow_scope(on, of_plan ? &*of_plan : nullptr);
+  if (!scope) return scope.failure();
+  const within_scope of_call{on, *scope};
   store_status(on, journal.id, journal.status);
   const seeding seeds{on, child_seed(journal.status, record)};
   auto child = start_child(on, {call.task(), plan, link, call.has_priority()});

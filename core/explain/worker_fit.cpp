@@ -18,6 +18,7 @@ std::string capability_part(const std::string& capability) { return "capability 
 std::string label_part(const v1::Label& label) { return "label '" + label.key() + "=" + label.value() + "'"; }
 
 constexpr const char* files_part = "support for files";
+constexpr const char* scope_part = "a token or certificate whose scope includes this task";
 
 std::string version_part(const std::string& version) { return "version '" + version + "'"; }
 std::string level_part(std::uint32_t level) {
@@ -117,6 +118,7 @@ worker_fit assess_workers(const table_reader& tables, const v1::Signature& signa
   scan_records<v1::Worker>(tables, table::worker, [&](const v1::Worker& worker) {
     const bool is_present = worker.state() == v1::WORKER_STATE_ACTIVE || worker.state() == v1::WORKER_STATE_DRAINING;
     auto missing = lacks(signature, worker.spec());
+    if (missing.empty() && !is_in_scope_of(worker, signature)) missing.emplace_back(scope_part);
     if (is_present) {
       ++fit.present;
       const std::set<std::string> missing_here{missing.begin(), missing.end()};

@@ -83,8 +83,10 @@ std::string cached_step_name(const context& on, task_id id, const v1::TaskStatus
 std::int64_t ttl_ms_of(const v1::CachePolicy& policy) { return policy.ttl_ms() > 0 ? policy.ttl_ms() : ttl_ms_default; }
 
 std::optional<v1::CacheEntry> find_fresh_entry(const context& on, std::string_view cache_key,
-                                               const v1::CachePolicy& policy) {
+                                               const v1::TaskSpec& spec) {
+  const v1::CachePolicy& policy = spec.cache();
   auto entry = read_cache_entry(on.tables, cache_key);
+  if (entry && !entry->only_queue().empty() && queue_row(entry->only_queue()) != queue_row(spec.queue())) entry.reset();
   if (entry && std::min(entry->expires_unix_ms(), due_after(entry->created_unix_ms(), ttl_ms_of(policy))) <= on.now)
     entry.reset();
   return entry;
@@ -100,7 +102,11 @@ void put_cache_entry(context& on, task_id id, const v1::TaskStatus& status) {
       cached_step_name(on, id, status, require_plan_step(on, plan_id{status.plan_id()}, status.step_index())));
   entry.set_task_id(id.value);
   entry.set_created_unix_ms(on.now);
-  entry.set_expires_unix_ms(due_after(on.now, ttl_ms_of(require_spec_without_payload(on, id).cache())));
+  const v1::TaskSpec spec = require_spec_without_payload(on, id);
+  entry.set_expires_unix_ms(due_after(on.now, ttl_ms_of(spec.cache())));
+  // Or a worker of one queue could choose the results of another.
+  if (const auto worker = views::read_worker(on.tables, status.worker_id()); worker && worker->has_scope())
+    entry.set_only_queue(spec.queue().empty() ? std::string{default_queue} : spec.queue());
   if (auto left = status.has_result() ? load_result(on, id) : std::nullopt) *entry.mutable_result() = *std::move(left);
   put_message(on, table::cache, cache_row_key(cache_row::entry, cache_key), entry);
   on.tables.put(table::cache, name_row(entry), cache_key);

@@ -12,9 +12,8 @@ namespace hive::core {
 
 /// Keeps the result of a step that a worker has completed, in place of an entry with its key.
 void put_cache_entry(context& on, task_id id, const v1::TaskStatus& status);
-/// The entry with this key, unless it has expired or is older than the policy allows.
-std::optional<v1::CacheEntry> find_fresh_entry(const context& on, std::string_view cache_key,
-                                               const v1::CachePolicy& policy);
+/// The entry with this key, unless it has expired, is older than the step's policy allows, or is for another queue.
+std::optional<v1::CacheEntry> find_fresh_entry(const context& on, std::string_view cache_key, const v1::TaskSpec& spec);
 /// "build", or "build[3]" for an item.
 std::string cached_step_name(const context& on, task_id id, const v1::TaskStatus& status, const v1::PlanStep& step);
 std::int64_t ttl_ms_of(const v1::CachePolicy& policy);

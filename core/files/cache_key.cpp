@@ -22,6 +22,7 @@ namespace {
 struct key_texts {
   std::string type, payload, capabilities, worker_labels, inputs, item, files, outputs, on_exit, version, source;
   std::string item_index, item_count, step, schedule, fire_time;
+  std::string queue;  // only in a plan with a scope
 };
 
 struct named_key_text {
@@ -29,7 +30,7 @@ struct named_key_text {
   std::string key_texts::*text;
 };
 
-constexpr std::array<named_key_text, 16> key_parts_table{{
+constexpr std::array<named_key_text, 17> key_parts_table{{
     {"type", &key_texts::type},
     {"payload", &key_texts::payload},
     {"requires", &key_texts::capabilities},
@@ -46,6 +47,7 @@ constexpr std::array<named_key_text, 16> key_parts_table{{
     {cache_variable::step, &key_texts::step},
     {cache_variable::schedule, &key_texts::schedule},
     {cache_variable::fire_time, &key_texts::fire_time},
+    {"queue", &key_texts::queue},
 }};
 
 // CacheStatus.key_parts has a short hash of each part, or nothing for an empty one, and then this separator.
@@ -187,6 +189,8 @@ v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::T
   add_spec_texts(filled, texts);
   add_marker_places(tables, status, filled, step, texts);
   if (reads_variable(filled, cache_variable::step)) texts.step = step.name();
+  if (const auto plan = views::read_plan(tables, status.plan_id()); plan && plan->has_scope())
+    add_sized(texts.queue, filled.queue());
   // A hit does not pass through the exit rules, so it must come from a step with the same ones.
   for (const v1::ExitRule& rule : step.on_exit()) add_sized(texts.on_exit, rule.SerializeAsString());
   if (is_item(status)) {
@@ -198,6 +202,7 @@ v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::T
   std::string hashes;
   for (const named_key_text& part : key_parts_table) {
     const std::string& text = texts.*part.text;
+    if (text.empty() && part.text == &key_texts::queue) continue;
     const std::string hash = text.empty() ? text : sha256_bytes(text);
     add_sized(hashes, hash);
     made.mutable_key_parts()->append(to_hex(std::string_view{hash}.substr(0, short_hash_bytes))).push_back(part_end);

@@ -8,10 +8,22 @@
 #include "core/files/cache_entries.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/hold_rows.hpp"
+#include "core/records/uploader_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
+
+void note_uploader(context& on, upload_kind kind, std::string_view hash) {
+  if (on.scope != nullptr) on.tables.put(table::file_uploader, uploader_row(kind, hash, *on.caller), {});
+}
+
+void forget_uploaders(context& on, upload_kind kind, std::string_view hash) {
+  if (!on.has(feature::scopes)) return;
+  const std::string prefix = uploaders_prefix(kind, hash);
+  for (const std::string& name : keys_after(on.tables, table::file_uploader, prefix))
+    on.tables.erase(table::file_uploader, joined(prefix, name));
+}
 
 /// The ledger, read once for a change of many pieces.
 class piece_edit {
@@ -33,6 +45,7 @@ class piece_edit {
     const auto piece = read_piece(on_.tables, hash);
     if (!piece || piece->held_until_unix_ms() > on_.now || has_key_with(on_.tables, table::file_piece_use, hash))
       return;
+    forget_uploaders(on_, upload_kind::piece, hash);
     on_.tables.erase(table::file_piece, hash);
     trash(hash, piece->generation());
     totals().set_pieces(totals().pieces() - 1);
@@ -130,6 +143,7 @@ void collect_tree(context& on, std::string_view tree) {
     on.tables.erase(table::file_piece_use, joined(hash, tree));
     edit.collect(hash);
   }
+  forget_uploaders(on, upload_kind::tree, tree);
   on.tables.erase(table::file_tree, tree);
   on.tables.erase(table::file_listing, tree);
   edit.totals().set_trees(edit.totals().trees() - 1);
@@ -181,6 +195,7 @@ v1::Outcome note_stored(context& on, const v1::ChangeFiles::Object& object) {
       object.generation() > read_file_ledger(on.tables).generations())
     return refuse(invalid("generation", "has not been handed out"));
   v1::Outcome outcome;
+  if (is_current) note_uploader(on, upload_kind::piece, object.hash());
   if (!is_current) {  // its hold ended during the upload
     piece_edit edit{on};
     edit.trash(object.hash(), object.generation());
@@ -229,6 +244,7 @@ v1::Outcome add_tree(context& on, const v1::ChangeFiles& command) {
   v1::Outcome outcome;
   const v1::FileRef& file = *outcome.mutable_files()->mutable_file() = reference_to(listing);
   write_tree(on, file, listing);
+  note_uploader(on, upload_kind::tree, file.tree());
   v1::TreeRecord record = read_tree(on.tables, file.tree()).value_or(v1::TreeRecord{});
   record.set_held_until_unix_ms(std::max(record.held_until_unix_ms(), due_after(on.now, command.hold_ms())));
   put_message(on, table::file_tree, file.tree(), record);

@@ -90,6 +90,7 @@ bool task_filter::passes_in_any_state(std::uint64_t id, const v1::TaskStatus& st
   if (!request_.stage().empty() && status.stage() != request_.stage()) return false;
   if (!has_all_labels(status.annotations(), request_.annotations())) return false;
   if (!is_wanted_signature(status.signature_id())) return false;
+  if (scope_ && !scope_->has_task(id, status)) return false;
   if (!request_.error_group().empty() && errors_.group_of(status) != request_.error_group()) return false;
   return is_visible(id, status);
 }

@@ -2,11 +2,13 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
 #include "core/listing/error_groups.hpp"
 #include "core/listing/list_filter.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/tables/table.hpp"
 #include "hive/v1/api.pb.h"
 
@@ -23,6 +25,13 @@ class task_filter {
  public:
   /// `began_unix_ms`: what relative times are counted from.
   task_filter(const table_reader& tables, const v1::ListTasksRequest& request, std::int64_t began_unix_ms);
+
+  /// From now on, only tasks in the caller's scope pass, if it has one. It must live as long as the filter.
+  void limit_to(const v1::Caller& caller) {
+    if (caller.has_scope()) scope_.emplace(tables_, caller.scope());
+  }
+  [[nodiscard]] bool is_limited() const { return scope_.has_value(); }
+  [[nodiscard]] bool may_show_plan(std::uint64_t id) { return !scope_ || scope_->has_plan(id); }
 
   [[nodiscard]] std::vector<v1::TaskState> states() const;
   [[nodiscard]] bool is_wanted_state(int state) const { return states_.empty() || states_.count(state) != 0; }
@@ -52,6 +61,7 @@ class task_filter {
   std::set<int> states_;
   std::map<std::uint32_t, bool> is_signature_wanted_;
   std::map<std::uint64_t, bool> is_visible_plan_;
+  std::optional<scope_view> scope_;
 };
 
 }  // namespace hive::core::views

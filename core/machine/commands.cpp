@@ -19,6 +19,7 @@
 #include "core/durable/keyed_signals.hpp"
 #include "core/events/event_rules.hpp"
 #include "core/files/file_rules.hpp"
+#include "core/machine/caller_rules.hpp"
 #include "core/machine/level_rules.hpp"
 #include "core/machine/limit_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
@@ -32,6 +33,7 @@
 #include "core/state/rules_level.hpp"
 #include "core/sub_plans/sub_plans.hpp"
 #include "core/time/timer_rules.hpp"
+#include "core/tokens/signing_key.hpp"
 #include "core/tokens/token_rules.hpp"
 #include "core/webhooks/webhooks.hpp"
 #include "core/workers/worker_rules.hpp"
@@ -231,6 +233,7 @@ constexpr std::array kinds{
     command_kind{body::kRaiseRules, apply_part<&c::raise_rules, apply_raise_rules>, always},
     command_kind{body::kCreateToken, apply_part<&c::create_token, apply_create_token>, always},
     command_kind{body::kRevokeToken, apply_part<&c::revoke_token, apply_revoke_token>, always},
+    command_kind{body::kSetSigningKey, apply_part<&c::set_signing_key, apply_set_signing_key>, since<feature::scopes>},
     command_kind{body::kSetLimit, apply_part<&c::set_limit, apply_set_limit>, since_19},
     command_kind{body::kDeleteLimit, apply_part<&c::delete_limit, apply_delete_limit>, since_19},
     command_kind{body::kHoldLimit, apply_part<&c::hold_limit, apply_hold_limit>, since_19},
@@ -293,6 +296,8 @@ std::uint32_t level_of(const v1::Command& command) {
 }
 
 v1::Outcome apply_command(context& on, const v1::Command& command) {
+  if (const auto denied = on.scope != nullptr ? check_scoped_command(on, command) : std::nullopt)
+    return refuse(*denied);
   if (const auto changed = check_revision(on.tables, command)) return refuse(*changed);
   const auto* kind = find_kind(command);
   if (kind == nullptr) return refuse(errc::invalid_argument, "the command has no body", "body");

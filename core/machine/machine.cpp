@@ -7,6 +7,7 @@
 
 #include "base/argument_limits.hpp"
 #include "base/syntax_scope.hpp"
+#include "base/task_scope.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/offer_order.hpp"
@@ -166,6 +167,10 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   holding_transaction holding{{*state_, noted, out, now, command.by()}};
   context on{*state_, holding, out, now, command.by()};
   on.has_small_budget = command.has_small_budget();
+  if (on.has(feature::scopes)) {
+    on.caller = &command.caller();
+    on.scope = scope_in(command.caller());
+  }
   if (on.has(feature::step_key_seeds)) on.seed = seed_of(command);
   try {
     v1::Outcome outcome = apply_command(on, command);

@@ -48,7 +48,7 @@ void resume_waiter(context& on, task_id id) {
 /// The task whose result the cache has for this one; 0 if there is none.
 std::uint64_t find_completed_twin(const context& on, task_id id, const v1::TaskStatus& status) {
   if (!on.tables.get(table::cache, cache_row_key(cache_row::entry, status.cache().key()))) return 0;
-  const auto entry = find_fresh_entry(on, status.cache().key(), require_spec_without_payload(on, id).cache());
+  const auto entry = find_fresh_entry(on, status.cache().key(), require_spec_without_payload(on, id));
   return entry ? entry->task_id() : 0;
 }
 

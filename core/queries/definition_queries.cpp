@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/listing/scope_view.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/records/definition_rows.hpp"
@@ -132,6 +133,8 @@ result<v1::GetDefinitionResponse> get_definition(const table_reader& tables, con
     listed.set_name(request.name());
   }
   scan_definition_schedules(tables, request.name(), [&](std::uint64_t schedule, std::uint32_t) {
+    if (request.caller().has_scope() && !scope_view{tables, request.caller().scope()}.has_schedule(schedule))
+      return true;
     response.add_schedules(require_schedule(tables, schedule).spec().name());
     return response.schedules_size() < schedules_shown_max;
   });

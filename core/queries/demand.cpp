@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/task_scope.hpp"
 #include "base/worker_features.hpp"
 #include "core/queries/due_tasks.hpp"
 #include "core/queries/ending_waits.hpp"
@@ -93,6 +94,12 @@ struct sized_worker {
     *traits.mutable_worker_selector() = wanted.labels();
     traits.set_version(wanted.version());
     if (!is_lenient && record.is_version_draining() && !kind.record.is_version_draining()) return false;
+    if (record.has_scope()) {
+      const auto has_type = [this](const std::string& type) { return covers_type(record.scope(), type); };
+      const auto has_queue = [this](const std::string& queue) { return covers_queue(record.scope(), queue); };
+      if (!std::ranges::all_of(wanted.task_types(), has_type) || !std::ranges::all_of(wanted.queues(), has_queue))
+        return false;
+    }
     return own.slots() >= wanted.slots() && has_names(own.queues(), wanted.queues()) &&
            has_names(own.task_types(), wanted.task_types()) && fits(traits, own) &&
            std::ranges::all_of(kind.book.pools(), [this](const auto& pool) {

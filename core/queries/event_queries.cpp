@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/utf8.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/event_numbering.hpp"
 #include "core/records/event_rows.hpp"
@@ -16,6 +17,7 @@ constexpr int filter_entries_max = 1000;
 constexpr std::size_t event_name_bytes_max = 64;
 constexpr std::size_t type_bytes_max = 128;
 constexpr std::uint32_t events_looked_at_max = 100'000;
+constexpr std::uint32_t scoped_events_looked_at_max = 10'000;  // each needs a look at its task
 // An answer stays well below what one message may carry; one event alone may be larger than the rest of it.
 constexpr std::size_t answer_bytes_max = 512 << 10;
 
@@ -175,12 +177,15 @@ result<v1::ReadEventsResponse> read_events(const table_reader& tables, const v1:
                      " have been purged; the first one available is " + std::to_string(first),
                  "after_seq"};
   }
+  std::optional<scope_view> scope;
+  if (request.caller().has_scope()) scope.emplace(tables, request.caller().scope());
+  const std::uint32_t looked_at_max = scope ? scoped_events_looked_at_max : events_looked_at_max;
   std::uint32_t looked_at = 0;
   std::size_t bytes = 0;
   scan_events(tables, request.after_seq() + 1, [&](v1::Event& event) {
-    if (looked_at == events_looked_at_max || response.events_size() == static_cast<int>(*limit)) return false;
+    if (looked_at == looked_at_max || response.events_size() == static_cast<int>(*limit)) return false;
     const std::uint64_t seq = event.seq();
-    if (is_match(request.filter(), event)) {
+    if (is_match(request.filter(), event) && (!scope || scope->has_event(event))) {
       bytes += event.ByteSizeLong();
       if (response.events_size() > 0 && bytes > answer_bytes_max) return false;
       *response.add_events() = std::move(event);

@@ -35,6 +35,15 @@ class tree_holders {
     return has_array_of(id, table::task_result) || has_array_of(id, table::array_value);
   }
 
+  /// What the plan's steps have said from the start, or were given when they were decided.
+  [[nodiscard]] bool has_steps_of(std::uint64_t id, const v1::PlanSpec& plan) const {
+    const auto has_step = [&](table where) {
+      const auto step = first_from(where, plan.first_step_task_id());
+      return step && *step < plan.first_step_task_id() + plan.step_count();
+    };
+    return has_rows(table::plan_step, id) || has_step(table::task_spec) || has_step(table::task_payload);
+  }
+
  private:
   /// The lowest id from `id` on that starts the key of a row which holds the tree.
   [[nodiscard]] std::optional<std::uint64_t> first_from(table where, std::uint64_t id) const {
@@ -76,6 +85,22 @@ bool is_in_payload(const table_reader& tables, std::uint64_t task, const std::st
 
 }  // namespace
 
+bool is_known_to_plan(const table_reader& tables, std::uint64_t plan, const v1::PlanSpec& spec,
+                      const std::string& tree) {
+  const tree_holders holders{tables, tree};
+  return holders.has_steps_of(plan, spec) || holders.has_plan(plan);
+}
+
+bool is_named_by_task(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status,
+                      const std::string& tree) {
+  const auto belongs = [&](const std::string& hash) {
+    const tree_holders holders{tables, hash};
+    return holders.has_task(task, status) || (status.plan_id() != 0 && holders.has_plan(status.plan_id())) ||
+           is_in_payload(tables, task, hash);
+  };
+  return belongs(tree) || std::ranges::any_of(folders_with_part(tables, tree), belongs);
+}
+
 result<void> check_task_may_read(const table_reader& tables, std::uint64_t task, std::uint32_t attempt,
                                  const std::string& tree) {
   const auto status = views::read_status(tables, task);
@@ -86,12 +111,7 @@ result<void> check_task_may_read(const table_reader& tables, std::uint64_t task,
                  "no worker holds attempt " + std::to_string(attempt) + " of " + to_string(task_id{task}), "task_id"};
   }
   if (!read_tree(tables, tree)) return no_such_tree(tree);
-  const auto belongs = [&](const std::string& hash) {
-    const tree_holders holders{tables, hash};
-    return holders.has_task(task, *status) || (status->plan_id() != 0 && holders.has_plan(status->plan_id())) ||
-           is_in_payload(tables, task, hash);
-  };
-  if (belongs(tree) || std::ranges::any_of(folders_with_part(tables, tree), belongs)) return {};
+  if (is_named_by_task(tables, task, *status, tree)) return {};
   return error{errc::permission_denied, "file " + tree + " does not belong to " + to_string(task_id{task}), "tree"};
 }
 

@@ -27,6 +27,12 @@ result<std::uint64_t> check_wanted(const table_reader& tables, const v1::WantPie
 std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const std::string& hash);
 /// data_loss that names the file with this piece, and the step that made it.
 error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash);
+/// Whether the plan, one of its steps or one of their results names the tree, which need not be stored.
+bool is_known_to_plan(const table_reader& tables, std::uint64_t plan, const v1::PlanSpec& spec,
+                      const std::string& tree);
+/// Whether the task, its array, its plan or the result of a step of that names the tree, which need not be stored.
+bool is_named_by_task(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status,
+                      const std::string& tree);
 /// permission_denied unless the attempt is under way and the task, its array, its plan or a step of that holds the
 /// tree.
 result<void> check_task_may_read(const table_reader& tables, std::uint64_t task, std::uint32_t attempt,

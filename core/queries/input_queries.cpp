@@ -49,6 +49,9 @@ v1::StepInput read_input(const table_reader& tables, std::uint64_t plan, std::ui
   if (auto step = read_step(tables, plan, need)) input.mutable_step_name()->swap(*step->mutable_name());
   if (auto stored = read_record<v1::TaskResult>(tables, table::task_result, key{}.u64(input.task_id()))) {
     input.mutable_result()->Swap(&*stored);
+  } else if (const auto status = read_status(tables, input.task_id());
+             status && status->state() == v1::TASK_STATE_COMPLETED && !status->is_array()) {
+    input.set_completed_type(read_signature(tables, status->signature_id()).value_or(v1::Signature{}).type());
   }
   return input;
 }

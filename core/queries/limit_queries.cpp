@@ -2,6 +2,7 @@
 #include <map>
 #include <set>
 
+#include "base/task_scope.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
@@ -55,12 +56,12 @@ v1::LimitKeyView make_key_view(const limit_usage& usage, const std::string& row,
   return view;
 }
 
-std::vector<v1::WorkerSpec> active_workers(const table_reader& tables) {
-  std::vector<v1::WorkerSpec> specs;
+std::vector<v1::Worker> active_workers(const table_reader& tables) {
+  std::vector<v1::Worker> workers;
   scan_records<v1::Worker>(tables, table::worker, [&](v1::Worker&& worker) {
-    if (worker.state() == v1::WORKER_STATE_ACTIVE) specs.push_back(std::move(*worker.mutable_spec()));
+    if (worker.state() == v1::WORKER_STATE_ACTIVE) workers.push_back(std::move(worker));
   });
-  return specs;
+  return workers;
 }
 
 /// The names behind `after`, at most `count` of them; `next` is the last one if there are more.
@@ -177,8 +178,10 @@ result<v1::ListQueuesResponse> list_queues(const table_reader& tables, const v1:
     if (since != oldest.end()) view.set_oldest_queued_unix_ms(since->second);
     v1::Signature asked;
     asked.set_queue(name);
-    view.set_workers(static_cast<std::uint32_t>(
-        std::count_if(workers.begin(), workers.end(), [&](const auto& spec) { return serves(spec, asked); })));
+    view.set_workers(
+        static_cast<std::uint32_t>(std::count_if(workers.begin(), workers.end(), [&](const v1::Worker& one) {
+          return serves(one.spec(), asked) && covers_queue(one.scope(), name);
+        })));
   }
   return response;
 }

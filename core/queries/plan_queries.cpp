@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "core/listing/list_filter.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
@@ -178,6 +179,7 @@ bool is_wanted(const table_reader& tables, const v1::ListPlansRequest& request, 
   const auto& states = request.states();
   if (!states.empty() && std::find(states.begin(), states.end(), status.state()) == states.end()) return false;
   if (!is_visible_plan(status) || !life.has(status)) return false;
+  if (request.caller().has_scope() && !scope_view{tables, request.caller().scope()}.has_plan(id)) return false;
   if (request.name_contains().empty()) return true;
   const auto spec = read_plan(tables, id);
   return spec && contains_text(spec->name(), request.name_contains());

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/listing/scope_view.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
@@ -63,6 +64,8 @@ result<v1::ListSchedulesResponse> list_schedules(const table_reader& tables, con
     if (has_more) return false;
     auto schedule = read_record<v1::Schedule>(tables, table::schedule, std::string{id});
     if (!schedule) throw broken_invariant{"a schedule name points to no schedule"};
+    if (request.caller().has_scope() && !scope_view{tables, request.caller().scope()}.has_schedule(*schedule))
+      return true;
     complete(tables, *schedule);
     bytes += schedule->ByteSizeLong();
     *response.add_schedules() = *std::move(schedule);

@@ -139,7 +139,7 @@ bool is_counted(const v1::ListTasksRequest& request, const task_filter& filter) 
   if (filter.needs_spec() || filter.has_times() || filter.has_annotations() || request.worker_id() != 0 ||
       request.array_id() != 0 || !request.queue().empty() || !request.error_group().empty())
     return false;
-  if (request.waits_for_approval() || request.parent_task_id() != 0) return false;
+  if (request.waits_for_approval() || request.parent_task_id() != 0 || filter.is_limited()) return false;
   if (request.is_parked() || request.has_journal() || !request.version().empty()) return false;
   return request.plan_id() == 0 || request.type().empty();
 }
@@ -230,6 +230,7 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
   failed.add_states(v1::TASK_STATE_FAILED);
   failed.set_newest_first(true);
   task_filter filter{tables, failed, began_unix_ms};
+  filter.limit_to(request.caller());
   error_grouping errors{tables};
   std::map<std::string, v1::ErrorGroup> groups;
   std::set<std::pair<std::string, std::uint64_t>> plans_of_groups;
@@ -262,7 +263,8 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
     group.set_count(group.count() + 1);
     group.set_first_unix_ms(std::min(group.first_unix_ms(), at));
     group.set_last_unix_ms(std::max(group.last_unix_ms(), at));
-    if (status->plan_id() != 0 && plans_of_groups.emplace(id, status->plan_id()).second)
+    if (status->plan_id() != 0 && filter.may_show_plan(status->plan_id()) &&
+        plans_of_groups.emplace(id, status->plan_id()).second)
       add_failed_plan(tables, *status, group);
   }
   std::vector<v1::ErrorGroup> sorted;
@@ -291,6 +293,7 @@ result<v1::ListTasksResponse> list_tasks(const table_reader& tables, const v1::L
   v1::ListTasksResponse response;
   const std::int64_t began_unix_ms = *token ? (*token)->began_unix_ms : now_unix_ms;
   task_filter filter{tables, request, began_unix_ms};
+  filter.limit_to(request.caller());
   if (request.with_counts()) *response.mutable_counts() = count_tasks(tables, request, filter, *ids);
   if (request.with_error_groups()) group_errors(tables, request, began_unix_ms, *ids, response);
   std::optional<page_position> behind;

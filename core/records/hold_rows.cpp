@@ -43,7 +43,8 @@ const Message* record_with_references(table where, std::string_view at) {
   }
 }
 
-/// Looks for the tag and length of FileRef.tree, followed by a hash. Other fields can have the same bytes.
+}  // namespace
+
 bool may_have_reference(std::string_view row) {
   constexpr std::string_view head{"\x0a\x40"};
   static_assert(head[0] == (v1::FileRef::kTreeFieldNumber << 3 | 2) && head[1] == hash_digits);
@@ -71,8 +72,6 @@ void add_references(const Message& record, tree_set& trees) {
       add_references(access.GetRepeatedMessage(record, field, i), trees);
   }
 }
-
-}  // namespace
 
 tree_set files_named_by(table where, std::string_view at, std::string_view row) {
   tree_set trees;

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include <google/protobuf/message.h>
+
 #include "core/records/file_mentions.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
@@ -46,6 +48,12 @@ inline bool are_holds_incomplete(const table_reader& tables) {
 /// The trees that a row of a holding table names, as {"$file": HASH} or in a v1::FileRef. A row that names none is not
 /// parsed.
 tree_set files_named_by(table where, std::string_view at, std::string_view row);
+
+/// Looks in a serialized message for the tag and length of FileRef.tree, followed by a hash. Other fields can have the
+/// same bytes.
+bool may_have_reference(std::string_view row);
+/// Adds the tree of every v1::FileRef within the record.
+void add_references(const google::protobuf::Message& record, tree_set& trees);
 
 /// The bytes by which the row stands in table::file_owner. The start of a key gives the start of its rows' owners.
 std::string owner_of_row(table where, std::string_view at);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/task_scope.hpp"
 #include "base/worker_features.hpp"
 #include "core/records/step_limits.hpp"
 #include "core/tables/keys.hpp"
@@ -132,6 +133,10 @@ bool fits(const v1::Signature& signature, const v1::WorkerSpec& worker) {
     if (std::none_of(worker.labels().begin(), worker.labels().end(), is_same)) return false;
   }
   return true;
+}
+
+bool is_in_scope_of(const v1::Worker& worker, const v1::Signature& signature) {
+  return !worker.has_scope() || covers(worker.scope(), signature.type(), signature.queue());
 }
 
 bool serves(const v1::WorkerSpec& worker, const v1::Signature& signature) {

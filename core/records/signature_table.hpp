@@ -31,6 +31,8 @@ inline std::int32_t line_priority(const v1::TaskStatus& status) {
 bool fits(const v1::Signature& signature, const v1::WorkerSpec& worker);
 /// The same of its queue: a worker takes tasks of the queues that it names, or of all.
 bool serves(const v1::WorkerSpec& worker, const v1::Signature& signature);
+/// The same of its scope, if it has one.
+bool is_in_scope_of(const v1::Worker& worker, const v1::Signature& signature);
 
 /// The name of the counter of a type's array items that a worker could take now. Kept from rules level 20 on.
 inline std::string items_counter(std::string_view type) { return "i" + std::string{type}; }

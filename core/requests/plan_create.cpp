@@ -15,6 +15,7 @@
 #include "core/files/file_uses.hpp"
 #include "core/files/lineage.hpp"
 #include "core/journal/retried_calls.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/step_rules.hpp"
@@ -27,6 +28,7 @@
 #include "core/requests/replaced_plans.hpp"
 #include "core/requests/unique_claims.hpp"
 #include "core/state/plan_record.hpp"
+#include "core/state/within_scope.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/idempotency.hpp"
 #include "core/tasks/inherited_time.hpp"
@@ -34,13 +36,12 @@
 #include "core/tasks/task_hooks.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/tasks/uniqueness.hpp"
+#include "core/validation/scoped_steps.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
-
-constexpr const char* parent_type_default = "plan";
 
 /// If this key has created a plan: the answer to a command that asks for one with it.
 std::optional<v1::Outcome> find_by_key(const context& on, const std::string& name, std::uint64_t content_hash) {
@@ -49,6 +50,8 @@ std::optional<v1::Outcome> find_by_key(const context& on, const std::string& nam
   if (!holder) return std::nullopt;
   const auto plan = load_plan(on, plan_id{holder->id});
   if (!plan) return std::nullopt;
+  if (const auto foreign = check_key_holder(on.tables, on.scope, holder->id, name, "idempotency_key"))
+    return refuse(*foreign);
   if (!holder->has_same_content) return refuse(key_is_taken(name, "plan", holder->id, "idempotency_key"));
   return accept_plan(*plan, true);
 }
@@ -85,7 +88,7 @@ v1::TaskSpec take_newer_fields(v1::TaskSpec& spec) {
 /// The stored form of the parent that the plan is to create.
 result<v1::TaskSpec> parent_spec(const context& on, const v1::BeginPlan& command) {
   v1::TaskSpec spec = command.parent_spec();
-  if (spec.type().empty()) spec.set_type(parent_type_default);
+  if (spec.type().empty()) spec.set_type(std::string{plan_task_type});
   if (spec.title().empty()) spec.set_title(command.document().name());
   if (on.has_level_19()) *spec.mutable_limits() = command.document().limits();
   for (const v1::Label& label : command.document().labels()) {
@@ -127,6 +130,16 @@ result<v1::TaskSpec> parent_spec(const context& on, const v1::BeginPlan& command
   }
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
   return spec;
+}
+
+/// A rerun stays within the scope of the plan that it runs again, whoever asks for it.
+result<void> take_scope(const context& on, const v1::BeginPlan& command, v1::PlanSpec& spec) {
+  const auto earlier =
+      command.rerun_of_plan_id() != 0 ? views::read_plan(on.tables, command.rerun_of_plan_id()) : std::nullopt;
+  auto scope = narrow_scope(on, earlier ? scope_in(*earlier) : nullptr);
+  if (!scope) return scope.failure();
+  if (*scope) *spec.mutable_scope() = **std::move(scope);
+  return {};
 }
 
 /// The plan as it is when nothing has arrived yet; no table and no counter has been touched.
@@ -177,6 +190,7 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   }
   if (command.rerun_of_plan_id() != 0 && on.has(feature::lineage_keys))
     plan.spec.set_outer_side_effects(side_effects_for_rerun(on.tables, plan_id{command.rerun_of_plan_id()}));
+  if (auto taken = take_scope(on, command, plan.spec); !taken) return taken.failure();
   plan.spec.set_idempotency_key(command.idempotency_key());
   plan.spec.set_content_hash(command.content_hash());
   if (on.has_level_20()) {
@@ -188,10 +202,15 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
 
 /// The plan's documents, with the definitions that its steps run as they are now.
 result<v1::PlanDocuments> linked_documents(const context& on, const plan_record& plan, const v1::BeginPlan& command) {
-  if (!plan.spec.has_documents()) return v1::PlanDocuments{};
-  v1::PlanDocuments documents = command.documents();
-  if (auto linked = link_definitions(on.tables, documents, plan.spec.arguments(), on.state.limits); !linked)
-    return within("document.", linked.failure());
+  v1::PlanDocuments documents;
+  if (plan.spec.has_documents()) {
+    documents = command.documents();
+    if (auto linked = link_definitions(on.tables, documents, plan.spec.arguments(), on.state.limits); !linked)
+      return within("document.", linked.failure());
+  }
+  if (plan.spec.has_scope()) {
+    if (auto denied = check_head_scope(plan.spec.scope(), plan.spec.staged_parent(), documents)) return *denied;
+  }
   return documents;
 }
 
@@ -404,6 +423,7 @@ v1::Outcome apply_append_steps(context& on, const v1::AppendSteps& command) {
   }
   const arrival to{plan->id, command.first_index(), plan->spec.step_count(),
                    plan->spec.edge_count() - plan->status.edges_arrived(), first_finally_of(*plan)};
+  if (auto denied = check_part_scope(plan->spec, command.steps())) return refuse(*denied);
   if (auto wrong = check_part(on, to, command.steps())) return refuse(*wrong);
   if (auto wrong = check_part_units(on, plan->spec.staged_parent().limits(), command.steps())) return refuse(*wrong);
   write_part(on, *plan, command.steps());
@@ -458,6 +478,7 @@ v1::Outcome apply_create_plan(context& on, const v1::CreatePlan& command) {
   std::uint64_t edges = 0;
   for (const auto& step : command.steps()) edges += static_cast<std::uint64_t>(step.step().needs_size());
   if (edges < begin.edge_count()) return refuse(incomplete("needs", edges, begin.edge_count()));
+  if (auto denied = check_part_scope(plan->spec, command.steps())) return refuse(*denied);
   if (auto wrong =
           check_part(on, {{}, 0, begin.step_count(), begin.edge_count(), begin.step_count()}, command.steps())) {
     return refuse(*wrong);

@@ -10,6 +10,7 @@
 #include "core/plan_validation/step_rules.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/task_creation.hpp"
+#include "core/validation/scoped_steps.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -98,6 +99,13 @@ std::optional<error> check_step(const context& on, const arrival& to, std::uint3
 }
 
 }  // namespace
+
+std::optional<error> check_part_scope(const v1::PlanSpec& plan, const step_list& steps) {
+  for (int i = 0; plan.has_scope() && i < steps.size(); ++i) {
+    if (auto denied = check_step_scope(plan.scope(), steps[i])) return denied;
+  }
+  return std::nullopt;
+}
 
 std::optional<error> check_part(const context& on, const arrival& to, const step_list& steps) {
   if (static_cast<std::uint64_t>(steps.size()) > to.step_count - to.first_index) {

@@ -21,4 +21,7 @@ struct arrival {
 /// Everything that the state machine relies on; the validator has checked more, but a command is not trusted.
 std::optional<error> check_part(const context& on, const arrival& to, const step_list& steps);
 
+/// permission_denied for a step whose fixed type or queue is outside the plan's scope.
+std::optional<error> check_part_scope(const v1::PlanSpec& plan, const step_list& steps);
+
 }  // namespace hive::core

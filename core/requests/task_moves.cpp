@@ -1,6 +1,7 @@
 // Another place in the line for a task that waits: another queue, priority or earliest start. Also another
 // worker version for a durable function.
 #include "base/duration.hpp"
+#include "base/task_scope.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
@@ -102,6 +103,15 @@ std::optional<error> check_placement(const context& on, const v1::MoveTask& comm
                is_queue ? "queue" : "priority"};
 }
 
+/// A step stays within the scope of its plan, whoever moves it.
+std::optional<error> check_plan_queue(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+  if (command.queue().empty() || status.plan_id() == 0) return std::nullopt;
+  const auto plan = views::read_plan(on.tables, status.plan_id());
+  auto refusal = plan && plan->has_scope() ? check_queue_in_scope(plan->scope(), command.queue(), {}) : std::nullopt;
+  if (refusal) refusal->message += " of the step's plan";
+  return refusal;
+}
+
 /// A run can change its version in any state. One that has failed keeps it for a retry.
 std::optional<error> check_pin(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
   const auto refusal = [](std::string why) { return error{errc::failed_precondition, std::move(why), "to_version"}; };
@@ -185,6 +195,7 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   }
   if (const auto failure = check_waits(on, *status)) return refuse(*failure);
   if (const auto failure = check_placement(on, command, *status)) return refuse(*failure);
+  if (const auto failure = check_plan_queue(on, command, *status)) return refuse(*failure);
   if (const auto failure = check_delay(command, *status)) return refuse(*failure);
 
   v1::TaskSpec spec = require_spec(on, id);

@@ -1,12 +1,14 @@
 #include "core/requests/task_rules.hpp"
 
 #include "base/level_20_fields.hpp"
+#include "base/task_scope.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/request_advice.hpp"
 #include "core/admission/signature_budget.hpp"
 #include "core/files/file_rules.hpp"
 #include "core/journal/journal.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/plan_validation/item_naming.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
@@ -141,6 +143,14 @@ v1::Outcome force_update(context& on, const v1::UpdateTaskStatus& update) {
   return outcome;
 }
 
+std::optional<error> check_task_scope(const context& on, const v1::TaskSpec& spec) {
+  if (on.scope == nullptr) return std::nullopt;
+  // Its items would be references to files, which the spec does not name.
+  if (std::ranges::any_of(spec.fan_out().axes(), [](const v1::FanOut::Axis& axis) { return axis.name() == "$file"; }))
+    return error{errc::permission_denied, "with a scope, no axis can have the name $file", "spec.fan_out.axes"};
+  return check_in_scope(*on.scope, spec.type(), spec.queue(), "spec.");
+}
+
 /// All of an update but its stage and annotations.
 v1::Outcome update_state(context& on, const v1::UpdateTaskStatus& update) {
   const task_id id{update.task_id()};
@@ -215,9 +225,13 @@ std::optional<error> check_task_needs(const context& on, const v1::TaskSpec& spe
 v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
   const v1::TaskSpec& spec = command.spec();
   if (const auto failure = check_task_form(on, spec, "spec.")) return refuse(*failure);
+  if (const auto denied = check_task_scope(on, spec)) return refuse(*denied);
   if (!spec.idempotency_key().empty()) {
     const key row = task_idempotency_key(spec.idempotency_key());
     if (const auto holder = find_key_holder(on, row, command.content_hash())) {
+      if (auto foreign =
+              check_key_holder(on.tables, on.scope, holder->id, spec.idempotency_key(), "spec.idempotency_key"))
+        return refuse(*foreign);
       if (!holder->has_same_content) {
         return refuse(key_is_taken(spec.idempotency_key(), "task", holder->id, "spec.idempotency_key"));
       }

@@ -2,6 +2,7 @@
 
 #include "core/admission/array_record.hpp"
 #include "core/journal/journal.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
@@ -70,6 +71,8 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
   if (!holder) return {};
   auto status = load_status(on, *holder);
   if (!status) throw broken_invariant{"a unique key points to no task"};
+  if (const auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "spec.unique.key"))
+    return {refuse(*foreign), {}};
   if (unique.on_conflict() != v1::Unique::RESTART && starts_behind(on, unique, *holder, *status)) {
     return {std::nullopt, *holder};
   }

@@ -9,10 +9,10 @@
 namespace hive::core {
 
 std::optional<error> check_may_keep(const v1::PlanDocuments& documents, const v1::PlannedStep& planned,
-                                    std::string_view caller) {
+                                    std::string_view by, const v1::Caller& caller) {
   std::optional<error> refusal;
   const auto is_refused = [&](const v1::PlannedStep& one) {
-    refusal = check_approver(one.step().wait().approvers(), caller);
+    refusal = check_approver(one.step().wait().approvers(), by, caller);
     return refusal.has_value();
   };
   step_search{documents, is_refused}.finds_in(planned);

@@ -8,8 +8,8 @@
 
 namespace hive::core {
 
-/// permission_denied unless `caller` may answer the step, or every approval in its sub-plan.
+/// permission_denied unless the caller may answer the step, or every approval in its sub-plan.
 std::optional<error> check_may_keep(const v1::PlanDocuments& documents, const v1::PlannedStep& planned,
-                                    std::string_view caller);
+                                    std::string_view by, const v1::Caller& caller);
 
 }  // namespace hive::core

@@ -309,7 +309,8 @@ class reuse_chooser {
       if (!choice.is_kept) {
         choice.obstacle = std::move(why);
         asks_more = true;
-      } else if (auto refused = check_may_keep(next_.begin.documents(), next_.steps[index], caller_)) {
+      } else if (auto refused =
+                     check_may_keep(next_.begin.documents(), next_.steps[index], caller_, request_.caller())) {
         return *refused;
       }
     }
@@ -326,8 +327,8 @@ class reuse_chooser {
     if (choice.state != v1::TASK_STATE_COMPLETED || !is_single_approval(old)) return std::nullopt;
     auto answer = kept_answer(tables_, choice.source, caller_);
     if (!answer) return std::nullopt;
-    if (auto refused = check_may_keep({}, old, caller_)) return refused;
-    if (auto refused = check_may_keep({}, planned, caller_)) return refused;
+    if (auto refused = check_may_keep({}, old, caller_, request_.caller())) return refused;
+    if (auto refused = check_may_keep({}, planned, caller_, request_.caller())) return refused;
     *planned.mutable_step()->mutable_early_answer() = *std::move(answer);
     made.set_reason(made.reason() + "; its approval is kept");
     return std::nullopt;
@@ -340,8 +341,9 @@ class reuse_chooser {
              (part.reason() == v1::REASON_UPDATED_BY_CLIENT || part.reason() == v1::REASON_REUSED);
     };
     if (planned.step().has_repeat() || !has_task_within(tables_, source, may_have_answer)) return std::nullopt;
-    if (auto refused = check_may_keep(earlier_.draft.begin.documents(), old, caller_)) return refused;
-    if (auto refused = check_may_keep(next_.begin.documents(), planned, caller_)) return refused;
+    if (auto refused = check_may_keep(earlier_.draft.begin.documents(), old, caller_, request_.caller()))
+      return refused;
+    if (auto refused = check_may_keep(next_.begin.documents(), planned, caller_, request_.caller())) return refused;
     keep_nested_approvals(*planned.mutable_step(), caller_);
     made.set_reason(made.reason() + "; its approvals are kept");
     return std::nullopt;

@@ -7,6 +7,7 @@
 #include "base/wording.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/queries/scoped_files.hpp"
 #include "core/records/schedule_runs.hpp"
 #include "core/requests/plan_create.hpp"
 #include "core/requests/task_rules.hpp"
@@ -16,6 +17,7 @@
 #include "core/schedules/schedule_values.hpp"
 #include "core/schedules/schedule_work.hpp"
 #include "core/schedules/schedules.hpp"
+#include "core/state/within_scope.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/text_rules.hpp"
@@ -40,6 +42,15 @@ void begin_trace(const context& on, const v1::ScheduledTime& time, v1::Scheduled
   for (v1::PlannedStep& step : *work.mutable_create_plan()->mutable_steps()) renew(*step.mutable_task());
 }
 
+/// A template can put any reference together. With a scope, a run may have only the files that its schedule names.
+result<void> check_run_files(const context& on, const tree_set& named, const google::protobuf::Message& filled) {
+  if (on.scope == nullptr) return {};
+  for (const std::string& tree : files_named_in(filled)) {
+    if (!named.contains(tree)) return file_outside_scope(tree, {});
+  }
+  return {};
+}
+
 /// A run that waits for its turn neither claims nor takes its unique key yet.
 v1::Outcome create_scheduled_task(context& on, v1::CreateTask& create) {
   if (!create.spec().made_for().takes_turns() || !create.spec().has_unique()) return apply_create_task(on, create);
@@ -54,6 +65,8 @@ v1::Outcome create_defined_plan(context& on, const v1::ScheduledTime& time, cons
                                 expr::budget& cost) {
   const auto call = fill_scheduled_call(work.definition(), time, cost);
   if (!call) return refuse(call.failure());
+  if (auto allowed = check_run_files(on, files_named_in(work.definition()), *call); !allowed)
+    return refuse(allowed.failure());
   auto plan = plan_of_definition(on, *call);
   if (!plan) return refuse(plan.failure());
   const std::string& trace = work.create_plan().begin().parent_spec().trace_parent();
@@ -65,18 +78,21 @@ v1::Outcome create_defined_plan(context& on, const v1::ScheduledTime& time, cons
 /// Makes the task or the plan, by the rules that hold for any other.
 v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledWork&& work) {
   const edition_scope of_schedule{work.expression_edition()};
+  const tree_set named = on.scope != nullptr ? files_named_in(work) : tree_set{};
   expr::budget cost;
   v1::Outcome outcome;
   if (work.has_task()) {
     v1::CreateTask create;
     create.mutable_spec()->Swap(work.mutable_task());
-    const auto filled = fill_scheduled_task(*create.mutable_spec(), time, cost);
+    auto filled = fill_scheduled_task(*create.mutable_spec(), time, cost);
+    if (filled) filled = check_run_files(on, named, create);
     *create.mutable_spec()->mutable_made_for() = time;
     outcome = filled ? create_scheduled_task(on, create) : refuse(filled.failure());
   } else if (work.has_definition()) {
     outcome = create_defined_plan(on, time, work, cost);
   } else {
-    const auto filled = fill_scheduled_plan(*work.mutable_create_plan(), time, cost);
+    auto filled = fill_scheduled_plan(*work.mutable_create_plan(), time, cost);
+    if (filled) filled = check_run_files(on, named, work.create_plan());
     outcome = filled ? apply_create_plan(on, work.create_plan()) : refuse(filled.failure());
   }
   on.work_done += cost.work_done;
@@ -90,6 +106,9 @@ v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledW
 /// The outcome is that of the task or plan; a refusal has changed nothing.
 v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, bool is_by_hand = false,
                          bool takes_turns = false) {
+  const auto scope = narrow_scope(on, scope_in(schedule.status()));
+  if (!scope) return refuse(scope.failure());
+  const within_scope of_run{on, *scope};
   v1::ScheduledWork work = load_work(on, schedule);
   // A regular time fires again only after a restore, but a client can ask for one time twice.
   const auto time_number = static_cast<std::uint64_t>(firing.fire_unix_ms());

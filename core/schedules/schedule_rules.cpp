@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/files/file_uses.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/schedules/backfill.hpp"
 #include "core/schedules/schedule_record.hpp"
@@ -42,6 +43,19 @@ std::optional<error> check_set(const context& on, const v1::SetSchedule& command
   if (command.next_fire_unix_ms() < 0 || command.next_start_unix_ms() < command.next_fire_unix_ms())
     return invalid("next_start_unix_ms", "is before next_fire_unix_ms");
   return std::nullopt;
+}
+
+/// The scope of the schedule's runs from now on; null: none. A caller without one may only have changed the times, so
+/// the stored scope stays as long as the work fits into it.
+const v1::TaskScope* next_scope(const context& on, const v1::SetSchedule& command,
+                                const std::optional<v1::Schedule>& known) {
+  if (on.scope != nullptr || !known || !known->status().has_scope()) return on.scope;
+  return check_schedule_scope(on.tables, known->status().scope(), command) ? nullptr : &known->status().scope();
+}
+
+bool has_same_scope(const v1::Schedule& known, const v1::TaskScope* scope) {
+  return known.status().has_scope() == (scope != nullptr) &&
+         (scope == nullptr || known.status().scope().SerializeAsString() == scope->SerializeAsString());
 }
 
 void index_by_definition(context& on, const v1::Schedule& schedule) {
@@ -106,11 +120,15 @@ void update_next(context& on, v1::Schedule& schedule, const v1::ScheduleSpec& be
 
 v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   if (const auto wrong = check_set(on, command)) return refuse(*wrong);
+  if (const auto denied = on.scope != nullptr ? check_schedule_scope(on.tables, *on.scope, command) : std::nullopt)
+    return refuse(*denied);
   const std::string& name = command.spec().name();
   const auto known = find_schedule(on, name);
+  const v1::TaskScope* const scope = next_scope(on, command, known);
   if (!known && !command.expected_revision().empty()) return no_such_schedule(name);
   if (known) {
-    if (is_same_schedule(on, *known, command)) return accept(*known, true);
+    if (is_same_schedule(on, *known, command) && (command.is_new() || has_same_scope(*known, scope)))
+      return accept(*known, true);
     if (command.is_new())
       return refuse(errc::already_exists, "the schedule " + in_quotes(name) + " already exists", "spec.name");
     if (!command.expected_revision().empty() && command.expected_revision() != known->revision())
@@ -125,6 +143,11 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   v1::Schedule schedule = known ? *known : v1::Schedule{};
   content.spec.set_apply_set(next_apply_set(on, content.spec, schedule.spec()));
   *schedule.mutable_spec() = std::move(content.spec);
+  if (scope != nullptr) {
+    *schedule.mutable_status()->mutable_scope() = *scope;
+  } else {
+    schedule.mutable_status()->clear_scope();
+  }
   const std::uint64_t event = on.state.meta.next_event;  // of this change: no other one has it
   schedule.set_revision(std::to_string(event));
   if (!known) {

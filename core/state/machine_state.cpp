@@ -194,6 +194,7 @@ event_seq emit_task(context& on, std::string_view name, task_id id, const v1::Ta
   task.set_worker_id(status.worker_id());
   task.set_reason(status.reason());
   task.set_type(type_of(on, status));
+  if (on.has(feature::scopes)) task.set_queue(on.state.signatures.at(status.signature_id()).record.queue());
   task.set_plan_id(status.plan_id());
   task.set_step_index(status.step_index());
   task.set_progress_ppm(status.progress_ppm());

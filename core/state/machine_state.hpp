@@ -121,6 +121,10 @@ struct context {
   const v1::CallingWorker* called_by = nullptr;
   task_seed seed = {};                     // of the task or plan that is being created; see core/runs/seeds.hpp
   const v1::TaskReport* report = nullptr;  // the worker's report that the command carries
+  const v1::Caller* caller = &v1::Caller::default_instance();  // of the command
+  /// What is being created must lie in it; null: no limit. It is the caller's scope, unless a plan, a call or a
+  /// schedule creates the work.
+  const v1::TaskScope* scope = nullptr;
 
   /// Of the rules that apply (core/state/rules_level.hpp).
   [[nodiscard]] std::uint64_t level() const { return state.meta.rules_level; }

@@ -93,7 +93,7 @@ cache_answer consult_cache(context& on, task_id id, v1::TaskStatus& status, cons
                                  [&](const std::string& name) { return name == "*" || name == step.name(); }));
   *status.mutable_cache() = std::move(made);
   if (status.has_lineage() ? accepts_twin(status) : !status.cache().is_forced()) {
-    if (const auto entry = find_fresh_entry(on, cache_key, spec.cache())) {
+    if (const auto entry = find_fresh_entry(on, cache_key, spec)) {
       take_cached_result(on, id, status, *entry);
       return cache_answer::hit;
     }

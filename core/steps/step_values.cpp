@@ -8,6 +8,8 @@
 
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
+#include "base/file_tree.hpp"
+#include "base/task_scope.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/plan_units.hpp"
@@ -22,10 +24,12 @@
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
 #include "core/plan_validation/strict_rules.hpp"
+#include "core/queries/scoped_files.hpp"
 #include "core/tasks/item_depth.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/limit_checks.hpp"
+#include "core/validation/scoped_steps.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -139,7 +143,37 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
   if (plan_.spec.is_strict() && (step.has_templates() || step.has_placement())) {
     if (auto made = make_task_strict(spec, on_.state.limits); !made) return without_own_name(made.failure());
   }
+  if (auto allowed = check_scope(step, spec); !allowed) return allowed;
   return step.has_templates() ? keep_own_secrets(source, spec) : result<void>{};
+}
+
+result<void> step_values::check_scope(const v1::PlanStep& step, const v1::TaskSpec& filled) const {
+  if (!plan_.spec.has_scope()) return {};
+  const v1::TaskScope& scope = plan_.spec.scope();
+  auto denied = runs_on_worker(step, filled) ? check_in_scope(scope, filled.type(), filled.queue(), {}) : std::nullopt;
+  if (!denied) denied = check_computed_files(on_.tables, plan_.id.value, plan_.spec, files_named_in(filled), "payload");
+  return denied ? result<void>{*denied} : result<void>{};
+}
+
+result<void> step_values::check_files_in(std::string_view json, const char* field) const {
+  if (!plan_.spec.has_scope()) return {};
+  tree_set trees;
+  add_mentioned_files(json, trees);
+  const auto denied = check_computed_files(on_.tables, plan_.id.value, plan_.spec, trees, field);
+  return denied ? result<void>{*denied} : result<void>{};
+}
+
+result<void> step_values::check_files_in(const item_values& items, const v1::FanOut& filled) const {
+  if (!plan_.spec.has_scope()) return {};
+  const tree_set listed = files_named_in(filled);
+  tree_set combined;  // by a matrix with the key "$file"
+  for (const expr::value& item : items.list) {
+    const expr::value hash = item.is_map() ? item.member("$file") : expr::value{};
+    if (hash.is_string() && is_sha256_hex(hash.as_string()) && !listed.contains(hash.as_string()))
+      combined.insert(hash.as_string());
+  }
+  const auto denied = check_computed_files(on_.tables, plan_.id.value, plan_.spec, combined, "foreach");
+  return denied ? result<void>{*denied} : result<void>{};
 }
 
 result<void> step_values::keep_own_secrets(const std::string& source, v1::TaskSpec& spec) {
@@ -297,7 +331,7 @@ result<void> step_values::fill_json(std::string& json, const char* field) {
   auto filled = expr::fill_json_template(json, scope_, cost_, expr::whole_double::stored);
   if (!filled) return in_field(filled.failure(), field);
   json = *std::move(filled);
-  return {};
+  return check_files_in(json, field);
 }
 
 result<item_values> step_values::list(const v1::FanOut& fan_out) {
@@ -319,6 +353,7 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   if (!filled) return filled.failure();
   auto items = list_items(made, cost_, array_owner::step);
   if (on_.has(feature::item_depth_limit)) items = with_readable_depth(std::move(items));
+  if (auto allowed = items ? check_files_in(*items, made) : result<void>{}; !allowed) return allowed.failure();
   if (items) return items;
   const std::string& field = items.failure().field;
   const bool is_whole = field.empty() || field == "items";
@@ -334,6 +369,7 @@ result<std::string> step_values::evaluate_json(const std::string& expression) {
   if (!value) return value.failure();
   std::string json = expr::write_json(*value);
   if (cost_.bytes_factor != 1 && json.size() > expr::budget::result_bytes_max) return expr::result_too_large();
+  if (auto allowed = check_files_in(json, ""); !allowed) return allowed.failure();
   return json;
 }
 

@@ -165,7 +165,7 @@ std::optional<error> check_unanswered(const v1::TaskStatus& status) {
 v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateTaskStatus& update) {
   v1::PlanStep step = step_of(on, status);
   if (is_answered_early(step)) return refuse(answered_already(step.early_answer().text()));
-  if (const auto refused = check_approver(step.wait().approvers(), on.by)) return refuse(*refused);
+  if (const auto refused = check_approver(step.wait().approvers(), on.by, *on.caller)) return refuse(*refused);
   const auto answer = read_answer(on, update);
   if (!answer) return refuse(answer.failure());
   hold_files_named_in(on, task_owner(id), answer->result());

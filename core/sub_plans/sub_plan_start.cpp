@@ -15,6 +15,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/requests/plan_create.hpp"
 #include "core/runs/seeds.hpp"
+#include "core/state/within_scope.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
 #include "core/tasks/inheritance.hpp"
 #include "core/tasks/inherited_time.hpp"
@@ -220,6 +221,7 @@ result<void> start_or_retry(context& on, const plan_record& outer, task_id id, v
 
 result<void> start_sub_plan(context& on, const plan_record& outer, task_id id, v1::TaskStatus& status) {
   const acting_for creator{on, outer};
+  const within_scope inherited{on, scope_in(outer.spec)};
   result<void> started = start_or_retry(on, outer, id, status);
   if (!started) drop_sub_plan(on, status);
   return started;

@@ -59,6 +59,7 @@ enum class feature : std::uint32_t {
   restore_holds = 21,         // one hold pauses a whole restored cluster
   restored_generations = 21,  // a current piece may have a higher generation than a restored cluster's count
   row_file_holds = 21,        // a row holds the files that it names, without the help of a rule
+  scopes = 21,                // a caller, worker, plan or schedule can be limited to some types and queues
   signal_starts = 21,         // a signal can start its task, and a successor gets it if that task does not take it
   signature_budgets = 21,     // signatures are charged to their owners, instead of sharing one limit
   start_gate = 21,            // an offer checks nested work for ancestor stops and throttling

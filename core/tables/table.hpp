@@ -89,9 +89,10 @@ enum class table : std::uint8_t {
   last_holder,          // the tasks that held unique keys last, for reading their published state and streams
   published,            // task | name -> the value, as JSON
   stream,               // the items of the tasks' streams, and the tries that are emitting
+  file_uploader,  // hash | kind | hash of a caller's name -> ""; the pieces and trees that scoped callers have uploaded
 };
 
-constexpr std::size_t table_count = 74;
+constexpr std::size_t table_count = 75;
 
 /// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{"meta",
@@ -167,7 +168,8 @@ constexpr std::array<std::string_view, table_count> table_names{"meta",
                                                                 "signal_start",
                                                                 "last_holder",
                                                                 "published",
-                                                                "stream"};
+                                                                "stream",
+                                                                "file_uploader"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.

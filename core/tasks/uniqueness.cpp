@@ -1,5 +1,6 @@
 #include "core/tasks/uniqueness.hpp"
 
+#include "core/listing/scope_view.hpp"
 #include "core/records/key_holder_rows.hpp"
 #include "core/state/task_state.hpp"
 #include "core/tasks/key_terms.hpp"
@@ -45,6 +46,7 @@ std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& 
   const v1::Unique unique = require_spec_without_payload(on, id).unique();
   const auto holder = find_unique_holder(on, unique.key());
   if (holder && *holder != id) {
+    if (auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "task_id")) return foreign;
     const auto other = load_status(on, *holder);
     return key_is_held(unique, *holder, other.value_or(v1::TaskStatus{}), "task_id");
   }

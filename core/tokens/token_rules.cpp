@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/role.hpp"
+#include "base/task_scope.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/validation/text_rules.hpp"
@@ -34,6 +35,17 @@ std::optional<token_row> find_by_name(const table_reader& tables, std::string_vi
   return found;
 }
 
+/// A token with a scope has a longer key, so that an older release, which would ignore the scope, never finds it.
+std::string scoped_token_key(std::string_view hash) { return std::string{hash} + 's'; }
+
+/// Not set for a token without a scope.
+result<v1::TaskScope> scope_of_token(const context& on, const v1::CreateToken& command) {
+  if (!on.has(feature::scopes) || !command.has_scope()) return v1::TaskScope{};
+  if (command.role() == v1::TOKEN_ROLE_OPERATOR || command.role() == v1::TOKEN_ROLE_ADMIN)
+    return invalid("role", "only a reader, submitter or worker can be limited to types and queues");
+  return make_scope(command.scope());
+}
+
 void emit_token(context& on, const char* name, const v1::Token& token) {
   v1::Event event;
   event.mutable_token()->set_name(name);
@@ -57,10 +69,15 @@ v1::Outcome apply_create_token(context& on, const v1::CreateToken& command) {
   if (auto checked = check_duration(command.lifetime_ms(), "lifetime_ms"); !checked) return refuse(checked.failure());
   if (command.secret_hash().size() != token_hash_bytes)
     return refuse(invalid("secret_hash", "must be " + std::to_string(token_hash_bytes) + " bytes long"));
+  const auto scope = scope_of_token(on, command);
+  if (!scope) return refuse(scope.failure());
+  const bool has_scope = !scope->task_types().empty() || !scope->queues().empty();
+  const std::string row = has_scope ? scoped_token_key(command.secret_hash()) : command.secret_hash();
   if (find_by_name(on.tables, command.name()))
     return refuse(errc::already_exists,
                   "the token " + command.name() + " already exists: revoke it, or choose another name", "name");
-  if (on.tables.get(table::token, command.secret_hash()))
+  if (on.tables.get(table::token, command.secret_hash()) ||
+      on.tables.get(table::token, scoped_token_key(command.secret_hash())))
     return refuse(errc::already_exists, "another token has this secret", "secret_hash");
   if (on.tables.size(table::token) >= tokens_max)
     return refuse(errc::resource_exhausted,
@@ -71,11 +88,13 @@ v1::Outcome apply_create_token(context& on, const v1::CreateToken& command) {
   token.set_role(command.role());
   token.set_created_unix_ms(on.now);
   token.set_created_by(std::string{on.by});
+  *token.mutable_task_types() = scope->task_types();
+  *token.mutable_queues() = scope->queues();
   if (command.lifetime_ms() > 0) {
     token.set_expires_unix_ms(due_after(on.now, command.lifetime_ms()));
-    arm_expiry(on, token.expires_unix_ms(), command.secret_hash());
+    arm_expiry(on, token.expires_unix_ms(), row);
   }
-  put_message(on, table::token, command.secret_hash(), token);
+  put_message(on, table::token, row, token);
   emit_token(on, "token.created", token);
   return outcome;
 }
@@ -102,6 +121,7 @@ std::optional<v1::Token> find_token(const table_reader& tables, std::string_view
                                     std::int64_t now_unix_ms) {
   if (secret_hash.size() != token_hash_bytes) return std::nullopt;
   auto token = views::read_record<v1::Token>(tables, table::token, secret_hash);
+  if (!token) token = views::read_record<v1::Token>(tables, table::token, scoped_token_key(secret_hash));
   // Its timer takes it away; that a cluster without a leader does not get there must not prolong it.
   if (token && token->expires_unix_ms() != 0 && token->expires_unix_ms() <= now_unix_ms) return std::nullopt;
   return token;

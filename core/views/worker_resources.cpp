@@ -39,7 +39,7 @@ v1::Signature signature_of(const v1::TaskSpec& spec) {
 bool serves_but_for_resources(const v1::Worker& worker, const v1::Signature& signature) {
   const std::uint64_t required = signature.needs().worker_id();
   return (required == 0 || required == worker.id()) && fits(signature, worker.spec()) &&
-         serves(worker.spec(), signature) && !is_drained_for(worker, signature);
+         serves(worker.spec(), signature) && is_in_scope_of(worker, signature) && !is_drained_for(worker, signature);
 }
 
 void add_resource_loads(const table_reader& tables, v1::Worker& worker) {

@@ -18,6 +18,7 @@
 #include "core/workers/attempts_max.hpp"
 #include "core/workers/isolation.hpp"
 #include "core/workers/type_modules.hpp"
+#include "core/workers/worker_scopes.hpp"
 
 namespace hive::core {
 namespace {
@@ -205,9 +206,7 @@ v1::Outcome refuse_worker(worker_id id) {
   return refuse(errc::not_found, "there is no worker " + to_string(id), "worker_id");
 }
 
-}  // namespace
-
-v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command) {
+v1::Outcome register_worker(context& on, const v1::RegisterWorker& command) {
   if (const auto failure = check_worker(command, on.state.limits, on.has_level_20())) return refuse(*failure);
   const std::uint32_t queues_max = on.state.limits.worker_capabilities_max;
   if (on.has_level_19()) {
@@ -215,6 +214,8 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
     if (failure) return refuse(*failure);
   }
   auto known = find_worker(on, command.spec().name());
+  if (const auto taken = known && on.scope != nullptr ? check_worker_name(*on.caller, *known) : std::nullopt)
+    return refuse(*taken);
   const bool is_full = !known && on.tables.size(table::worker) >= on.state.limits.workers_max;
   // Workers that are started on demand have ever new names.
   const auto displaced = is_full && on.has_level_20() ? find_ended_worker(on) : std::nullopt;
@@ -243,6 +244,10 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
     on.tables.put(table::worker_name, command.spec().name(), key{}.u64(record.id()));
   }
   *record.mutable_spec() = command.spec();
+  if (on.scope != nullptr) {
+    *record.mutable_scope() = *on.scope;
+    record.set_owner(on.caller->name());
+  }
   record.set_is_version_draining(is_version_draining(on.tables, command.spec().version()));
   record.set_session(record.session() + 1);
   record.set_registered_unix_ms(on.now);
@@ -285,6 +290,17 @@ v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command
   outcome.set_id(id.value);
   *outcome.mutable_worker() = std::move(record);
   return outcome;
+}
+
+}  // namespace
+
+v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command) {
+  if (on.scope == nullptr) return register_worker(on, command);
+  auto spec = spec_within_scope(command.spec(), *on.scope);
+  if (!spec) return refuse(spec.failure());
+  v1::RegisterWorker limited = command;
+  *limited.mutable_spec() = *std::move(spec);
+  return register_worker(on, limited);
 }
 
 v1::Outcome apply_drain_worker(context& on, const v1::DrainWorker& command) {
