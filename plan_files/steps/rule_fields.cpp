@@ -17,6 +17,7 @@ namespace {
 constexpr std::size_t expression_bytes_max = 4096;
 constexpr std::int64_t rounds_max = 10'000;
 constexpr std::size_t approvers_max = 100;
+constexpr std::size_t approver_bytes_max = 256;
 constexpr std::string_view opening = "${{";
 constexpr std::string_view closing = "}}";
 
@@ -70,7 +71,7 @@ void read_approval(const field& where, v1::PlanStepSpec& step) {
   step.mutable_task()->set_title(read_bounded(map.require("prompt"), limits.title_bytes_max));
   if (const auto early = map.find("early")) step.mutable_wait()->set_allows_early_answer(read_boolean(*early));
   if (const auto by = map.find("by")) {
-    for (const auto& name : read_texts(*by, approvers_max, limits.name_bytes_max))
+    for (const auto& name : read_texts(*by, approvers_max, approver_bytes_max))
       step.mutable_wait()->add_approvers(name);
   }
 }
