@@ -64,6 +64,7 @@ struct node_config {
     std::uint64_t stream_bytes_max = 64ULL << 20;    // unread bytes of all event streams and followed logs
     std::string public_url;                          // where a reverse proxy publishes the API; empty: nowhere
     std::vector<std::string> allowed_hosts;          // further names that the Host header may have
+    std::vector<std::string> task_token_origins;     // of the pages that may use task tokens
     bool trust_local_users = true;                   // load_node_config clears it if without_tls is set
     bool without_tls = false;                        // plain HTTP at any address, even if tls is on
   } http;

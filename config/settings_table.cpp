@@ -53,6 +53,15 @@ result<void> check_host_name(const std::string& text, const std::string& name) {
                name + " must list host names without a scheme, port or wildcard, found \"" + text + "\"", name};
 }
 
+result<void> check_origin(const std::string& text, const std::string& name) {
+  const bool is_url = !text.empty() && check_public_url(text, name);
+  if (is_url && text.find('/', text.find("://") + 3) == std::string::npos) return {};
+  return error{
+      errc::invalid_argument,
+      name + " must list origins such as https://app.example.org, without a path or wildcard, found \"" + text + "\"",
+      name};
+}
+
 result<void> check_listen(const std::string& text, const std::string& name) {
   const result<endpoint> address = parse_endpoint(text, name);
   if (!address) return address.failure();
@@ -189,6 +198,10 @@ std::vector<setting> http_section(node_config& config) {
       {"http", "allowed_hosts", &http.allowed_hosts,
        "Further names under which clients reach the API over plain HTTP, such as the name of a container or service.",
        0, 0, check_host_name, "host names"},
+      {"http", "task_token_origins", &http.task_token_origins,
+       "Origins of the web pages that may follow a task with a task token, such as https://app.example.org. They can "
+       "use nothing else of the API.",
+       0, 0, check_origin, "http(s)://HOST[:PORT]"},
       {"http", "trust_local_users", &http.trust_local_users,
        "Give all roles to requests without a token from root, the node's user and the users in [plain]. Turn it off "
        "if a proxy on this machine passes requests on."},

@@ -1,3 +1,4 @@
+// How the gateway starts and stops. What it does with a request is in dispatch.cpp.
 #include "http_api/gateway.hpp"
 
 #include <future>
@@ -8,17 +9,12 @@
 
 #include <spdlog/spdlog.h>
 
-#include "base/text.hpp"
 #include "client/network/runtime.hpp"
 #include "config/logging.hpp"
 #include "http_api/messages/message_routes.hpp"
-#include "http_api/pages/dashboard.hpp"
 #include "http_api/requests/extra_routes.hpp"
-#include "http_api/requests/problem.hpp"
 #include "wire/gate/acceptor/log_limit.hpp"
-#include "wire/gate/access/access_token.hpp"
 #include "wire/gate/access/local_peer.hpp"
-#include "wire/schema/access.hpp"
 
 namespace hive::gateway {
 namespace {
@@ -39,39 +35,6 @@ std::shared_ptr<channel> reach_own_node(const config::client_config& client, con
   auto made = std::make_shared<channel>(link::make(shared, std::move(how)), client);
   made->connection().observe(made);
   return made;
-}
-
-/// Empty without an Authorization header. A header that is not understood must not be ignored: a local caller would get
-/// its user's rights instead of the token's.
-result<std::string> bearer_token(const http::request& request) {
-  const std::size_t count = request.count_headers("Authorization");
-  if (count == 0) return std::string{};
-  constexpr std::string_view scheme = "Bearer ";
-  const auto shown = request.header("Authorization");
-  const auto token_at = shown.find_first_not_of(' ', scheme.size());
-  if (count == 1 && http::equals_in_any_case(shown.substr(0, scheme.size()), scheme) &&
-      token_at != std::string_view::npos)
-    return std::string(shown.substr(token_at));
-  return error{errc::permission_denied, "must be given once, as Bearer TOKEN", "Authorization"};
-}
-
-bool is_jwt(std::string_view token) { return token.find('.') != std::string_view::npos; }
-
-/// Answers with a failure of gateway::admit.
-void refuse_caller(const http::exchange_ptr& exchange, const error& failure) {
-  const bool is_stranger = failure.code == errc::permission_denied || failure.code == errc::not_found;
-  exchange->answer(is_stranger ? stranger_answer({errc::permission_denied, failure.message, failure.field})
-                               : problem_answer(failure));
-}
-
-/// The largest body that is read while its sender is still unknown, because its JWT waits for keys.
-constexpr std::uint64_t waiting_body_bytes_max = 64U << 10U;
-
-error too_fast(const gate::identity& who, std::uint32_t per_second_max) {
-  return {errc::resource_exhausted,
-          who.subject() + " exceeded the rate limit of " + std::to_string(per_second_max) +
-              " requests per second (http.requests_per_second_max)",
-          {}};
 }
 
 /// How long a stopping node waits for large requests before it goes on to stop its other parts.
@@ -106,7 +69,8 @@ auto log_dropped_streams() {
 
 gateway::gateway(gateway_options options)
     : options_(std::move(options)),
-      site_(options_.public_url, options_.tls != nullptr, options_.allowed_hosts, options_.allows_addresses),
+      site_(options_.public_url, options_.tls != nullptr, options_.allowed_hosts, options_.allows_addresses,
+            options_.task_token_origins),
       rate_(options_.requests_per_second_max) {}
 
 gateway::~gateway() {
@@ -183,119 +147,11 @@ result<void> gateway::add_routes() {
   add_documents(*api_, options_.version, site_.prefix());
   events_ = std::make_shared<event_streams>(*node, own_, pool_, options_.limits.streams);
   events_->start();
-  api_->add("GET /events", [events = events_](api_call call) { events->answer(std::move(call)); });
+  api_->add(
+      "GET /events", [events = events_](api_call call) { events->answer(std::move(call)); }, scopes::kept);
   workers_ = std::make_unique<worker_routes>(*api_);
-  tokens_ = std::make_shared<token_watch>(options_.find_token, runtime_->timers());
-  tokens_->start();
+  callers_ = std::make_unique<authenticator>(options_, runtime_->timers());
   return {};
-}
-
-result<gate::identity> gateway::admit(const http::request& request, const http::exchange_ptr& exchange) const {
-  const auto certificate = exchange->certificate();
-  if (!certificate)
-    return error{errc::permission_denied,
-                 "your certificate was rejected: " + certificate.failure().message +
-                     ". Get a new one with hivectl tls issue or hivectl tls rotate",
-                 {}};
-  const auto bearer = bearer_token(request);
-  if (!bearer) return bearer.failure();
-  if (*certificate) return **certificate;
-  const std::string& shown = *bearer;
-  if (!gate::is_access_token(shown))
-    return options_.jwts && is_jwt(shown) ? admit_jwt(shown, exchange) : admit_user(shown, exchange);
-  const std::string hash = gate::hash_of_token(shown);
-  const auto token = options_.find_token(hash);
-  if (!token) return token.failure();
-  tokens_->add(hash, exchange);
-  gate::identity who;
-  who.name = token->name();
-  who.roles = schema::role_of(token->role());
-  who.is_token = true;
-  return who;
-}
-
-result<gate::identity> gateway::admit_jwt(const std::string& token, const http::exchange_ptr& exchange) const {
-  const auto grant = options_.jwts->verify(token);
-  if (!grant) return grant.failure();
-  tokens_->add(*grant, exchange);
-  return (*grant)->who;
-}
-
-result<gate::identity> gateway::admit_user(const std::string& shown, const http::exchange_ptr& exchange) const {
-  if (!options_.trusts_local_users) {
-    auto who = options_.access.admit_remote(shown);
-    if (who || options_.tls) return who;
-    return error{errc::permission_denied,
-                 shown.empty() ? "authentication is required: send a token as Authorization: Bearer TOKEN"
-                               : "this node does not know your token",
-                 {}};
-  }
-  const auto owner = exchange->owner();
-  const bool is_remote = !owner && !exchange->is_local();
-  if (is_remote) return options_.access.admit_remote(shown);
-  // A wrong token is refused even if the caller's user needs none.
-  if (!shown.empty()) {
-    if (auto known = options_.access.admit_remote(shown); !known) return known;
-  }
-  return options_.access.admit(owner, shown);
-}
-
-bool gateway::may_send_body(const http::request& head, const http::exchange_ptr& exchange) const {
-  if (auto checked = site_.check(head); !checked) {
-    refuse(exchange, checked.failure());
-    return false;
-  }
-  const auto who = admit(head, exchange);
-  if (who) return true;
-  if (who.failure().code != errc::not_found) {
-    refuse_caller(exchange, who.failure());
-    return false;
-  }
-  const auto bytes = parse_number<std::uint64_t>(head.header("Content-Length"));
-  if (bytes && *bytes <= waiting_body_bytes_max && head.count_headers("Transfer-Encoding") == 0) return true;
-  options_.jwts->refresh_keys(*bearer_token(head), {});
-  refuse(exchange, {errc::unavailable, who.failure().message + "; the node is reading the keys again", {}});
-  return false;
-}
-
-void gateway::handle(http::request request, const http::exchange_ptr& exchange) {
-  site_.strip_prefix(request.path);
-  if (auto checked = site_.check(request); !checked) return refuse(exchange, checked.failure());
-  if (auto page = answer_dashboard(request, site_.prefix())) return exchange->answer(std::move(*page));
-  auto who = admit(request, exchange);
-  if (who) return serve(std::move(request), exchange, std::move(*who));
-  if (who.failure().code == errc::not_found) return await_keys(std::move(request), exchange);
-  refuse_caller(exchange, who.failure());
-}
-
-void gateway::await_keys(http::request request, const http::exchange_ptr& exchange) {
-  const std::string token = *bearer_token(request);
-  const auto resume = [this, exchange, token, kept = std::make_shared<http::request>(std::move(request))] {
-    if (is_closed_ || exchange->is_gone()) return;
-    auto who = admit_jwt(token, exchange);
-    if (!who) return refuse_caller(exchange, who.failure());
-    serve(std::move(*kept), exchange, std::move(*who));
-  };
-  options_.jwts->refresh_keys(token, [post = poster(), exchange, resume](const result<void>& read) {
-    if (!read) return refuse(exchange, read.failure());
-    // http::serve turns an exception into status 500.
-    post([exchange, resume] { http::serve([&](const auto&, const auto&) { resume(); }, {}, exchange); });
-  });
-}
-
-void gateway::serve(http::request request, const http::exchange_ptr& exchange, gate::identity who) {
-  const bool is_of_this_machine = !who.is_token && !who.is_jwt && who.cluster.empty();
-  if (!is_of_this_machine && !rate_.admit(who.subject(), std::chrono::steady_clock::now()))
-    return exchange->answer(problem_answer(429, too_fast(who, options_.requests_per_second_max)));
-  if (options_.pages && !request.path.starts_with("/api/")) return options_.pages(std::move(request), exchange);
-  const std::size_t bytes = request.body.size();
-  if (bytes <= json_pool::small_bytes_max) return api_->handle(std::move(request), exchange, std::move(who));
-  // A worker whose request waits in the pool is not silent.
-  auto hold = workers_->hold_session_of(request.path);
-  pool_->run(bytes, exchange, json_pool::when_full::refuse,
-             [this, exchange, hold = std::move(hold), who = std::move(who), request = std::move(request)]() mutable {
-               api_->handle(std::move(request), exchange, std::move(who));
-             });
 }
 
 }  // namespace hive::gateway

@@ -4,43 +4,18 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "base/result.hpp"
-#include "config/config.hpp"
+#include "http_api/authenticator.hpp"
 #include "http_api/events/event_streams.hpp"
-#include "http_api/jwt_verifier.hpp"
+#include "http_api/gateway_options.hpp"
 #include "http_api/request_rate.hpp"
 #include "http_api/requests/api.hpp"
 #include "http_api/site.hpp"
-#include "http_api/token_watch.hpp"
 #include "http_api/workers/worker_routes.hpp"
-#include "wire/gate/access/plain_access.hpp"
-#include "wire/gate/streams/tls_context.hpp"
 #include "wire/http/server.hpp"
 
 namespace hive::gateway {
-
-struct gateway_options {
-  std::string host;  // to listen at
-  std::uint16_t port = 0;
-  std::string version;     // of the program
-  std::string public_url;  // the setting http.public_url
-  std::vector<std::string> allowed_hosts;
-  bool allows_addresses = false;  // any IP address in the Host header
-  http::limits limits;
-  request_limits requests;
-  http::handler pages;             // of what is not below /api/; empty: nothing is
-  gate::plain_access access;       // who is served without a token or a certificate
-  bool trusts_local_users = true;  // false: of `access`, only the node token counts
-  token_finder find_token;
-  std::shared_ptr<jwt_verifier> jwts;         // null: no JWT is accepted
-  std::uint32_t requests_per_second_max = 0;  // of each token and certificate; 0: no limit
-  /// With it the API speaks TLS only: see http::peer_rules.
-  std::function<std::shared_ptr<const gate::tls_context>()> tls;
-  config::client_config client;  // how nodes are reached; the first endpoint is that of
-  caf::strong_actor_ptr node;    // its own one
-};
 
 /// The HTTP API of a node. Its thread reads a request, sends it to the node's actors as a typed message, and writes the
 /// response; large ones go through a json_pool. A member that does not lead forwards requests to the leader, as any
@@ -68,18 +43,16 @@ class gateway {
   void run_on_server_thread(const std::function<void()>& job);
   result<void> listen();
   result<void> add_routes();
+
+  // In dispatch.cpp.
   void handle(http::request request, const http::exchange_ptr& exchange);
   /// Handles the request once the keys of its JWT's issuer have been read again.
   void await_keys(http::request request, const http::exchange_ptr& exchange);
-  void serve(http::request request, const http::exchange_ptr& exchange, gate::identity who);
+  void serve(http::request request, const http::exchange_ptr& exchange, admitted_caller who);
+  /// Answers a request that follows `task` with a task token, or the preflight of such a request.
+  void serve_task_token(http::request request, const http::exchange_ptr& plain, const std::string& token, task_id task);
   /// False: the exchange has its answer.
   [[nodiscard]] bool may_send_body(const http::request& head, const http::exchange_ptr& exchange) const;
-  /// Who asks. permission_denied: nobody knows; not_found: the key of a JWT is unknown; other failures: it cannot be
-  /// told now.
-  [[nodiscard]] result<gate::identity> admit(const http::request& request, const http::exchange_ptr& exchange) const;
-  [[nodiscard]] result<gate::identity> admit_jwt(const std::string& token, const http::exchange_ptr& exchange) const;
-  /// A local user, or the holder of the node token. `shown` may be empty.
-  [[nodiscard]] result<gate::identity> admit_user(const std::string& shown, const http::exchange_ptr& exchange) const;
 
   const gateway_options options_;
   const site site_;
@@ -89,7 +62,7 @@ class gateway {
   std::shared_ptr<api> api_;       // answers under way ask whether it is still there
   std::shared_ptr<event_streams> events_;
   std::unique_ptr<worker_routes> workers_;
-  std::shared_ptr<token_watch> tokens_;
+  std::unique_ptr<authenticator> callers_;
   request_rate rate_;       // of the server's thread
   bool is_closed_ = false;  // of the server's thread
   const json_pool_ptr pool_ = std::make_shared<json_pool>();

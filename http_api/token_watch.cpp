@@ -27,7 +27,11 @@ void token_watch::add(const credential& token, const http::exchange_ptr& request
 
 result<void> token_watch::check(const credential& token) const {
   if (const auto* const grant = std::get_if<jwt_grant_ptr>(&token)) return (*grant)->check();
-  const auto found = find_(std::get<std::string>(token));
+  if (const auto* const shown = std::get_if<task_token>(&token)) {
+    const auto task = verify_task_token(tables_, shown->text);
+    return task ? result<void>{} : task.failure();
+  }
+  const auto found = tables_.api_token(std::get<std::string>(token));
   return found ? result<void>{} : found.failure();
 }
 

@@ -10,6 +10,8 @@
 #include "base/file_limit.hpp"
 #include "config/logging.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/records/signing_key_row.hpp"
 #include "wire/gate/streams/authority.hpp"
 
 #include <spdlog/spdlog.h>
@@ -72,23 +74,44 @@ std::uint16_t next_port(const config::node_config& settings) {
   return static_cast<std::uint16_t>(before->port + (has_pages ? 1 : 2));
 }
 
+/// Runs `read` on a snapshot of the node's tables.
+template <class Value, class Read>
+result<Value> look_up(const service_context& context, const Read& read) {
+  try {
+    return read(*context.store->read());
+  } catch (const core::table_error& failure) {
+    return error{failure.code(), failure.what(), {}};
+  }
+}
+
 }  // namespace
 
-gateway::token_finder find_tokens_of(service_context_ptr context) {
-  return [context = std::move(context)](std::string_view secret_hash) -> result<v1::Token> {
-    try {
-      auto token = core::find_token(*context->store->read(), secret_hash, log_now_unix_ms(*context));
-      if (token) return *std::move(token);
-    } catch (const core::table_error& failure) {
-      return error{failure.code(), failure.what(), {}};
-    }
-    return error{errc::permission_denied, "the token is unknown, revoked or expired", {}};
+gateway::token_lookups find_tokens_of(const service_context_ptr& context) {
+  gateway::token_lookups lookups;
+  lookups.api_token = [context](std::string_view secret_hash) {
+    return look_up<v1::Token>(*context, [&](const core::table_reader& tables) -> result<v1::Token> {
+      if (auto token = core::find_token(tables, secret_hash, log_now_unix_ms(*context))) return *std::move(token);
+      return error{errc::permission_denied, "the token is unknown, revoked or expired", {}};
+    });
   };
+  lookups.signing_key = [context] {
+    return look_up<std::string>(*context, [](const core::table_reader& tables) -> result<std::string> {
+      if (const auto key = core::read_signing_key(tables)) return std::string{*key};
+      return error{errc::unavailable, "this node does not have the key for task tokens yet", {}};
+    });
+  };
+  lookups.task_created_unix_ms = [context](task_id task) {
+    return look_up<std::optional<std::int64_t>>(*context, [task](const core::table_reader& tables) {
+      const auto status = core::views::read_status(tables, task.value);
+      return status ? std::optional<std::int64_t>{status->created_unix_ms()} : std::nullopt;
+    });
+  };
+  return lookups;
 }
 
 result<std::unique_ptr<gateway::gateway>> open_gateway(const config::node_config& settings, const node_actor& node,
                                                        const listener& clients, const std::string& version,
-                                                       http::handler pages, gateway::token_finder find_token) {
+                                                       http::handler pages, gateway::token_lookups tokens) {
   if (settings.http.listen.empty()) return std::unique_ptr<gateway::gateway>{};
   auto access = gate::make_plain_access(settings.plain.users, settings.plain.trust_loopback, settings.node.data_dir);
   if (!access) return access.failure();
@@ -106,7 +129,8 @@ result<std::unique_ptr<gateway::gateway>> open_gateway(const config::node_config
   options.access = std::move(*access);
   options.version = version;
   options.pages = std::move(pages);
-  options.find_token = std::move(find_token);
+  options.tokens = std::move(tokens);
+  options.task_token_origins = settings.http.task_token_origins;
   options.requests_per_second_max = settings.http.requests_per_second_max;
   if (clients.is_tls() && !settings.http.without_tls) options.tls = [&clients] { return clients.tls(); };
   options.client = reach_own_node(settings, clients.port());

@@ -16,9 +16,9 @@ namespace hive::apps {
 /// `pages`: what it serves beside the API. The listener outlives it; with TLS the gateway uses its certificate.
 result<std::unique_ptr<gateway::gateway>> open_gateway(const config::node_config& settings, const node_actor& node,
                                                        const listener& clients, const std::string& version,
-                                                       http::handler pages, gateway::token_finder find_token);
+                                                       http::handler pages, gateway::token_lookups tokens);
 
 /// Looks into the node's own tables, where a revocation arrives with the log.
-gateway::token_finder find_tokens_of(service_context_ptr context);
+gateway::token_lookups find_tokens_of(const service_context_ptr& context);
 
 }  // namespace hive::apps

@@ -17,8 +17,8 @@ bool is_made(const v1::TaskStatusUpdate& wanted, const v1::TaskStatus& status) {
 }  // namespace
 
 void confirm_update(batcher<get_policy>& reader, const v1::TaskStatusUpdate& wanted, error refusal,
-                    std::function<void(result<v1::TaskResultItem>)> done) {
-  reader.add({wanted.task_id(), false, false},
+                    std::function<void(result<v1::TaskResultItem>)> done, const v1::Caller& caller) {
+  reader.add({wanted.task_id(), false, false, false, caller},
              [wanted, refusal = std::move(refusal), done = std::move(done)](const result<v1::GetTaskItem>& reply) {
                if (!reply || !is_made(wanted, reply->task().status())) return done(refusal);
                v1::TaskResultItem item;

@@ -31,6 +31,7 @@ struct get_item {
   bool with_payload = false;
   bool with_result = false;
   bool with_item_states = false;
+  v1::Caller caller = {};  // counts only if it has a scope
 };
 struct get_policy {
   using item = get_item;
@@ -45,9 +46,10 @@ struct get_policy {
     batch.set_with_payload(body.with_payload);
     batch.set_with_result(body.with_result);
     batch.set_with_item_states(body.with_item_states);
+    if (body.caller.has_scope()) *batch.mutable_caller() = std::move(body.caller);
   }
   static item item_of(const request& batch, int i) {
-    return {batch.task_ids(i), batch.with_payload(), batch.with_result(), batch.with_item_states()};
+    return {batch.task_ids(i), batch.with_payload(), batch.with_result(), batch.with_item_states(), batch.caller()};
   }
   // Payloads and results come back: a guess keeps usual answers at a message's size.
   static std::size_t bytes(const item& body) {
@@ -55,6 +57,8 @@ struct get_policy {
     return body.with_payload || body.with_result ? 8 * 1024 : 16;
   }
   static bool is_compatible(const request& batch, const item& body) {
+    const bool is_scoped = batch.has_caller() || body.caller.has_scope();
+    if (is_scoped && batch.caller().SerializeAsString() != body.caller.SerializeAsString()) return false;
     return batch.with_payload() == body.with_payload && batch.with_result() == body.with_result &&
            batch.with_item_states() == body.with_item_states;
   }
@@ -120,7 +124,7 @@ struct publish_policy {
 /// A repeated update was refused after an answer had been lost: if the task is as `wanted` wants it, answers success as
 /// a replay, else the refusal.
 void confirm_update(batcher<get_policy>& reader, const v1::TaskStatusUpdate& wanted, error refusal,
-                    std::function<void(result<v1::TaskResultItem>)> done);
+                    std::function<void(result<v1::TaskResultItem>)> done, const v1::Caller& caller = {});
 
 struct call_batchers {
   explicit call_batchers(const std::weak_ptr<channel>& owner)

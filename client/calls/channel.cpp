@@ -9,6 +9,7 @@
 #include "client/calls/call_batchers.hpp"
 #include "client/calls/call_identity.hpp"
 #include "client/calls/newer_fields.hpp"
+#include "client/calls/request_caller.hpp"
 #include "client/calls/task_busy.hpp"
 #include "client/types.hpp"
 
@@ -207,6 +208,7 @@ void channel::finish_refused(const call_ptr& one, const error& refusal) {
   auto closing = std::make_unique<v1::CloseCallRequest>();
   *closing->mutable_call() = std::exchange(one->identity, {});
   *closing->mutable_refusal() = to_status(refusal);
+  set_request_caller(*closing, without_claims(find_request_caller(*view_message(one->content))));
   one->content = pack_message(std::move(closing));
   one->may_repeat = repeat::always;
   one->was_answer_lost = nullptr;

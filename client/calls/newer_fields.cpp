@@ -10,11 +10,13 @@
 #include "base/level_20_fields.hpp"
 #include "base/level_21_fields.hpp"
 #include "base/type_module.hpp"
+#include "client/calls/request_caller.hpp"
 #include "hive/v1/bulk.pb.h"
 #include "hive/v1/journal.pb.h"
 #include "hive/v1/limit.pb.h"
 #include "hive/v1/messages.pb.h"
 #include "hive/v1/plan.pb.h"
+#include "hive/v1/token.pb.h"
 #include "wire/messages/any_message.hpp"
 
 namespace hive {
@@ -94,9 +96,20 @@ result<void> check_registration(const Message* message) {
   return failure;
 }
 
+/// Such a node knows no approvers by claim, so claims can be left out. It would ignore a scope.
+result<void> adapt_caller(caf::message& request) {
+  const Message* const message = view_message(request);
+  if (message == nullptr) return {};
+  const v1::Caller& caller = find_request_caller(*message);
+  if (caller.has_scope()) return scopes_are_unknown();
+  if (!caller.claims().empty()) set_request_caller(edit_message(request), {});
+  return {};
+}
+
 }  // namespace
 
 result<void> adapt_to_release_1_1(caf::message& request) {
+  if (auto adapted = adapt_caller(request); !adapted) return adapted;
   if (dynamic_cast<const v1::RerunPlanRequest*>(view_message(request)) != nullptr)
     static_cast<v1::RerunPlanRequest&>(edit_message(request)).clear_local_trees();
   const Message* const message = view_message(request);
@@ -108,6 +121,7 @@ result<void> adapt_to_release_1_1(caf::message& request) {
   if (filter != nullptr && (filter->is_parked() || filter->has_journal())) return node_is_too_old();
   if ((filter != nullptr && !filter->version().empty()) || names_version(message)) return node_is_too_old();
   if (reads_messages(message)) return node_is_too_old();
+  if (dynamic_cast<const v1::CreateTaskTokenRequest*>(message) != nullptr) return node_is_too_old();
   const auto* const journal = dynamic_cast<const v1::GetJournalRequest*>(message);
   if (journal != nullptr && journal->only_asked()) return node_is_too_old();
   if (auto checked = check_registration(message); !checked) return checked;
@@ -123,6 +137,10 @@ result<void> adapt_to_release_1_1(caf::message& request) {
 bool uses_newer_fields(const caf::message& request) {
   const auto unpacked = unpack_message(request);
   return unpacked != nullptr && has_newer_field(*unpacked);
+}
+
+error scopes_are_unknown() {
+  return {errc::failed_precondition, "the leader is too old to limit a caller to a scope: upgrade all nodes first", {}};
 }
 
 error node_is_too_old() {

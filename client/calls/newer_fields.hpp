@@ -23,5 +23,7 @@ bool uses_newer_fields(const caf::message& request);
 
 /// failed_precondition, for such a request to such a node.
 error node_is_too_old();
+/// The same for a caller with a scope, and a node of release 1.1.0 or older.
+error scopes_are_unknown();
 
 }  // namespace hive

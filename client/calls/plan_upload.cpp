@@ -37,6 +37,7 @@ class plan_upload : public std::enable_shared_from_this<plan_upload> {
     v1::UploadPlanPartRequest request;
     request.set_upload_id(upload_id_);
     request.set_part(part_);
+    if (head_.has_caller()) *request.mutable_caller() = head_.caller();
     std::size_t bytes = 0;
     if (part_ == 0) {
       *request.mutable_head() = head_;

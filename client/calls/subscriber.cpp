@@ -4,6 +4,7 @@
 
 #include "base/level_20_fields.hpp"
 #include "client/calls/newer_fields.hpp"
+#include "client/calls/request_caller.hpp"
 #include "client/types.hpp"
 
 namespace hive {
@@ -22,8 +23,8 @@ bool is_passing(errc code) {
 
 }  // namespace
 
-subscriber::subscriber(std::shared_ptr<channel> owner, subscribe_options options, sink direct)
-    : owner_(std::move(owner)), options_(std::move(options)), direct_(std::move(direct)) {}
+subscriber::subscriber(std::shared_ptr<channel> owner, subscribe_options options, sink direct, v1::Caller caller)
+    : owner_(std::move(owner)), options_(std::move(options)), direct_(std::move(direct)), caller_(std::move(caller)) {}
 
 subscriber::~subscriber() { close(); }
 
@@ -94,7 +95,9 @@ void subscriber::subscribe() {
   const auto session = owner_->connection().current();
   if (!session) return;
   if (is_release_1_0(session->hello) && uses_level_20(options_.filter)) return end(node_is_too_old());
+  if (is_release_1_1_or_older(session->hello) && caller_.has_scope()) return end(scopes_are_unknown());
   v1::SubscribeRequest request;
+  set_request_caller(request, caller_);
   std::uint64_t number = 0;
   {
     std::lock_guard lock(mutex_);
@@ -227,6 +230,7 @@ void subscriber::stop() {
   if (id != 0 && bus && requester_) {
     v1::UnsubscribeRequest request;
     request.set_subscription_id(id);
+    set_request_caller(request, caller_);
     requester_->request(bus, caf::make_message(std::move(request)), steady_clock::now() + milliseconds(500),
                         [](const result<caf::message>&) {});
   }
@@ -245,6 +249,7 @@ void subscriber::send_ack(std::unique_lock<std::mutex>&) {
   v1::AckEvents ack;
   ack.set_subscription_id(subscription_id_);
   ack.set_cursor(taken_);
+  set_request_caller(ack, caller_);
   requester_->send(bus_, caf::make_message(std::move(ack)));
 }
 

@@ -21,7 +21,8 @@ class subscriber : public link_observer, public std::enable_shared_from_this<sub
   using sink = std::function<void(const v1::Event&)>;
   using outcome_callback = std::function<void(result<void>)>;
 
-  subscriber(std::shared_ptr<channel> owner, subscribe_options options, sink direct = {});
+  /// `caller`: for whom the HTTP API subscribes, if that has a scope.
+  subscriber(std::shared_ptr<channel> owner, subscribe_options options, sink direct = {}, v1::Caller caller = {});
   ~subscriber() override;
 
   /// `on_first` hears once whether the first subscription was confirmed, at the latest at the total timeout.
@@ -57,6 +58,7 @@ class subscriber : public link_observer, public std::enable_shared_from_this<sub
   std::shared_ptr<channel> owner_;
   const subscribe_options options_;
   const sink direct_;
+  const v1::Caller caller_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<v1::Event> events_;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/calls/call_batchers.hpp"
+#include "client/calls/request_caller.hpp"
 #include "client/calls/subscriber.hpp"
 
 namespace hive {
@@ -36,8 +37,10 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
   using reader = std::function<void(channel&, callback)>;
   using judge = std::function<bool(const Value&)>;
 
-  waiter(const std::shared_ptr<channel>& owner, v1::EventFilter filter, reader read, judge is_over, callback done)
+  waiter(const std::shared_ptr<channel>& owner, v1::EventFilter filter, reader read, judge is_over, callback done,
+         v1::Caller caller = {})
       : owner_(owner),
+        caller_(std::move(caller)),
         filter_(std::move(filter)),
         read_(std::move(read)),
         is_over_(std::move(is_over)),
@@ -110,9 +113,12 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
     auto weak = this->weak_from_this();
     subscribe_options options;
     options.filter = filter_;
-    auto made = std::make_shared<subscriber>(owner, std::move(options), [weak](const v1::Event&) {
-      if (auto self = weak.lock()) self->look(false);
-    });
+    auto made = std::make_shared<subscriber>(
+        owner, std::move(options),
+        [weak](const v1::Event&) {
+          if (auto self = weak.lock()) self->look(false);
+        },
+        caller_);
     {
       std::lock_guard lock(mutex_);
       events_ = made;
@@ -165,6 +171,7 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
   }
 
   std::weak_ptr<channel> owner_;
+  const v1::Caller caller_;
   v1::EventFilter filter_;
   reader read_;
   judge is_over_;
@@ -219,17 +226,17 @@ void read_whole(const std::shared_ptr<channel>& owner, const v1::GetTasksRequest
   all->done = std::move(done);
   std::vector<batcher<get_policy>::entry> entries;
   for (int i = 0; i < all->ended.items_size(); ++i) {
-    entries.push_back(
-        {{all->ended.items(i).task().id(), asked.with_payload(), asked.with_result(), asked.with_item_states()},
-         [all, i](result<v1::GetTaskItem> item) {
-           {
-             const std::lock_guard lock(all->mutex);
-             if (item) *all->ended.mutable_items(i)->mutable_task() = std::move(*item->mutable_task());
-             if (--all->left > 0) return;
-           }
-           all->done(std::move(all->ended));
-         },
-         owner->total_deadline()});
+    entries.push_back({{all->ended.items(i).task().id(), asked.with_payload(), asked.with_result(),
+                        asked.with_item_states(), asked.caller()},
+                       [all, i](result<v1::GetTaskItem> item) {
+                         {
+                           const std::lock_guard lock(all->mutex);
+                           if (item) *all->ended.mutable_items(i)->mutable_task() = std::move(*item->mutable_task());
+                           if (--all->left > 0) return;
+                         }
+                         all->done(std::move(all->ended));
+                       },
+                       owner->total_deadline()});
   }
   owner->batched().get->add(std::move(entries));
 }
@@ -243,6 +250,7 @@ wait_canceler wait_for_any_task(const std::shared_ptr<channel>& owner, v1::GetTa
   for (const char* name : final_events) filter.add_names(name);
   v1::GetTasksRequest states;
   *states.mutable_task_ids() = asked.task_ids();
+  set_request_caller(states, asked.caller());
   auto read = [states](channel& through, std::function<void(result<v1::GetTasksResponse>)> answer) {
     through.start(states, repeat::always, std::move(answer));
   };
@@ -253,7 +261,7 @@ wait_canceler wait_for_any_task(const std::shared_ptr<channel>& owner, v1::GetTa
   return std::make_shared<waiter<v1::GetTasksResponse>>(
              owner, std::move(filter), std::move(read),
              [states](const v1::GetTasksResponse& all) { return ended_of(states, all).items_size() > 0; },
-             std::move(finish))
+             std::move(finish), states.caller())
       ->start(timeout);
 }
 
@@ -274,28 +282,30 @@ void wait_for_task(const std::shared_ptr<channel>& owner, task_id id, millisecon
 }
 
 wait_canceler wait_for_task_end(const std::shared_ptr<channel>& owner, task_id id, milliseconds timeout,
-                                std::function<void()> done) {
+                                std::function<void()> done, const v1::Caller& caller) {
   // A read behind the end of the log tells whether the task has ended, and the node reads no payload for it.
   v1::GetTaskLogsRequest request;
   request.set_task_id(id.value);
   request.set_offset(std::numeric_limits<std::uint64_t>::max());
+  set_request_caller(request, caller);
   auto read = [request](channel& through, std::function<void(result<v1::GetTaskLogsResponse>)> answer) {
     through.start(request, repeat::always, std::move(answer));
   };
   return std::make_shared<waiter<v1::GetTaskLogsResponse>>(
              owner, ends_of(id), std::move(read), [](const v1::GetTaskLogsResponse& log) { return log.is_final(); },
-             [done = std::move(done)](const auto&) { done(); })
+             [done = std::move(done)](const auto&) { done(); }, caller)
       ->start(timeout);
 }
 
 wait_canceler wait_for_plan(const std::shared_ptr<channel>& owner, plan_id id, milliseconds timeout,
-                            std::function<void(result<v1::Plan>)> done) {
+                            std::function<void(result<v1::Plan>)> done, const v1::Caller& caller) {
   v1::EventFilter filter;
   filter.add_plan_ids(id.value);
   for (const char* name : {"plan.completed", "plan.failed", "plan.canceled"}) filter.add_names(name);
-  auto read = [id](channel& through, std::function<void(result<v1::Plan>)> answer) {
+  auto read = [id, caller](channel& through, std::function<void(result<v1::Plan>)> answer) {
     v1::GetPlanStatusRequest request;
     request.set_plan_id(id.value);
+    set_request_caller(request, caller);
     through.start(std::move(request), repeat::always,
                   [answer = std::move(answer)](result<v1::GetPlanStatusResponse> reply) {
                     if (reply)
@@ -306,7 +316,7 @@ wait_canceler wait_for_plan(const std::shared_ptr<channel>& owner, plan_id id, m
   };
   return std::make_shared<waiter<v1::Plan>>(
              owner, std::move(filter), std::move(read),
-             [](const v1::Plan& plan) { return is_final(plan.status().state()); }, std::move(done))
+             [](const v1::Plan& plan) { return is_final(plan.status().state()); }, std::move(done), caller)
       ->start(timeout);
 }
 

@@ -15,16 +15,17 @@ using wait_canceler = std::function<void()>;
 /// event was missed. deadline_exceeded after `timeout`; any failure of a look ends the wait.
 void wait_for_task(const std::shared_ptr<channel>& owner, task_id id, milliseconds timeout,
                    std::function<void(result<v1::Task>)> done);
-/// The same without reading the task. `done` is also called after a failure or the timeout.
+/// The same without reading the task. `done` is also called after a failure or the timeout. `caller`: for whom
+/// the HTTP API waits, if that has a scope.
 wait_canceler wait_for_task_end(const std::shared_ptr<channel>& owner, task_id id, milliseconds timeout,
-                                std::function<void()> done);
+                                std::function<void()> done, const v1::Caller& caller = {});
 /// Answers as soon as one of the tasks is final, with all that are by then (at most 100, with what was asked of them),
-/// or empty after `timeout`. An item whose task cannot be read tells why,
-/// and has its id.
+/// or empty after `timeout`. An item whose task cannot be read tells why, and has its id. All reads are made for the
+/// request's `caller`.
 wait_canceler wait_for_any_task(const std::shared_ptr<channel>& owner, v1::GetTasksRequest asked, milliseconds timeout,
                                 std::function<void(result<v1::GetTasksResponse>)> done);
 /// The same for a plan.
 wait_canceler wait_for_plan(const std::shared_ptr<channel>& owner, plan_id id, milliseconds timeout,
-                            std::function<void(result<v1::Plan>)> done);
+                            std::function<void(result<v1::Plan>)> done, const v1::Caller& caller = {});
 
 }  // namespace hive

@@ -27,13 +27,14 @@ event_feed::~event_feed() {
   if (events_) events_->stop();
 }
 
-void event_feed::start(const std::shared_ptr<channel>& node, subscribe_options options) {
+void event_feed::start(const std::shared_ptr<channel>& node, subscribe_options options, v1::Caller caller) {
   is_live_ = !options.after;
   if (options.after) known_after_ = told_ = options.after->value;
   const std::weak_ptr<event_feed> weak = weak_from_this();
-  events_ = std::make_shared<subscriber>(node, std::move(options), [weak](const v1::Event& event) {
+  const auto take_event = [weak](const v1::Event& event) {
     if (const auto self = weak.lock()) self->on_event(event);
-  });
+  };
+  events_ = std::make_shared<subscriber>(node, std::move(options), take_event, std::move(caller));
   events_->start([weak](const result<void>& done) {
     const auto self = weak.lock();
     if (!self) return;

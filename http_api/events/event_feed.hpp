@@ -26,8 +26,8 @@ class event_feed : public std::enable_shared_from_this<event_feed> {
   event_feed(const event_feed&) = delete;
   event_feed& operator=(const event_feed&) = delete;
 
-  /// Once, after the first client has joined and before anything else.
-  void start(const std::shared_ptr<channel>& node, subscribe_options options);
+  /// Once, after the first client has joined and before anything else. `caller` is that of all clients.
+  void start(const std::shared_ptr<channel>& node, subscribe_options options, v1::Caller caller);
   /// The client gets what comes from now on, or what came after `after`; false if this feed cannot give it that, or not
   /// soon.
   bool join(const http::exchange_ptr& client, std::optional<std::uint64_t> after);

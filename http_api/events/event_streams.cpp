@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.hpp"
+#include "client/calls/request_caller.hpp"
 #include "http_api/events/event_feed.hpp"
 #include "wire/schema/message_json.hpp"
 
@@ -99,20 +100,25 @@ void event_streams::answer(api_call call) {
     v1::ReadEventsRequest page;
     page.set_after_seq(after->value_or(0));
     if (auto read = set_fields(call.query, page); !read) return refuse(call.exchange, read.failure());
+    set_request_caller(page, scoped_caller(call.who));
     return read_page(call, page);
   }
   const std::string with_status = take_field(call.query, "with_status");
   if (!with_status.empty() && with_status != "true" && with_status != "false")
     return refuse(call.exchange, {errc::invalid_argument, "must be true or false", "with_status"});
+  if (with_status == "true" && call.who.has_scope()) return refuse(call.exchange, closed_to_scopes("with_status"));
   v1::EventFilter filter;
   if (auto read = set_fields(call.query, filter); !read) return refuse(call.exchange, read.failure());
-  open_stream(call.exchange, std::move(filter), *after);
+  open_stream(call, std::move(filter), *after);
   if (with_status == "true") status_->join(call.exchange);
 }
 
-void event_streams::open_stream(const http::exchange_ptr& to, v1::EventFilter filter,
-                                std::optional<std::uint64_t> after) {
-  const std::string key = filter.SerializeAsString();
+void event_streams::open_stream(const api_call& call, v1::EventFilter filter, std::optional<std::uint64_t> after) {
+  const http::exchange_ptr& to = call.exchange;
+  v1::SubscribeRequest wanted;
+  *wanted.mutable_filter() = filter;
+  set_request_caller(wanted, scoped_caller(call.who));
+  const std::string key = wanted.SerializeAsString();
   subscribe_options options;
   options.filter = std::move(filter);
   if (after) options.after = event_seq{*after};
@@ -121,7 +127,7 @@ void event_streams::open_stream(const http::exchange_ptr& to, v1::EventFilter fi
   if (std::any_of(first, last, [&](const auto& one) { return one.second->join(to, after); })) return;
   const auto feed = std::make_shared<event_feed>(event_text, budget_);
   static_cast<void>(feed->join(to, after));
-  feed->start(node_, std::move(options));
+  feed->start(node_, std::move(options), wanted.caller());
   feeds_.emplace_hint(after ? last : first, key, feed);
 }
 

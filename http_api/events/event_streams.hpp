@@ -35,7 +35,7 @@ class event_streams : public std::enable_shared_from_this<event_streams> {
   void answer(api_call call);
 
  private:
-  void open_stream(const http::exchange_ptr& to, v1::EventFilter filter, std::optional<std::uint64_t> after);
+  void open_stream(const api_call& call, v1::EventFilter filter, std::optional<std::uint64_t> after);
   void read_page(const api_call& call, const v1::ReadEventsRequest& page) const;
   void beat();
 
@@ -44,7 +44,8 @@ class event_streams : public std::enable_shared_from_this<event_streams> {
   const http::stream_budget_ptr budget_;
   const std::shared_ptr<status_feed> status_;
   std::mutex mutex_;
-  /// By filter. The first one is live, if any is; those that replay the past hand their clients over to it.
+  /// By filter and scoped caller. The first one is live, if any is; those that replay the past hand their clients over
+  /// to it.
   std::multimap<std::string, std::shared_ptr<event_feed>> feeds_;
 };
 

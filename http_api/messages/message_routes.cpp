@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/utf8.hpp"
+#include "client/calls/request_caller.hpp"
 #include "client/calls/text_rules.hpp"
 #include "http_api/messages/stream_feed.hpp"
 #include "http_api/requests/extra_routes.hpp"
@@ -76,6 +77,7 @@ void read_stream(const api& through, const long_polls& polls, api_call call) {
     return refuse(call.exchange, {errc::invalid_argument, "must not be empty", "unique_key"});
   }
   request.set_unique_key(asked->unique_key());
+  set_request_caller(request, asked->caller());
   constexpr const char* resume_header = "Last-Event-ID";
   const std::string last(call.request.header(resume_header));
   if (!is_utf8(last)) return refuse(call.exchange, {errc::invalid_argument, "must be UTF-8 text", resume_header});
@@ -118,6 +120,7 @@ void send_signal(const api& through, const long_polls& polls, api_call call) {
   if (request->idempotency_key().empty()) request->set_idempotency_key(new_request_key(request->call_identity()));
   v1::GetReplyRequest asked;
   asked.set_unique_key(request->unique_key());
+  set_request_caller(asked, request->caller());
   if constexpr (requires { request->task_id(); }) asked.set_task_id(request->task_id());
   through.node()->identify(*request, repeat::always);
   channel::call one;
@@ -134,8 +137,9 @@ void send_signal(const api& through, const long_polls& polls, api_call call) {
 
 template <class Request>
 void add_route(api& to, const long_polls& polls, void (*answer)(const api&, const long_polls&, api_call)) {
-  to.add(operation_of<Request>().rules.http(),
-         [&to, polls, answer](api_call call) { answer(to, polls, std::move(call)); });
+  to.add(
+      operation_of<Request>().rules.http(), [&to, polls, answer](api_call call) { answer(to, polls, std::move(call)); },
+      scopes::kept);
 }
 
 }  // namespace

@@ -51,11 +51,11 @@ constexpr std::string_view everybody = "Ping";
 }  // namespace
 
 void add_documents(api& to, const std::string& version, const std::string& prefix) {
-  to.add("GET /openapi.json", document_answer(to.pool(), version, prefix, false), everybody);
-  to.add("GET /openapi-portable.json", document_answer(to.pool(), version, prefix, true), everybody);
-  to.add("GET /", file_answer("text/html; charset=utf-8", std::string(page_html)), everybody);
-  to.add("GET /page.css", file_answer("text/css; charset=utf-8", std::string(page_css)), everybody);
-  to.add("GET /page.js", file_answer("text/javascript; charset=utf-8", std::string(page_js)), everybody);
+  to.add("GET /openapi.json", document_answer(to.pool(), version, prefix, false), scopes::kept, everybody);
+  to.add("GET /openapi-portable.json", document_answer(to.pool(), version, prefix, true), scopes::kept, everybody);
+  to.add("GET /", file_answer("text/html; charset=utf-8", std::string(page_html)), scopes::kept, everybody);
+  to.add("GET /page.css", file_answer("text/css; charset=utf-8", std::string(page_css)), scopes::kept, everybody);
+  to.add("GET /page.js", file_answer("text/javascript; charset=utf-8", std::string(page_js)), scopes::kept, everybody);
 }
 
 }  // namespace hive::gateway

@@ -171,12 +171,29 @@ void describe_errors(type_describer& types) {
       {{"type", "object"}, {"required", {"title", "status", "code", "detail"}}, {"properties", std::move(properties)}});
 }
 
+json describe_security() {
+  constexpr const char* task_token =
+      "A token from CreateTaskToken, which reads one task's status, published state and stream. Pages of the origins "
+      "in "
+      "the setting `http.task_token_origins` may send it.";
+  return {{"token", {{"type", "http"}, {"scheme", "bearer"}}},
+          {"task_token", {{"type", "http"}, {"scheme", "bearer"}, {"description", task_token}}},
+          {"task_token_in_query",
+           {{"type", "apiKey"},
+            {"in", "query"},
+            {"name", task_token_parameter},
+            {"description", "A task token, for an EventSource. Other tokens are refused in the query."}}}};
+}
+
 constexpr const char* api_conventions =
     "The HTTP API of hive, a durable task queue and workflow engine. Any node of a cluster accepts any request.\n\n"
     "- Responses leave out empty strings, and ids, times and objects that are not set. In requests, a missing field "
     "takes its default, and so does 0 unless the description gives it a meaning.\n"
     "- Requests may write a 64-bit integer as a decimal string. Responses always use numbers.\n"
     "- The node counts the length of a string in bytes of UTF-8, so `maxLength` is exact only for ASCII.\n"
+    "- Status 401 means that the credentials are missing or not valid. Status 403 means that the request is outside "
+    "the "
+    "caller's role or scope.\n"
     "- Fields with `x-internal` are the node's own bookkeeping. Do not set them or rely on their values.\n"
     "- If requests and responses share a schema, `required` applies to both, and `x-required-in-responses` lists the "
     "fields that every response has. Bounds apply to both too, except those in `x-bounds-in-requests`.";
@@ -218,9 +235,7 @@ json describe_api(const std::string& version) {
           {"paths", std::move(paths)},
           // The node's own user and holders of a certificate need no token.
           {"security", {{{"token", json::array()}}, json::object()}},
-          {"components",
-           {{"schemas", std::move(types.schemas)},
-            {"securitySchemes", {{"token", {{"type", "http"}, {"scheme", "bearer"}}}}}}}};
+          {"components", {{"schemas", std::move(types.schemas)}, {"securitySchemes", describe_security()}}}};
 }
 
 }  // namespace hive::gateway

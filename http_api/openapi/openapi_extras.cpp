@@ -5,6 +5,7 @@
 
 #include "hive/v1/api.pb.h"
 #include "http_api/openapi/openapi_types.hpp"
+#include "http_api/requests/task_progress.hpp"
 #include "wire/schema/json_fields.hpp"
 
 namespace hive::gateway {
@@ -84,9 +85,13 @@ void describe_waits(json& paths, type_describer& types) {
           {"items"}));
   const json caller = types.add(
       "Caller", "The authenticated caller.",
-      returning(describe_object({{"name", described(text, R"(The caller's name, such as "token ci".)")},
-                                 {"operations", described(list_of(text), "The operations that it may use.")}}),
-                {"name", "operations"}));
+      returning(
+          describe_object(
+              {{"name", described(text, R"(The caller's name, such as "token ci".)")},
+               {"operations", described(list_of(text), "The operations that it may use.")},
+               {"task_types", described(list_of(text), "For a caller with a scope: its task types. If empty, any.")},
+               {"queues", described(list_of(text), "For a caller with a scope: its queues. If empty, any.")}}),
+          {"name", "operations"}));
   paths["/whoami"]["get"] = operation("WhoAmI", "Get the caller's name and permitted operations.", "Node",
                                       json::array(), describe_answers(200, describe_content(caller)));
   json& wait = paths["/tasks/wait"]["post"];
@@ -122,13 +127,26 @@ void describe_messages(json& paths) {
   }
 }
 
+void describe_task_tokens(json& paths) {
+  const json none = json::array();
+  for (const char* path : {"/tasks/{task_id}", "/tasks/{task_id}/published", "/tasks/{task_id}/stream"}) {
+    paths[path]["get"]["security"] =
+        json::array({{{"token", none}}, {{"task_token", none}}, {{"task_token_in_query", none}}, json::object()});
+  }
+  std::string members;
+  for (const char* name : progress_members) members += (members.empty() ? "`" : ", `") + std::string{name} + "`";
+  paths["/tasks/{task_id}"]["get"]["description"] =
+      "With a task token, the response has only `id`, `items` and these members of `status`: " + members +
+      ". The only parameters are then `wait` and `timeout`.";
+}
+
 void describe_events(json& paths, type_describer& types) {
   json parameters = json::array(
       {describe_parameter("after", "query", text, "Return events after this cursor"),
        describe_parameter("Last-Event-ID", "header", text, "Same as `after`; browsers send it when they reconnect"),
        describe_parameter("limit", "query", number(0, 10'000), "The page size. Default: 1,000."),
        describe_parameter("with_status", "query", flag,
-                          "Also send a `status` event every 2 s (text/event-stream only)")});
+                          "Also send a `status` event every 2 s (text/event-stream only, and not with a scope)")});
   const auto& filter = *v1::EventFilter::descriptor();
   for (int i = 0; i < filter.field_count(); ++i)
     parameters.push_back(
@@ -228,6 +246,7 @@ void describe_extra_routes(json& paths, type_describer& types) {
   describe_contents(paths);
   describe_waits(paths, types);
   describe_messages(paths);
+  describe_task_tokens(paths);
   describe_events(paths, types);
   describe_sessions(paths, types);
 }

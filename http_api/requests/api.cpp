@@ -8,7 +8,10 @@
 #include "base/ids.hpp"
 #include "base/text.hpp"
 #include "client/calls/call_identity.hpp"
+#include "client/calls/request_caller.hpp"
+#include "hive/v1/token.pb.h"
 #include "hive/v1/webhook.pb.h"
+#include "http_api/requests/added_headers.hpp"
 #include "http_api/requests/call_header.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
@@ -54,10 +57,22 @@ result<void> read_fields(api_call& call) {
   return {};
 }
 
-/// The node asks on behalf of whoever asks it.
-void set_asker(google::protobuf::Message& request, const std::string& who) {
+/// Whether the request can answer an approval, for which the caller's claims count.
+bool takes_claims(const google::protobuf::Descriptor* request) {
+  return request == v1::ApproveTaskRequest::descriptor() || request == v1::AnswerStepRequest::descriptor() ||
+         request == v1::UpdateTaskStatusesRequest::descriptor() || request == v1::RerunPlanRequest::descriptor();
+}
+
+/// The node asks on behalf of whoever asks it, and within that caller's scope.
+void set_asker(google::protobuf::Message& request, const admitted_caller& who) {
   const auto* const field = request.GetDescriptor()->FindFieldByName("on_behalf_of");
-  if (field != nullptr) request.GetReflection()->AddString(&request, field, who);
+  if (field != nullptr) request.GetReflection()->AddString(&request, field, who.subject());
+  if (who.has_scope() || !who.claims.empty())
+    set_request_caller(request, takes_claims(request.GetDescriptor()) ? schema::caller_of(who) : scoped_caller(who));
+  if (auto* const create = dynamic_cast<v1::CreateTaskTokenRequest*>(&request)) {
+    create->mutable_token_creator()->set_secret_hash(who.secret_hash);
+    create->mutable_token_creator()->set_expires_unix_ms(who.expires_unix_ms);
+  }
 }
 
 /// Webhook URLs often contain secrets, and the node sees only the API's own role.
@@ -84,7 +99,7 @@ former_reader former_reader_of(const schema::operation& what, api_call asked, co
     };
     auto request = make_request(what, *kept, limits, std::move(options));
     if (!differs) return error{errc::already_exists, "release 1.0.0 read this request in the same way", {}};
-    if (request) set_asker(*request->message, kept->who.subject());
+    if (request) set_asker(*request->message, kept->who);
     return request;
   };
 }
@@ -118,6 +133,10 @@ std::string* find_worker_name(api_call& call) {
 
 void refuse(const http::exchange_ptr& exchange, const error& failure) { exchange->answer(problem_answer(failure)); }
 
+error closed_to_scopes(const std::string& what) {
+  return {errc::permission_denied, what + " cannot be limited to a scope; use a token or certificate without one", {}};
+}
+
 http::answer json_answer(const nlohmann::ordered_json& value, unsigned status) {
   return {status, "application/json", schema::json_text(value) + "\n", {}};
 }
@@ -135,14 +154,15 @@ api::api(std::shared_ptr<channel> node, std::shared_ptr<channel> waiting, std::s
       limits_(limits) {
   for (const auto& one : schema::operations()) {
     if (one.rules.http().empty()) continue;
-    add(one.rules.http(), [this, &one](api_call asked) { call(one, std::move(asked)); });
+    add(
+        one.rules.http(), [this, &one](api_call asked) { call(one, std::move(asked)); }, scopes::kept);
   }
 }
 
-void api::add(std::string_view route, handler answer, std::string_view like) {
+void api::add(std::string_view route, handler answer, scopes handling, std::string_view like) {
   for (const auto& one : schema::operations()) {
     if (like.empty() ? one.rules.http() == route : one.name == like)
-      return routes_.add(route, {&one, std::move(answer)});
+      return routes_.add(route, {&one, std::move(answer), handling});
   }
   throw std::logic_error("no access rule for " + std::string(route));
 }
@@ -150,7 +170,7 @@ void api::add(std::string_view route, handler answer, std::string_view like) {
 result<operation_request> api::read_request(const schema::operation& what, const api_call& asked) const {
   auto request = make_request(what, asked, limits_);
   if (!request) return request;
-  set_asker(*request->message, asked.who.subject());
+  set_asker(*request->message, asked.who);
   hide_secrets(*request->message, asked.who.roles);
   auto identity = read_call_identity(what, asked);
   if (!identity) return identity.failure();
@@ -164,6 +184,8 @@ result<operation_request> api::read_request(const schema::operation& what, const
 
 void api::call(const schema::operation& what, api_call asked) const {
   if (find_worker_name(asked) != nullptr) return find_worker(what, std::move(asked));
+  if (what.request == v1::CreateTaskTokenRequest::descriptor())
+    asked.exchange = with_headers(std::move(asked.exchange), {{"Cache-Control", "no-store"}});
   if (auto wrapped = wrap_plan_file(what, asked); !wrapped) return refuse(asked.exchange, wrapped.failure());
   auto request = read_request(what, asked);
   if (!request) return refuse_call(asked.exchange, what, request.failure());
@@ -198,6 +220,7 @@ void api::call_again(const schema::operation& what, api_call asked) const {
 void api::find_worker(const schema::operation& what, api_call asked) const {
   v1::GetWorkerRequest request;
   request.set_name(*find_worker_name(asked));
+  set_request_caller(request, scoped_caller(asked.who));
   const auto kept = std::make_shared<api_call>(std::move(asked));
   node_->start(
       std::move(request), repeat::always,
@@ -213,7 +236,7 @@ void api::find_worker(const schema::operation& what, api_call asked) const {
       kept->timeout);
 }
 
-void api::handle(http::request request, const http::exchange_ptr& exchange, gate::identity who) const {
+void api::handle(http::request request, const http::exchange_ptr& exchange, admitted_caller who) const {
   const std::string_view path = request.path;
   if (!path.starts_with(base_path) || (path.size() > base_path.size() && path[base_path.size()] != '/'))
     return exchange->answer(problem_answer({errc::not_found, "not found; the API is at /api/v1", {}}));
@@ -221,10 +244,12 @@ void api::handle(http::request request, const http::exchange_ptr& exchange, gate
   if (found.target == nullptr && !found.methods.empty()) return refuse_method(exchange, found.methods);
   if (found.target == nullptr)
     return exchange->answer(problem_answer({errc::not_found, "no such resource: " + request.path, {}}));
-  if (auto allowed = schema::authorize(who.roles, *found.target->like); !allowed)
-    return refuse(exchange, allowed.failure());
+  if (auto allowed = schema::authorize(who, *found.target->like); !allowed) return refuse(exchange, allowed.failure());
+  if (who.has_scope() && found.target->handling != scopes::kept)
+    return refuse(exchange, closed_to_scopes(request.path));
   api_call call{std::move(request), exchange, found.fields, {}, {}, std::move(who)};
   if (auto read = read_fields(call); !read) return refuse(exchange, read.failure());
+  if (call.who.has_task_token) take_field(call.query, task_token_parameter);
   found.target->answer(std::move(call));
 }
 

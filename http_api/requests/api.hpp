@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -10,11 +11,11 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "client/calls/channel.hpp"
+#include "http_api/requests/admitted_caller.hpp"
 #include "http_api/requests/caller.hpp"
 #include "http_api/requests/json_pool.hpp"
 #include "http_api/requests/query.hpp"
 #include "http_api/requests/routes.hpp"
-#include "wire/gate/access/identity.hpp"
 #include "wire/http/exchange.hpp"
 #include "wire/schema/operations.hpp"
 
@@ -27,13 +28,20 @@ struct api_call {
   path_fields path;
   query_fields query;
   std::chrono::milliseconds timeout{0};  // 0: the channel's
-  gate::identity who;
+  admitted_caller who;
 };
 
 /// What the node accepts. Checked while a body is read, so that a request that is too large costs little.
 struct request_limits {
   std::size_t message_bytes_max = 2UL << 20U;
   std::size_t plan_steps_max = 1'000'000;
+};
+
+/// What a route does about a caller's scope. The node takes the API's requests for its own, and so limits only those
+/// that carry the caller.
+enum class scopes : std::uint8_t {
+  refused,  // callers with a scope cannot use the route
+  kept      // every request that the handler sends has scoped_caller(), or it sends none
 };
 
 struct operation_request;
@@ -51,7 +59,7 @@ class api : public std::enable_shared_from_this<api> {
 
   /// Replaces or adds a route: "GET /events". Who may do `like`, an operation of the schema, may use it; without a name
   /// that is the one with the same route.
-  void add(std::string_view route, handler answer, std::string_view like = {});
+  void add(std::string_view route, handler answer, scopes handling = scopes::refused, std::string_view like = {});
   /// The operation's request, with its caller and the identity of its call.
   [[nodiscard]] result<operation_request> read_request(const schema::operation& what, const api_call& asked) const;
   /// The answer of an operation to its HTTP request.
@@ -59,7 +67,7 @@ class api : public std::enable_shared_from_this<api> {
   /// As call(), for a request that had to wait for the node first, and so is back on the server's thread.
   void call_again(const schema::operation& what, api_call asked) const;
   /// On the server's thread, or on another one if that takes long; waits for nobody.
-  void handle(http::request request, const http::exchange_ptr& exchange, gate::identity who) const;
+  void handle(http::request request, const http::exchange_ptr& exchange, admitted_caller who) const;
 
   [[nodiscard]] const std::shared_ptr<channel>& node() const { return node_; }
   /// Handlers write every response that can be large through this.
@@ -72,6 +80,7 @@ class api : public std::enable_shared_from_this<api> {
   struct way {
     const schema::operation* like = nullptr;
     handler answer;
+    scopes handling = scopes::refused;
   };
   const std::shared_ptr<channel> node_;
   const std::shared_ptr<channel> waiting_;
@@ -83,6 +92,8 @@ class api : public std::enable_shared_from_this<api> {
 
 /// Answers with the failure as a problem.
 void refuse(const http::exchange_ptr& exchange, const error& failure);
+/// permission_denied for a caller with a scope.
+error closed_to_scopes(const std::string& what);
 /// The whole answer that JSON is.
 http::answer json_answer(const nlohmann::ordered_json& value, unsigned status = 200);
 void answer_json(const http::exchange_ptr& exchange, const nlohmann::ordered_json& value, unsigned status = 200);

@@ -10,6 +10,7 @@
 #include "base/call_id.hpp"
 #include "base/fnv.hpp"
 #include "client/calls/call_identity.hpp"
+#include "client/calls/request_caller.hpp"
 
 namespace hive::gateway {
 namespace {
@@ -57,6 +58,7 @@ void refuse_every_try(channel& leader, const schema::operation& what, const api_
   v1::CloseCallRequest closing;
   *closing.mutable_call() = std::move(*identity);
   *closing.mutable_refusal() = to_status(refusal);
+  set_request_caller(closing, scoped_caller(call.who));
   leader.start(
       std::move(closing), repeat::always,
       [exchange = call.exchange, refusal](const result<v1::CloseCallResponse>& closed) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/calls/call_batchers.hpp"
+#include "client/calls/request_caller.hpp"
 #include "client/calls/text_rules.hpp"
 #include "http_api/requests/item_requests.hpp"
 #include "wire/messages/any_message.hpp"
@@ -18,13 +19,15 @@ error in_time(error failure, std::chrono::steady_clock::time_point deadline) {
 }
 
 /// A repeated update is refused if the first try took effect. The task's state tells whether that is the reason.
-void confirm_repeat(channel& owner, const v1::TaskStatusUpdate& update, const error& refusal, response_callback done) {
-  confirm_update(*owner.batched().get, update, refusal, [done = std::move(done)](result<v1::TaskResultItem> item) {
+void confirm_repeat(channel& owner, const v1::UpdateTaskStatusesRequest& sent, const error& refusal,
+                    response_callback done) {
+  auto on_item = [done = std::move(done)](result<v1::TaskResultItem> item) {
     if (!item) return done(item.failure());
     auto response = std::make_unique<v1::UpdateTaskStatusesResponse>();
     *response->add_items() = std::move(*item);
     done(message_ptr(std::move(response)));
-  });
+  };
+  confirm_update(*owner.batched().get, sent.updates(0), refusal, std::move(on_item), without_claims(sent.caller()));
 }
 
 /// The channel retries a request that is refused as a whole. This does the same when its only item is refused.
@@ -42,7 +45,7 @@ void send(const std::shared_ptr<channel>& owner, channel::call one, bool has_ite
       open->timers().after(refused_pause, [open, sent, done] { send(open, sent, true, done); });
     } else if (*sent.was_answer_lost && item.failure().code == errc::failed_precondition &&
                sent.content.match_elements<v1::UpdateTaskStatusesRequest>()) {
-      confirm_repeat(*open, sent.content.get_as<v1::UpdateTaskStatusesRequest>(0).updates(0), item.failure(), done);
+      confirm_repeat(*open, sent.content.get_as<v1::UpdateTaskStatusesRequest>(0), item.failure(), done);
     } else {
       done(std::move(response));
     }

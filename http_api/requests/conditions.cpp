@@ -46,8 +46,11 @@ bool has_tag(const schema::operation& what) {
 
 void set_tag(http::answer& answer, const Message& thing, std::string_view if_none_match) {
   const std::string revision = revision_of(thing);
-  if (revision.empty()) return;
-  const std::string tag = '"' + revision + '-' + std::to_string(std::hash<std::string>{}(answer.body)) + '"';
+  if (!revision.empty()) set_tag_of_body(answer, revision, if_none_match);
+}
+
+void set_tag_of_body(http::answer& answer, const std::string& prefix, std::string_view if_none_match) {
+  const std::string tag = '"' + prefix + '-' + std::to_string(std::hash<std::string>{}(answer.body)) + '"';
   if (if_none_match == "*" || if_none_match.find(tag) != std::string_view::npos) answer = {304, {}, {}, {}};
   answer.headers.push_back({"ETag", tag});
 }

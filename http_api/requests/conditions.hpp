@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include <google/protobuf/message.h>
@@ -22,5 +23,7 @@ bool has_tag(const schema::operation& what);
 /// Gives the answer about such a thing its ETag, and leaves only that (status 304) if the client named it in
 /// `if_none_match`. Does nothing for other answers.
 void set_tag(http::answer& answer, const google::protobuf::Message& thing, std::string_view if_none_match);
+/// The same with `prefix` in the place of a revision.
+void set_tag_of_body(http::answer& answer, const std::string& prefix, std::string_view if_none_match);
 
 }  // namespace hive::gateway

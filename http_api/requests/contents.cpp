@@ -5,6 +5,7 @@
 
 #include "base/ids.hpp"
 #include "client/calls/call_batchers.hpp"
+#include "client/calls/request_caller.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/problem.hpp"
 
@@ -70,18 +71,20 @@ void answer_bytes(const api_call& call, std::string bytes, std::string content_t
 std::string type_or_json(const std::string& type) { return type.empty() ? "application/json" : type; }
 
 void answer_payload(const std::shared_ptr<channel>& node, const api_call& call) {
-  node->batched().get->add({task_of(call), true, false}, [call](const result<v1::GetTaskItem>& got) {
-    if (!got) return refuse(call.exchange, got.failure());
-    answer_bytes(call, got->task().spec().payload(), type_or_json(got->task().spec().content_type()));
-  });
+  node->batched().get->add(
+      {task_of(call), true, false, false, scoped_caller(call.who)}, [call](const result<v1::GetTaskItem>& got) {
+        if (!got) return refuse(call.exchange, got.failure());
+        answer_bytes(call, got->task().spec().payload(), type_or_json(got->task().spec().content_type()));
+      });
 }
 
 void answer_result(const std::shared_ptr<channel>& node, const api_call& call) {
-  node->batched().get->add({task_of(call), false, true}, [call](const result<v1::GetTaskItem>& got) {
-    if (!got) return refuse(call.exchange, got.failure());
-    if (!got->task().has_result()) return refuse(call.exchange, {errc::not_found, "the task has no result", {}});
-    answer_bytes(call, got->task().result().payload(), type_or_json(got->task().result().content_type()));
-  });
+  node->batched().get->add(
+      {task_of(call), false, true, false, scoped_caller(call.who)}, [call](const result<v1::GetTaskItem>& got) {
+        if (!got) return refuse(call.exchange, got.failure());
+        if (!got->task().has_result()) return refuse(call.exchange, {errc::not_found, "the task has no result", {}});
+        answer_bytes(call, got->task().result().payload(), type_or_json(got->task().result().content_type()));
+      });
 }
 
 /// Sends a log piece by piece, no faster than the client takes it.
@@ -92,6 +95,7 @@ class log_copy : public std::enable_shared_from_this<log_copy> {
     if (asked.limit_bytes() > 0) bytes_left_ = asked.limit_bytes();
     request_.set_task_id(task_of(call_));
     request_.set_offset(asked.offset());
+    set_request_caller(request_, scoped_caller(call_.who));
   }
 
   void fetch() {
@@ -155,10 +159,11 @@ api::handler of_task(std::function<void(api_call)> answer) {
 
 void add_contents(api& to) {
   to.add("GET /tasks/{task_id}/payload",
-         of_task([node = to.node()](const api_call& call) { answer_payload(node, call); }), "GetTasks");
+         of_task([node = to.node()](const api_call& call) { answer_payload(node, call); }), scopes::kept, "GetTasks");
   to.add("GET /tasks/{task_id}/result",
-         of_task([node = to.node()](const api_call& call) { answer_result(node, call); }), "GetTasks");
-  to.add("GET /tasks/{task_id}/logs", of_task([&to](api_call call) { answer_logs(to, std::move(call)); }));
+         of_task([node = to.node()](const api_call& call) { answer_result(node, call); }), scopes::kept, "GetTasks");
+  to.add("GET /tasks/{task_id}/logs", of_task([&to](api_call call) { answer_logs(to, std::move(call)); }),
+         scopes::kept);
 }
 
 }  // namespace hive::gateway

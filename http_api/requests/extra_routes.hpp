@@ -17,7 +17,7 @@ void add_file_content(api& to);
 /// then. POST /tasks/wait: answers as soon as one of many tasks is final.
 void add_waits(api& to);
 
-/// GET /whoami: the caller's name, and the operations that it may do.
+/// GET /whoami: the caller's name and scope, and the operations that it may do.
 void add_whoami(api& to);
 
 /// GET /openapi.json, and GET / with a page to browse and try the API. `prefix` is the path of the public URL.

@@ -5,6 +5,7 @@
 #include "base/folder_parts.hpp"
 #include "base/hex_text.hpp"
 #include "base/utf8.hpp"
+#include "client/calls/request_caller.hpp"
 #include "http_api/requests/extra_routes.hpp"
 
 namespace hive::gateway {
@@ -44,6 +45,7 @@ class file_copy : public std::enable_shared_from_this<file_copy> {
     v1::GetPieceRequest request;
     request.set_tree(call_.path.front().second);
     request.set_hash(file_.pieces(next_));
+    set_request_caller(request, scoped_caller(call_.who));
     node_->start(
         std::move(request), repeat::always,
         [self = shared_from_this()](result<v1::GetPieceResponse> piece) { self->on_piece(std::move(piece)); },
@@ -84,6 +86,7 @@ void send_file(const std::shared_ptr<channel>& node, api_call call, const std::s
   v1::GetTreeRequest request;
   request.set_tree(as_utf8(call.path.front().second));
   request.set_accepts_parts(true);
+  set_request_caller(request, scoped_caller(call.who));
   const auto timeout = call.timeout;
   node->start(
       std::move(request), repeat::always,
@@ -118,7 +121,7 @@ void answer_file(const std::shared_ptr<channel>& node, api_call call) {
 void add_file_content(api& to) {
   to.add(
       "GET /files/{tree}/content", [node = to.node()](api_call call) { answer_file(node, std::move(call)); },
-      "GetPiece");
+      scopes::kept, "GetPiece");
 }
 
 }  // namespace hive::gateway

@@ -84,7 +84,7 @@ result<bool> add_field(json& object, const google::protobuf::Descriptor& descrip
   for (int i = 0; i < descriptor.field_count(); ++i) {
     const auto& part = *descriptor.field(i);
     if (part.is_repeated() || part.cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE) continue;
-    if (find_field(*part.message_type(), name) != nullptr)
+    if (!schema::is_hidden(part) && find_field(*part.message_type(), name) != nullptr)
       return add_field(object[part.name()], *part.message_type(), name, text);
   }
   return false;
@@ -92,7 +92,9 @@ result<bool> add_field(json& object, const google::protobuf::Descriptor& descrip
 
 error unknown_field(const google::protobuf::Descriptor& descriptor, const std::string& name) {
   std::vector<std::string> names;
-  for (int i = 0; i < descriptor.field_count(); ++i) names.push_back(schema::json_name(*descriptor.field(i)));
+  for (int i = 0; i < descriptor.field_count(); ++i) {
+    if (!schema::is_hidden(*descriptor.field(i))) names.push_back(schema::json_name(*descriptor.field(i)));
+  }
   return {errc::invalid_argument, "unknown field" + did_you_mean(name, names), name};
 }
 

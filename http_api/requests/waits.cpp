@@ -5,9 +5,11 @@
 
 #include "base/duration.hpp"
 #include "base/ids.hpp"
+#include "client/calls/request_caller.hpp"
 #include "client/calls/waiter.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/problem.hpp"
+#include "http_api/requests/task_progress.hpp"
 #include "wire/schema/json_reader.hpp"
 #include "wire/schema/message_json.hpp"
 
@@ -24,7 +26,9 @@ constexpr int tasks_max = 1'000;
 std::function<void()> answer_as_it_is(const api& through, const google::protobuf::Descriptor& request, api_call call) {
   return [weak = through.weak_from_this(), &what = *schema::find_operation(request),
           kept = std::make_shared<api_call>(std::move(call))] {
-    if (const auto open = weak.lock()) open->call_again(what, std::move(*kept));  // else the gateway has ended
+    const auto open = weak.lock();
+    if (!open) return;  // the gateway has ended
+    kept->who.has_task_token ? answer_progress(*open, *kept) : open->call_again(what, std::move(*kept));
   };
 }
 
@@ -33,9 +37,10 @@ void wait_task(const api& through, api_call call) {
   if (!wait) return refuse(call.exchange, wait.failure());
   const auto id = parse_task_id(call.path.front().second);
   const auto exchange = call.exchange;
+  const v1::Caller caller = scoped_caller(call.who);
   auto answer = answer_as_it_is(through, *v1::GetTasksRequest::descriptor(), std::move(call));
   if (!*wait || !id) return answer();
-  exchange->on_gone(wait_for_task_end(through.node(), *id, **wait, std::move(answer)));
+  exchange->on_gone(wait_for_task_end(through.node(), *id, **wait, std::move(answer), caller));
 }
 
 void wait_plan(const api& through, api_call call) {
@@ -43,10 +48,11 @@ void wait_plan(const api& through, api_call call) {
   if (!wait) return refuse(call.exchange, wait.failure());
   const auto id = parse_plan_id(call.path.front().second);
   const auto exchange = call.exchange;
+  const v1::Caller caller = scoped_caller(call.who);
   auto answer = answer_as_it_is(through, *v1::GetPlanStatusRequest::descriptor(), std::move(call));
   if (!*wait || !id) return answer();
-  exchange->on_gone(
-      wait_for_plan(through.node(), *id, **wait, [answer = std::move(answer)](const auto&) { answer(); }));
+  exchange->on_gone(wait_for_plan(
+      through.node(), *id, **wait, [answer = std::move(answer)](const auto&) { answer(); }, caller));
 }
 
 /// One that cannot be read says which it is.
@@ -69,6 +75,7 @@ void wait_any(const api& through, api_call call) {
   if (asked.task_ids_size() < 1 || asked.task_ids_size() > tasks_max)
     return refuse(call.exchange,
                   {errc::invalid_argument, "must name 1 to " + std::to_string(tasks_max) + " tasks", "task_ids"});
+  set_request_caller(asked, scoped_caller(call.who));
   const auto answer = [pool = through.pool(), exchange = call.exchange](result<v1::GetTasksResponse> ended) {
     if (!ended) return refuse(exchange, ended.failure());
     const std::size_t bytes = json_pool::size_of(*ended);
@@ -90,10 +97,12 @@ result<std::optional<milliseconds>> take_duration(query_fields& fields, const st
 }
 
 void add_waits(api& to) {
-  to.add("GET /tasks/{task_ids}", [&to](api_call call) { wait_task(to, std::move(call)); });
-  to.add("GET /plans/{plan_id}", [&to](api_call call) { wait_plan(to, std::move(call)); });
   to.add(
-      "POST /tasks/wait", [&to](api_call call) { wait_any(to, std::move(call)); }, "GetTasks");
+      "GET /tasks/{task_ids}", [&to](api_call call) { wait_task(to, std::move(call)); }, scopes::kept);
+  to.add(
+      "GET /plans/{plan_id}", [&to](api_call call) { wait_plan(to, std::move(call)); }, scopes::kept);
+  to.add(
+      "POST /tasks/wait", [&to](api_call call) { wait_any(to, std::move(call)); }, scopes::kept, "GetTasks");
 }
 
 }  // namespace hive::gateway

@@ -11,12 +11,16 @@ void add_whoami(api& to) {
       [](const api_call& call) {
         auto allowed = nlohmann::ordered_json::array();
         for (const auto& one : schema::operations()) {
-          if (!one.rules.http().empty() && schema::authorize(call.who.roles, one)) allowed.push_back(one.name);
+          if (!one.rules.http().empty() && schema::authorize(call.who, one)) allowed.push_back(one.name);
         }
-        answer_json(call.exchange,
-                    nlohmann::ordered_json{{"name", call.who.subject()}, {"operations", std::move(allowed)}});
+        nlohmann::ordered_json answer{{"name", call.who.subject()}, {"operations", std::move(allowed)}};
+        if (call.who.has_scope()) {
+          answer["task_types"] = call.who.task_types;
+          answer["queues"] = call.who.queues;
+        }
+        answer_json(call.exchange, answer);
       },
-      "Ping");
+      scopes::kept, "Ping");
 }
 
 }  // namespace hive::gateway

@@ -92,6 +92,7 @@ std::function<void()> remote_worker::posting(std::function<void()> step) {
 
 template <class Response, class Request>
 void remote_worker::ask(caf::strong_actor_ptr node_directory::*to, Request request, callback<Response> done) {
+  if (registration_.has_caller()) *request.mutable_caller() = registration_.caller();
   const auto on_reply = [self = shared_from_this(), link = link_, done = std::move(done)](result<caf::message> reply) {
     // Timeouts arrive on another thread.
     self->node_->connection().shared().post([self, link, done, reply = std::move(reply)]() mutable {
@@ -162,6 +163,8 @@ void remote_worker::list_held(held_list& list) const {
 }
 
 void remote_worker::send_registration() {
+  // The session sends nothing else to a node before it is registered there.
+  if (registration_.has_caller() && is_release_1_1_or_older(link_->hello)) return end(scopes_are_unknown());
   // A leader of release 1.1.0 would store these fields, and then run the workflows as plain tasks.
   if (const v1::WorkerSpec& spec = registration_.spec();
       is_release_1_1_or_older(link_->hello) && (!spec.workflows().empty() || !spec.version().empty())) {
@@ -186,6 +189,9 @@ void remote_worker::send_registration() {
 void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& reply) {
   if (!reply && reply.failure().field == "continues_session") return end();
   if (!reply && is_for_worker(reply.failure())) return end(reply.failure());
+  // The cluster's rules level is too low for scopes.
+  if (!reply && registration_.has_caller() && reply.failure().code == errc::failed_precondition)
+    return end(reply.failure());
   if (!reply) return;
   unanswered_since_.reset();
   worker_id_ = reply->worker().id();
@@ -235,18 +241,18 @@ void remote_worker::send_heartbeat() {
   request.set_number(++heartbeat_number_);
   request.set_answered_number(heartbeat_answered_);
   list_held(*request.mutable_running());
-  ask<v1::HeartbeatResponse>(&node_directory::worker_registry, std::move(request),
-                             [this, number = heartbeat_number_](const auto& reply) {
-                               if (!reply) {
-                                 const errc code = reply.failure().code;
-                                 if (code == errc::failed_precondition || code == errc::not_found) end();
-                                 return;
-                               }
-                               unanswered_since_.reset();
-                               heartbeat_answered_ = std::max(heartbeat_answered_, number);
-                               for (const auto& task : reply->cancel()) cancel({task.task_id(), task.attempt()});
-                               serve_claim();
-                             });
+  ask<v1::HeartbeatResponse>(
+      &node_directory::worker_registry, std::move(request), [this, number = heartbeat_number_](const auto& reply) {
+        if (!reply) {
+          const errc code = reply.failure().code;
+          if (code == errc::failed_precondition || code == errc::not_found || code == errc::permission_denied) end();
+          return;
+        }
+        unanswered_since_.reset();
+        heartbeat_answered_ = std::max(heartbeat_answered_, number);
+        for (const auto& task : reply->cancel()) cancel({task.task_id(), task.attempt()});
+        serve_claim();
+      });
 }
 
 bool remote_worker::is_cut_off() const {

@@ -49,7 +49,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   using work_callback = std::function<void(const work&)>;
   using report_callback = std::function<void(const result<v1::ReportTasksResponse>&, const work&)>;
 
-  /// `on_over` is called once, when the session has ended for any reason.
+  /// `on_over` is called once, when the session has ended for any reason. Every request of the session carries the
+  /// `caller` of `request`.
   remote_worker(std::shared_ptr<channel> node, v1::RegisterWorkerRequest request, std::function<void()> on_over,
                 marker_policy markers = {});
 

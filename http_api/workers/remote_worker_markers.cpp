@@ -3,6 +3,7 @@
 #include <exception>
 #include <utility>
 
+#include "client/calls/request_caller.hpp"
 #include "client/markers/marker_resolver.hpp"
 #include "http_api/workers/remote_worker.hpp"
 
@@ -17,10 +18,11 @@ class resolution_job : public std::enable_shared_from_this<resolution_job> {
 
   /// The job ends without an answer once `owner` is gone.
   resolution_job(const v1::TaskAssignment& assignment, std::weak_ptr<remote_worker> owner, std::weak_ptr<channel> node,
-                 json_pool_ptr pool, callback done)
+                 v1::Caller caller, json_pool_ptr pool, callback done)
       : assignment_(std::make_shared<v1::TaskAssignment>(assignment)),
         owner_(std::move(owner)),
         node_(std::move(node)),
+        caller_(std::move(caller)),
         pool_(std::move(pool)),
         done_(std::move(done)) {}
 
@@ -44,10 +46,13 @@ class resolution_job : public std::enable_shared_from_this<resolution_job> {
     if (!*next) return done_(std::move(assignment_));
     const auto node = node_.lock();
     if (!node || owner_.expired()) return;
-    node->start(**next, repeat::always, [self = shared_from_this()](result<v1::GetStepInputsResponse> page) {
-      if (!page) return self->fail_for_now(page.failure().message);
-      self->run([raw = self.get(), page = std::move(*page)] { return raw->resolver_.take_page(page); });
-    });
+    v1::GetStepInputsRequest request = **next;
+    set_request_caller(request, caller_);
+    node->start(std::move(request), repeat::always,
+                [self = shared_from_this()](result<v1::GetStepInputsResponse> page) {
+                  if (!page) return self->fail_for_now(page.failure().message);
+                  self->run([raw = self.get(), page = std::move(*page)] { return raw->resolver_.take_page(page); });
+                });
   }
 
   void fail_for_now(const std::string& cause) const {
@@ -58,6 +63,7 @@ class resolution_job : public std::enable_shared_from_this<resolution_job> {
   marker_resolver resolver_{*assignment_};
   const std::weak_ptr<remote_worker> owner_;
   const std::weak_ptr<channel> node_;
+  const v1::Caller caller_;
   const json_pool_ptr pool_;
   const callback done_;
 };
@@ -107,7 +113,9 @@ void remote_worker::resolve_next() {
       });
     };
     const v1::TaskAssignment& stored = held_.at(*resolving_).assignment;
-    std::make_shared<resolution_job>(stored, weak_from_this(), node_, markers_.pool, std::move(done))->start();
+    std::make_shared<resolution_job>(stored, weak_from_this(), node_, registration_.caller(), markers_.pool,
+                                     std::move(done))
+        ->start();
   }
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/random.hpp"
 #include "base/text.hpp"
+#include "client/calls/request_caller.hpp"
 #include "client/calls/text_rules.hpp"
 #include "http_api/requests/extra_routes.hpp"
 #include "http_api/requests/item_requests.hpp"
@@ -129,6 +130,7 @@ result<v1::RegisterWorkerRequest> read_registration(const api_call& call) {
   // By it the node tells a worker that comes back from one that was started anew and has nothing of what it held.
   spec.set_incarnation(*incarnation ? **incarnation : system_random());
   request.add_on_behalf_of(call.who.subject());
+  set_request_caller(request, scoped_caller(call.who));
   return request;
 }
 
@@ -219,61 +221,76 @@ worker_routes::worker_routes(api& routes) : node_(routes.node()), pool_(routes.p
     const auto choice = marker_choice_of(call.request);
     if (!choice) return refuse(call.exchange, choice.failure());
     node_->connection().shared().post([this, request = std::move(*request), choice = *choice,
-                                       exchange = call.exchange] { open(request, choice, exchange); });
+                                       opener = session_owner{call.who},
+                                       exchange = call.exchange] { open(request, choice, opener, exchange); });
   };
-  routes.add("POST /sessions", opening, "RegisterWorker");
-  routes.add("POST /sessions/{session_id}/claim", in_session(read_claim), "ReportTasks");
-  routes.add("POST /sessions/{session_id}/reports", in_session(read_reports), "ReportTasks");
-  routes.add("POST /sessions/{session_id}/heartbeat", in_session(read_heartbeat), "ReportTasks");
-  routes.add("POST /sessions/{session_id}/drain", in_session(read_action<&remote_worker::drain>), "ReportTasks");
-  routes.add("DELETE /sessions/{session_id}", in_session(read_action<&remote_worker::leave>), "RegisterWorker");
+  routes.add("POST /sessions", opening, scopes::kept, "RegisterWorker");
+  routes.add("POST /sessions/{session_id}/claim", in_session(read_claim), scopes::kept, "ReportTasks");
+  routes.add("POST /sessions/{session_id}/reports", in_session(read_reports), scopes::kept, "ReportTasks");
+  routes.add("POST /sessions/{session_id}/heartbeat", in_session(read_heartbeat), scopes::kept, "ReportTasks");
+  routes.add("POST /sessions/{session_id}/drain", in_session(read_action<&remote_worker::drain>), scopes::kept,
+             "ReportTasks");
+  routes.add("DELETE /sessions/{session_id}", in_session(read_action<&remote_worker::leave>), scopes::kept,
+             "RegisterWorker");
 }
 
 void worker_routes::end_all() {
-  while (!workers_.empty()) workers_.begin()->second->end({errc::unavailable, "the node is stopping", {}});
+  while (!workers_.empty()) workers_.begin()->second.worker->end({errc::unavailable, "the node is stopping", {}});
 }
 
-silence_clock::hold worker_routes::hold_session_of(std::string_view path) const {
+std::shared_ptr<remote_worker> worker_routes::find_session(const std::string& id, const session_owner& caller) const {
+  const auto found = workers_.find(id);
+  return found != workers_.end() && caller.may_use(found->second.opener) ? found->second.worker : nullptr;
+}
+
+silence_clock::hold worker_routes::hold_session_of(std::string_view path, const gate::identity& who) const {
   constexpr std::string_view sessions = "/api/v1/sessions/";
   if (!path.starts_with(sessions)) return nullptr;
   path.remove_prefix(sessions.size());
-  const auto found = workers_.find(std::string{path.substr(0, path.find('/'))});
-  return found == workers_.end() ? nullptr : found->second->take_hold();
+  const auto worker = find_session(std::string{path.substr(0, path.find('/'))}, session_owner{who});
+  return worker ? worker->take_hold() : nullptr;
 }
 
 api::handler worker_routes::in_session(result<session_step> (*read_step)(api_call&)) {
   return [this, read_step](api_call call) {
     node_->connection().shared().post([this, step = read_step(call), id = call.path.front().second,
-                                       exchange = call.exchange] {
-      const auto found = workers_.find(id);
-      if (found == workers_.end())
+                                       caller = session_owner{call.who}, exchange = call.exchange] {
+      const auto worker = find_session(id, caller);
+      if (!worker)
         return refuse(
             exchange,
             {errc::not_found, "no such session on this node; open a new one and list the tasks that are still running",
              "session_id"});
       if (!step) return refuse(exchange, step.failure());
-      const auto worker = found->second;  // the step may end the session
       (*step)(worker, pool_);
     });
   };
 }
 
-void worker_routes::end_sessions(const std::string& name, bool is_opening, const std::string& kept) {
+void worker_routes::end_sessions(const std::string& name,
+                                 const std::function<bool(const std::string& id, const session&)>& is_over) {
   std::vector<std::shared_ptr<remote_worker>> ended;
   for (auto at = by_name_.lower_bound({name, {}}); at != by_name_.end() && at->first == name; ++at) {
-    const auto& worker = workers_.at(at->second);
-    if (at->second != kept && worker->is_opening() == is_opening) ended.push_back(worker);
+    const session& one = workers_.at(at->second);
+    if (is_over(at->second, one)) ended.push_back(one.worker);
   }
   for (const auto& worker : ended) worker->end();
 }
 
-void worker_routes::open(v1::RegisterWorkerRequest request, marker_choice choice, const http::exchange_ptr& exchange) {
+void worker_routes::open(v1::RegisterWorkerRequest request, marker_choice choice, const session_owner& opener,
+                         const http::exchange_ptr& exchange) {
   const std::string name = request.spec().name();
+  // Whether this caller may replace the session of another one is for the node to say.
+  const auto end_own_sessions = [&](bool is_opening) {
+    end_sessions(name, [&](const std::string&, const session& one) {
+      return one.opener == opener && one.worker->is_opening() == is_opening;
+    });
+  };
   // The answer to an earlier try may have been lost: nobody knows that session.
-  end_sessions(name, /*is_opening=*/true);
+  end_own_sessions(/*is_opening=*/true);
   // During an upgrade, a worker offers these again and again. A refusal must not disturb the session that it has.
   const bool may_be_refused = !request.spec().version().empty() || !request.spec().workflows().empty();
-  if (!may_be_refused || workers_.size() >= sessions_max) end_sessions(name, /*is_opening=*/false);
+  if (!may_be_refused || workers_.size() >= sessions_max) end_own_sessions(/*is_opening=*/false);
   if (workers_.size() >= sessions_max)
     return refuse(exchange, {errc::resource_exhausted,
                              "this node has reached its limit of " + std::to_string(sessions_max) + " sessions",
@@ -284,11 +301,12 @@ void worker_routes::open(v1::RegisterWorkerRequest request, marker_choice choice
     workers_.erase(id);
   };
   const auto worker = std::make_shared<remote_worker>(node_, std::move(request), forget, marker_policy{choice, pool_});
-  workers_.emplace(id, worker);
+  workers_.emplace(id, session{worker, opener});
   by_name_.emplace(name, id);
   worker->start([this, id, name, exchange](const result<v1::RegisterWorkerResponse>& reply) {
     if (!reply) return refuse(exchange, reply.failure());
-    end_sessions(name, /*is_opening=*/false, id);
+    end_sessions(
+        name, [&id](const std::string& other, const session& one) { return other != id && !one.worker->is_opening(); });
     json answer{{"session_id", id}};
     answer.update(schema::to_json(*reply));
     answer_json(exchange, answer, 201);

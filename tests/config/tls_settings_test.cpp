@@ -57,10 +57,14 @@ TEST_CASE("plain HTTP leaves the machine only when that is asked for, and then n
   REQUIRE(allowed);
   CHECK_FALSE(allowed->http.trust_local_users);
   CHECK(load_node_config("", with(plain, {"http.trust_local_users", "false"})));
-  for (const setting_override& wrong : std::vector<setting_override>{{"http.trust_local_users", "true"},
-                                                                     {"node.listen", "0.0.0.0:7117"},
-                                                                     {"http.allowed_hosts", "hive:7119"},
-                                                                     {"http.allowed_hosts", "*.example.org"}}) {
+  for (const setting_override& wrong :
+       std::vector<setting_override>{{"http.trust_local_users", "true"},
+                                     {"node.listen", "0.0.0.0:7117"},
+                                     {"http.allowed_hosts", "hive:7119"},
+                                     {"http.allowed_hosts", "*.example.org"},
+                                     {"http.task_token_origins", "*"},
+                                     {"http.task_token_origins", "https://*.example.org"},
+                                     {"http.task_token_origins", "https://example.org/"}}) {
     const auto loaded = load_node_config("", with(plain, wrong));
     REQUIRE_FALSE(loaded);
     CHECK(loaded.failure().field == wrong.name);

@@ -1,0 +1,124 @@
+// What the gateway does with a request before a route gets it: checks of its site, its caller and the caller's rate.
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "base/text.hpp"
+#include "http_api/gateway.hpp"
+#include "http_api/pages/dashboard.hpp"
+#include "http_api/requests/added_headers.hpp"
+#include "http_api/requests/problem.hpp"
+#include "http_api/task_token_routes.hpp"
+#include "wire/gate/access/task_token.hpp"
+
+namespace hive::gateway {
+namespace {
+
+/// The largest body that is read while its sender is still unknown, because its JWT waits for keys.
+constexpr std::uint64_t waiting_body_bytes_max = 64U << 10U;
+
+http::answer too_fast(const std::string& who, std::uint32_t per_second_max) {
+  return problem_answer(429, {errc::resource_exhausted,
+                              who + " exceeded the rate limit of " + std::to_string(per_second_max) +
+                                  " requests per second (http.requests_per_second_max)",
+                              {}});
+}
+
+admitted_caller task_token_holder(task_id task) {
+  admitted_caller who;
+  who.name = "for " + to_string(task);
+  who.roles = role::reader;
+  who.is_token = true;
+  who.has_task_token = true;
+  return who;
+}
+
+}  // namespace
+
+bool gateway::may_send_body(const http::request& head, const http::exchange_ptr& exchange) const {
+  if (auto checked = site_.check(head); !checked) {
+    refuse(exchange, checked.failure());
+    return false;
+  }
+  if (const auto token = find_task_token(head)) {
+    exchange->answer(misused_task_token(*token));
+    return false;
+  }
+  const auto who = callers_->admit(head, exchange);
+  if (who) return true;
+  if (who.failure().code != errc::not_found) {
+    refuse_caller(exchange, who.failure());
+    return false;
+  }
+  const auto bytes = parse_number<std::uint64_t>(head.header("Content-Length"));
+  if (bytes && *bytes <= waiting_body_bytes_max && head.count_headers("Transfer-Encoding") == 0) return true;
+  options_.jwts->refresh_keys(*bearer_token(head), {});
+  refuse(exchange, {errc::unavailable, who.failure().message + "; the node is reading the keys again", {}});
+  return false;
+}
+
+void gateway::handle(http::request request, const http::exchange_ptr& exchange) {
+  site_.strip_prefix(request.path);
+  const auto task_token = find_task_token(request);
+  if (task_token || is_preflight(request)) {
+    if (const auto task = find_followed_task(request))
+      return serve_task_token(std::move(request), exchange, task_token.value_or(""), *task);
+  }
+  if (auto checked = site_.check(request); !checked) return refuse(exchange, checked.failure());
+  if (auto page = answer_dashboard(request, site_.prefix())) return exchange->answer(std::move(*page));
+  if (task_token) return exchange->answer(misused_task_token(*task_token));
+  auto who = callers_->admit(request, exchange);
+  if (who) return serve(std::move(request), exchange, std::move(*who));
+  if (who.failure().code == errc::not_found) return await_keys(std::move(request), exchange);
+  refuse_caller(exchange, who.failure());
+}
+
+void gateway::serve_task_token(http::request request, const http::exchange_ptr& plain, const std::string& token,
+                               task_id task) {
+  const std::string_view origin = request.header("Origin");
+  const auto exchange = with_headers(plain, task_token_headers(site_.is_task_token_origin(origin) ? origin : ""));
+  if (auto checked = site_.check_for_task_token(request); !checked) return refuse(exchange, checked.failure());
+  if (is_preflight(request)) return exchange->answer(preflight_answer());
+  if (!gate::is_task_token(token) || !request.body.empty()) return exchange->answer(misused_task_token(token));
+  const auto granted = callers_->admit_task_token(token, exchange);
+  if (!granted) return refuse_caller(exchange, granted.failure());
+  if (*granted != task) return exchange->answer(misused_task_token(token));
+  if (!rate_.admit(token, std::chrono::steady_clock::now()))
+    return exchange->answer(too_fast("this task token", options_.requests_per_second_max));
+  api_->handle(std::move(request), exchange, task_token_holder(task));
+}
+
+void gateway::await_keys(http::request request, const http::exchange_ptr& exchange) {
+  const std::string token = *bearer_token(request);
+  const auto resume = [this, exchange, token, kept = std::make_shared<http::request>(std::move(request))] {
+    if (is_closed_ || exchange->is_gone()) return;
+    auto who = callers_->admit_jwt(token, exchange);
+    if (!who) return refuse_caller(exchange, who.failure());
+    serve(std::move(*kept), exchange, std::move(*who));
+  };
+  options_.jwts->refresh_keys(token, [post = poster(), exchange, resume](const result<void>& read) {
+    if (!read) return refuse(exchange, read.failure());
+    // http::serve turns an exception into status 500.
+    post([exchange, resume] { http::serve([&](const auto&, const auto&) { resume(); }, {}, exchange); });
+  });
+}
+
+void gateway::serve(http::request request, const http::exchange_ptr& exchange, admitted_caller who) {
+  const bool is_of_this_machine = !who.is_token && !who.is_jwt && who.cluster.empty();
+  if (!is_of_this_machine && !rate_.admit(who.subject(), std::chrono::steady_clock::now()))
+    return exchange->answer(too_fast(who.subject(), options_.requests_per_second_max));
+  if (options_.pages && !request.path.starts_with("/api/")) {
+    if (who.has_scope()) return refuse(exchange, closed_to_scopes("a page outside the API"));
+    return options_.pages(std::move(request), exchange);
+  }
+  const std::size_t bytes = request.body.size();
+  if (bytes <= json_pool::small_bytes_max) return api_->handle(std::move(request), exchange, std::move(who));
+  // A worker whose request waits in the pool is not silent.
+  auto hold = workers_->hold_session_of(request.path, who);
+  pool_->run(bytes, exchange, json_pool::when_full::refuse,
+             [this, exchange, hold = std::move(hold), who = std::move(who), request = std::move(request)]() mutable {
+               api_->handle(std::move(request), exchange, std::move(who));
+             });
+}
+
+}  // namespace hive::gateway
