@@ -195,6 +195,36 @@ TEST_CASE("a process cannot be taken over with another certificate") {
   CHECK(again.is_alive());
 }
 
+TEST_CASE("a process cannot change its scope with a second certificate of the same name") {
+  test_gate gate;
+  const auto files = gate.own_authority.issue({"carol", role::client, {}, valid_for_days(1), {"a, b"}, {}});
+  honest_link link(gate, files, 2);
+  for (const auto& types : {std::vector<std::string>{}, std::vector<std::string>{"a", "b"}}) {
+    const auto other = gate.own_authority.issue({"carol", role::client, {}, valid_for_days(1), types, {}});
+    raw_peer peer(gate.gate->port());
+    REQUIRE(peer.shake(&other));
+    REQUIRE(peer.send(handshake(node_id_of(2))));
+    CHECK(peer.is_ended());
+  }
+  CHECK(gate.observer.wait_refused(refusal::identity_taken, 2));
+  CHECK(link.is_alive());
+}
+
+TEST_CASE("only a peer without a scope may send a message without a sender") {
+  test_gate gate;
+  const bytes anonymous = request("hive.v1.PingRequest", "", front_id, 0);
+  honest_link plain(gate, gate.own_authority.issue("carol", role::client), 2);
+  REQUIRE(plain.peer.send(anonymous));
+  CHECK(read_plain(plain.basp, anonymous.size()) == anonymous);
+
+  honest_link scoped(gate, gate.own_authority.issue({"dave", role::client, {}, valid_for_days(1), {}, {"q"}}), 3);
+  CHECK(scoped.is_alive());
+  REQUIRE(scoped.peer.send(anonymous));
+  CHECK(scoped.peer.is_ended());
+  CHECK(read_plain(scoped.basp, 1).empty());
+  CHECK(wait_logged("dave of demo with scope queue=q", "a message without a sender"));
+}
+
 TEST_CASE("stalled connections are closed in time, and do not keep honest ones out") {
   acceptor_limits limits;
   limits.handshake = 2'000ms;

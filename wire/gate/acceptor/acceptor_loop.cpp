@@ -331,6 +331,7 @@ void acceptor_loop::admit(connection& one) {
   check.own_id = options_.own_id;
   check.rules = options_.rules.get();
   check.roles = one.who.roles;
+  check.needs_sender = one.who.has_scope();
   one.traffic = std::make_unique<relay>(std::exchange(one.stream, nullptr), check);
   one.where = stage::greeting;
   pending_.erase(one.id);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <deque>
 #include <map>
@@ -22,6 +23,7 @@ class peer_table {
     auto& known = peers_[process];
     if (known.connections > 0 && known.who.text() != who.text()) return known.who;
     known.who = who;
+    if (who.has_scope()) has_met_scope_ = true;
     ++known.connections;
     return std::nullopt;
   }
@@ -39,6 +41,9 @@ class peer_table {
     const auto known = peers_.find(process);
     return known == peers_.end() ? std::nullopt : std::optional(known->second.who);
   }
+
+  /// Whether a peer with a scope has ever joined. Until then, nobody needs to ask who has sent a request.
+  [[nodiscard]] bool has_met_scope() const { return has_met_scope_; }
 
   /// Too much waits to be sent on one more of its connections, or on one less. Between join() and leave().
   void note_congestion(const basp::node_key& process, bool has_begun) {
@@ -61,6 +66,7 @@ class peer_table {
     int congested = 0;  // of them
   };
   mutable std::mutex mutex_;
+  std::atomic<bool> has_met_scope_ = false;
   std::map<basp::node_key, peer> peers_;
   std::deque<basp::node_key> gone_;  // in the order of their going; may have come again
 };

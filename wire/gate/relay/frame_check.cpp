@@ -85,6 +85,8 @@ std::string_view to_string(frame_fault fault) {
       return "an actor that is not open to peers";
     case frame_fault::content:
       return "a body that is not a single protobuf message";
+    case frame_fault::no_sender:
+      return "a message without a sender, which a certificate with a scope may not send";
     case frame_fault::too_many_actors:
       return "too many remote actors";
   }
@@ -184,6 +186,7 @@ frame_fault frame_check::expect_message() {
     return frame_fault::none;
   }
   if (header_.flags != 0 || header_.receiver_actor == 0) return frame_fault::fields;
+  if (settings_.needs_sender && header_.source_actor == 0) return frame_fault::no_sender;
   // Messages of a stream and answers to what was never asked: CAF takes their content for what it should be.
   constexpr auto refused = basp::response_flag | basp::answered_flag;
   if ((header_.data & refused) != 0 || (header_.data & basp::category_mask) != basp::normal_category)

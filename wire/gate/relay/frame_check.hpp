@@ -25,6 +25,7 @@ enum class frame_fault : std::uint8_t {
   identity,        // in the name of another process, or for another one
   receiver,        // an actor or a name that is not the peer's to reach
   content,         // a message that is not one plain protobuf message
+  no_sender,       // a message without a source actor, from a peer with a scope
   too_many_actors  // the peer writes as more actors at once than it may
 };
 std::string_view to_string(frame_fault fault);
@@ -68,6 +69,8 @@ class frame_check {
     basp::node_key own_id{};
     const access_rules* rules = nullptr;  // outlives the check
     role_set roles{};
+    /// The peer has a scope. Front actors find that by a message's sender, so each message must have one.
+    bool needs_sender = false;
   };
 
   explicit frame_check(const options& settings);

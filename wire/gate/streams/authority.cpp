@@ -15,6 +15,7 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include "base/task_scope.hpp"
 #include "base/wall_clock.hpp"
 #include "wire/gate/access/identity.hpp"
 #include "wire/gate/streams/ip_address.hpp"
@@ -158,11 +159,16 @@ result<std::string> alternative_names_of(const certificate_request& request, con
     return error{errc::invalid_argument, "a certificate can list at most " + std::to_string(hosts_max) + " hosts", {}};
   if (request.roles.has_any_of(role::node) && request.hosts.empty())
     return error{errc::invalid_argument, "a node's certificate needs the hosts that clients connect to", {}};
+  if (const auto scope = make_scope(request.task_types, request.queues); !scope) return scope.failure();
+  const bool has_scope = !request.task_types.empty() || !request.queues.empty();
+  if (has_scope && (request.roles | scopable_roles()) != scopable_roles())
+    return error{errc::invalid_argument, "only the roles client, worker and reader can have a scope", {}};
   std::string names;
   const auto add = [&names](const std::string& name) { names += (names.empty() ? "" : ",") + name; };
   for (unsigned bit = 1; bit <= all_roles().bits; bit <<= 1U) {
     const auto one = static_cast<role>(bit);
-    if (request.roles.has_any_of(one)) add("URI:" + identity_uri(cluster, one, request.name));
+    if (request.roles.has_any_of(one))
+      add("URI:" + identity_uri(cluster, one, request.name, request.task_types, request.queues));
   }
   for (const std::string& host : request.hosts) {
     if (is_address(host)) {
@@ -269,6 +275,8 @@ result<certificate_facts> read_certificate(const std::string& certificate_pem) {
   certificate_facts facts{who->name, who->cluster, who->roles, alternative_names(certificate.get(), GEN_DNS), {}};
   for (auto& address : alternative_names(certificate.get(), GEN_IPADD)) facts.hosts.push_back(std::move(address));
   facts.when = {unix_s(X509_get0_notBefore(certificate.get())), who->valid_until_unix_s};
+  facts.task_types = who->task_types;
+  facts.queues = who->queues;
   return facts;
 }
 

@@ -39,6 +39,9 @@ struct certificate_request {
   role_set roles;
   std::vector<std::string> hosts;  // names and addresses that clients connect to; a node needs at least one
   validity when;                   // cut at the end of the authority's
+  // The scope, which limits all the roles. Both empty: none.
+  std::vector<std::string> task_types = {};
+  std::vector<std::string> queues = {};
 };
 
 /// A new key with a certificate of the authority: for TLS clients, and with the role node for TLS servers too.
@@ -52,6 +55,8 @@ struct certificate_facts {
   role_set roles;
   std::vector<std::string> hosts;
   validity when;
+  std::vector<std::string> task_types = {};
+  std::vector<std::string> queues = {};
 };
 result<certificate_facts> read_certificate(const std::string& certificate_pem);
 
