@@ -112,6 +112,7 @@ class async_client {
   future<v1::CreateTokenResponse> create_token(v1::CreateTokenRequest request);
   future<v1::ListTokensResponse> list_tokens();
   future<v1::RevokeTokenResponse> revoke_token(std::string name);
+  future<v1::CreateTaskTokenResponse> create_task_token(task_id id, milliseconds lifetime = {});
 
   future<v1::Limit> set_limit(v1::Limit limit);
   future<v1::Limit> delete_limit(std::string name);
@@ -389,6 +390,9 @@ class client {
   result<v1::ListTokensResponse> list_tokens();
   /// not_found if there is none of this name (any more).
   result<v1::RevokeTokenResponse> revoke_token(std::string name);
+  /// A signed token with which a browser can read one task's status, published state and stream over HTTP.
+  /// `lifetime`: at most 1 h; 0 means 15 min.
+  result<v1::CreateTaskTokenResponse> create_task_token(task_id id, milliseconds lifetime = {});
 
   // ---- schedules (docs/use/schedules.md) -------------------------------------------------------
 

@@ -310,6 +310,9 @@ std::string gpu_pool_of(const worker_options& options) {
 
 int fail(const error& failure) {
   std::cerr << "error: " << to_string(failure) << "\n";
+  if (failure.code == errc::permission_denied && failure.field.starts_with("spec."))
+    std::cerr << "next:  the certificate's scope must name the type process, and include a --queue if you give any; "
+                 "check it with hivectl tls show\n";
   return exit_status(failure.code);
 }
 

@@ -23,7 +23,7 @@ std::string next_step(errc code, const std::string& endpoint) {
     case errc::not_leader:
       return "only the leader accepts writes: list it or all nodes in --endpoint, and set client.prefer to leader";
     case errc::permission_denied:
-      return "check the certificate's roles with hivectl tls show; see docs/operate/security.md";
+      return "check the certificate's roles and scope with hivectl tls show; see docs/operate/security.md";
     case errc::not_found:
       return "list what exists: hivectl task list, hivectl plan list, hivectl worker list";
     case errc::deadline_exceeded:

@@ -19,12 +19,22 @@ async_client::future<v1::RevokeTokenResponse> async_client::revoke_token(std::st
   return ask(*channel_, std::move(request));
 }
 
+async_client::future<v1::CreateTaskTokenResponse> async_client::create_task_token(task_id id, milliseconds lifetime) {
+  v1::CreateTaskTokenRequest request;
+  request.set_task_id(id.value);
+  request.set_lifetime_ms(lifetime.count());
+  return ask(*channel_, std::move(request));
+}
+
 result<v1::CreateTokenResponse> client::create_token(v1::CreateTokenRequest request) {
   return async().create_token(std::move(request)).get();
 }
 result<v1::ListTokensResponse> client::list_tokens() { return async().list_tokens().get(); }
 result<v1::RevokeTokenResponse> client::revoke_token(std::string name) {
   return async().revoke_token(std::move(name)).get();
+}
+result<v1::CreateTaskTokenResponse> client::create_task_token(task_id id, milliseconds lifetime) {
+  return async().create_task_token(id, lifetime).get();
 }
 
 }  // namespace hive

@@ -27,8 +27,14 @@ constexpr milliseconds heartbeat_timeout{5'000};
 constexpr milliseconds goodbye_timeout{2'000};
 constexpr const char* component = "worker";
 
+/// A live worker of another token or certificate has the name, which is free again once that worker is lost.
+bool is_name_taken(const error& failure) {
+  return failure.code == errc::permission_denied && (failure.field == "name" || failure.field == "spec.name");
+}
+
 /// The same registration will be refused again.
 bool is_refused_for_good(const error& failure) {
+  if (is_name_taken(failure)) return false;
   if (failure.code == errc::resource_exhausted) return failure.field == "quota";
   if (failure.field == rules_level_field) return false;
   return failure.code == errc::invalid_argument || failure.code == errc::permission_denied ||
@@ -185,8 +191,11 @@ void worker_session::on_registered(const link_session_ptr& session, result<v1::R
       pause = register_pause_;
       register_pause_ = std::min(register_pause_ * 2, register_pause_max);
     }
+    const char* const advice = is_name_taken(reply.failure())
+                                   ? "; trying again until that worker is gone, unless you choose another name"
+                                   : "";
     config::logger(component)->warn("the node did not register the worker name=\"{}\": {}", options_.name,
-                                    to_string(reply.failure()));
+                                    to_string(reply.failure()) + advice);
     if (is_refused_for_good(reply.failure())) return finish();
     return register_after(pause);
   }
@@ -296,7 +305,8 @@ void worker_session::heartbeat(std::uint64_t generation) {
 void worker_session::on_heartbeat(std::uint64_t generation, steady_time sent_at, result<v1::HeartbeatResponse> reply) {
   if (!reply) {
     const errc code = reply.failure().code;
-    if (code != errc::failed_precondition && code != errc::not_found) return;
+    // permission_denied: another owner has taken the name. The next registration says so.
+    if (code != errc::failed_precondition && code != errc::not_found && code != errc::permission_denied) return;
     lock_type lock(mutex_);
     if (generation == registration_) session_ended(lock);
     return;

@@ -42,6 +42,8 @@ result<v1::Worker> find_worker(client& connection, const std::string& text) {
 result<worker_id> find_worker_id(client& connection, const std::string& text) {
   if (auto id = parse_worker_id(text)) return id;
   const auto worker = find_worker(connection, text);
+  if (!worker && worker.failure().code == errc::permission_denied)
+    return error{errc::permission_denied, "this certificate may not look up the worker's name; give its id", "worker"};
   if (!worker) return worker.failure();
   return worker_id{worker->id()};
 }

@@ -60,6 +60,11 @@ result<void> provide_locks(client& connection, const std::vector<v1::Limit>& loc
     request.set_limit(1);
     const auto known = connection.get_limit(request);
     if (known && known->limit().is_set()) continue;
+    // Without its limit, the lock would silently let everything run.
+    if (!known && known.failure().code == errc::permission_denied)
+      return error{errc::permission_denied,
+                   "cannot check that the workflow's lock " + lock.name() + " has a limit: " + known.failure().message,
+                   {}};
     if (!known && known.failure().code != errc::not_found) return known.failure();
     const std::string advice =
         "the workflow's lock needs a limit: run hivectl limit set " + lock.name() + " --max-running ";

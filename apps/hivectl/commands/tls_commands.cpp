@@ -4,7 +4,9 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "apps/hivectl/arguments/scope_options.hpp"
 #include "apps/hivectl/commands/pem_folder.hpp"
+#include "apps/hivectl/output/scope_text.hpp"
 #include "apps/hivectl/session.hpp"
 #include "base/text.hpp"
 #include "base/time_text.hpp"
@@ -22,6 +24,7 @@ struct tls_arguments {
   std::string name;
   std::vector<std::string> names;
   std::vector<std::string> hosts;
+  scope_options scope;
   std::int64_t days = 365;
   std::int64_t authority_days = 3'650;
   std::int64_t renewed_days = 0;  // 0: 365, and for an authority 3,650
@@ -57,6 +60,8 @@ nlohmann::ordered_json describe(const pem_folder& folder, const gate::certificat
   return {{"name", facts.name},
           {"cluster", facts.cluster},
           {"roles", gate::to_string(facts.roles)},
+          {"task_types", facts.task_types},
+          {"queues", facts.queues},
           {"hosts", facts.hosts},
           {"valid_until", format_time(facts.when.until_unix_s * 1'000)},
           {"certificate", folder.certificate_path(facts.name).string()},
@@ -97,6 +102,7 @@ int tell_certificate(const session& context, const pem_folder& folder, const std
   context.out.print_fields({{"certificate", folder.certificate_path(facts->name).string()},
                             {"key", folder.key_path(facts->name).string()},
                             {"for", gate::to_string(facts->roles) + " " + facts->name + " of " + facts->cluster},
+                            {"scope", scope_text(facts->task_types, facts->queues)},
                             {"hosts", join(facts->hosts)},
                             {"valid until", date_of(facts->when.until_unix_s)}});
   if (is_new) tell_use(context, folder, *facts);
@@ -135,9 +141,12 @@ int issue(const session& context, const tls_arguments& told) {
   if (!roles) return fail(context, roles.failure());
   if (told.name == authority_name)
     return fail(context, {errc::invalid_argument, "the name \"authority\" is reserved for the CA's files", "NAME"});
+  if (const auto scope = read_scope(told.scope); !scope) return fail(context, scope.failure());
   const auto authority = folder.read(authority_name);
   if (!authority) return fail(context, authority.failure());
   gate::certificate_request request{told.name, *roles, told.hosts, gate::valid_for_days(told.days)};
+  request.task_types = told.scope.task_types;
+  request.queues = told.scope.queues;
   if (request.hosts.empty() && roles->has_any_of(gate::role::node)) request.hosts = default_hosts();
   const auto issued = gate::issue_certificate(*authority, request);
   if (!issued) return fail(context, issued.failure());
@@ -152,8 +161,9 @@ result<void> renew(const pem_folder& folder, const gate::key_pair& authority, co
   const auto facts = gate::read_certificate(*old);
   if (!facts)
     return error{errc::invalid_argument, folder.certificate_path(name).string() + ": " + facts.failure().message, {}};
-  const auto issued =
-      gate::issue_certificate(authority, {facts->name, facts->roles, facts->hosts, gate::valid_for_days(days)});
+  const auto issued = gate::issue_certificate(
+      authority,
+      {facts->name, facts->roles, facts->hosts, gate::valid_for_days(days), facts->task_types, facts->queues});
   if (!issued) return issued.failure();
   return folder.replace(name, *issued);
 }
@@ -258,13 +268,13 @@ int show(const session& context, const tls_arguments& told) {
   if (!authority) return fail(context, authority.failure());
   const std::int64_t now_s = wall_clock_ms() / 1'000;
   const auto authorities = gate::split_certificates(*authority);
-  table rows{{"NAME", "ROLES", "HOSTS", "VALID UNTIL", "DAYS LEFT", "CHECK"}, {}};
+  table rows{{"NAME", "ROLES", "HOSTS", "VALID UNTIL", "DAYS LEFT", "CHECK", "SCOPE"}, {}};
   auto list = nlohmann::ordered_json::array();
   for (std::size_t i = 0; i < authorities.size(); ++i) {
     const auto cluster = gate::cluster_of_authority(authorities[i]);
     if (!cluster) return fail(context, {cluster.failure().code, "authority.crt: " + cluster.failure().message, {}});
     const std::string standing = authorities.size() == 1 ? "ok" : i == 0 ? "new" : "old, trusted until --finish";
-    rows.rows.push_back({authority_name, "authority of " + *cluster, "", "", "", standing});
+    rows.rows.push_back({authority_name, "authority of " + *cluster, "", "", "", standing, ""});
     auto value = describe_authority(folder, *cluster);
     value["roles"] = authority_name;
     value["check"] = standing;
@@ -281,8 +291,9 @@ int show(const session& context, const tls_arguments& told) {
     list.push_back(std::move(value));
     rows.rows.push_back({facts->name, gate::to_string(facts->roles), join(facts->hosts),
                          date_of(facts->when.until_unix_s), std::to_string((facts->when.until_unix_s - now_s) / day_s),
-                         standing});
+                         standing, scope_text(facts->task_types, facts->queues)});
   }
+  drop_last_column_if_empty(rows);
   if (context.out.is_table()) {
     context.out.print(rows);
   } else {
@@ -322,6 +333,7 @@ void add_tls_commands(CLI::App& app, session& context) {
                    "Host name or address that clients connect to; repeatable (nodes only; default: this machine's name "
                    "and loopback addresses)")
       ->allow_extra_args(false);
+  add_scope_options(*issuing, told->scope);
   issuing->add_option("--days", told->days, "Validity in days")->check(years)->capture_default_str();
 
   auto* rotating =

@@ -1,6 +1,8 @@
 #include <iostream>
 #include <utility>
 
+#include "apps/hivectl/arguments/scope_options.hpp"
+#include "apps/hivectl/output/scope_text.hpp"
 #include "apps/hivectl/session.hpp"
 #include "wire/schema/json_fields.hpp"
 
@@ -11,6 +13,7 @@ struct new_token {
   std::string name;
   std::string role;
   std::string expires;
+  scope_options scope;
 };
 
 std::string role_word(v1::TokenRole role) {
@@ -44,13 +47,19 @@ int create_token(session& context, const new_token& told) {
   const auto lifetime = parse_time_option(told.expires, "--expires");
   if (!lifetime) return fail(context, lifetime.failure());
   request.set_lifetime_ms(*lifetime);
+  const auto scope = read_scope(told.scope);
+  if (!scope) return fail(context, scope.failure());
+  *request.mutable_task_types() = scope->task_types();
+  *request.mutable_queues() = scope->queues();
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   const auto made = connection->create_token(std::move(request));
   if (!made) return fail(context, made.failure());
   if (!context.out.is_table()) return print_data(context, *made);
+  const std::string limits = scope_text(made->token().task_types(), made->token().queues());
   // The secret alone goes to the output, so that TOKEN=$(hivectl token create ...) has it.
-  std::cerr << "token " << made->token().name() << ", " << role_word(made->token().role()) << ", expires "
+  std::cerr << "token " << made->token().name() << ", " << role_word(made->token().role())
+            << (limits.empty() ? "" : " for " + limits) << ", expires "
             << expiry_text(made->token(), made->token().created_unix_ms()) << ". The secret is shown only once:\n"
             << std::flush;
   context.out.print_line(made->secret());
@@ -61,10 +70,12 @@ int list_tokens(session& context, client& connection) {
   const auto listed = connection.list_tokens();
   if (!listed) return fail(context, listed.failure());
   if (!context.out.is_table()) return print_data(context, listed->tokens());
-  table rows{{"NAME", "ROLE", "CREATED", "BY", "EXPIRES"}, {}};
+  table rows{{"NAME", "ROLE", "CREATED", "BY", "EXPIRES", "SCOPE"}, {}};
   for (const v1::Token& token : listed->tokens())
     rows.rows.push_back({token.name(), role_word(token.role()), short_time(token.created_unix_ms()),
-                         token.created_by().empty() ? "-" : token.created_by(), expiry_text(token, wall_clock_ms())});
+                         token.created_by().empty() ? "-" : token.created_by(), expiry_text(token, wall_clock_ms()),
+                         scope_text(token.task_types(), token.queues())});
+  drop_last_column_if_empty(rows);
   context.out.print(rows);
   return 0;
 }
@@ -82,6 +93,7 @@ constexpr const char* roles_help =
     "  worker      run tasks\n"
     "  operator    everything a submitter can do, plus cluster changes\n"
     "  admin       everything, including tokens\n\n"
+    "--type and --queue give a reader, submitter or worker a scope. Guide: docs/operate/scoped-tokens.md\n\n"
     "Send the secret as a bearer token:\n"
     "  curl -H \"Authorization: Bearer $TOKEN\" http://127.0.0.1:7119/api/v1/status";
 
@@ -98,6 +110,7 @@ void add_token_commands(CLI::App& app, session& context) {
       ->required()
       ->check(CLI::IsMember(role_words()));
   create->add_option("--expires", told->expires, "Lifetime, such as 30d (default: until revoked)");
+  add_scope_options(*create, told->scope);
   create->footer(roles_help);
   on_chosen(*create, context, create_token, told);
 

@@ -3,6 +3,7 @@
 
 #include "apps/hivectl/arguments/list_options.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
+#include "apps/hivectl/output/scope_text.hpp"
 #include "base/duration.hpp"
 #include "base/text.hpp"
 
@@ -42,10 +43,13 @@ int list_workers(session& context, client& connection, bool is_active_only, std:
   const bool has_versions =
       std::ranges::any_of(all.workers(), [](const v1::Worker& worker) { return !worker.spec().version().empty(); });
   if (has_versions) rows.headers.emplace_back("VERSION");
+  rows.headers.emplace_back("SCOPE");
   for (const v1::Worker& worker : all.workers()) {
     rows.rows.push_back(worker_row(worker));
     if (has_versions) rows.rows.back().push_back(version_text(worker));
+    rows.rows.back().push_back(scope_text(worker));
   }
+  drop_last_column_if_empty(rows);
   context.out.print(rows);
   return 0;
 }
@@ -69,6 +73,8 @@ int get_worker(session& context, client& connection, const std::string& text) {
                                                 : std::string{})},
        {"capabilities", join(worker->spec().capabilities(), ",")},
        {"types", worker->spec().task_types().empty() ? "any" : join(worker->spec().task_types(), ",")},
+       {"scope", scope_text(*worker)},
+       {"owner", worker->owner()},
        {"labels", labels_text(worker->spec().labels())},
        {"retires", worker->retires_unix_ms() > 0 ? short_time(worker->retires_unix_ms()) : ""},
        {"metadata", worker->spec().metadata()},

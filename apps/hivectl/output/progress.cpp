@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "apps/hivectl/output/questions.hpp"
+#include "apps/hivectl/output/scope_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/text_width.hpp"
 #include "apps/hivectl/tasks/task_sets.hpp"
@@ -197,6 +198,7 @@ void print_plan(const output& out, const v1::Plan& plan) {
        {"policy", plan.spec().failure_policy() == v1::FAILURE_POLICY_CONTINUE ? "continue" : "fail_fast"},
        {"created", short_time(status.created_unix_ms())},
        {"by", status.created_by()},
+       {"scope", scope_text(plan.spec())},
        {"finished", status.finished_unix_ms() > 0 ? short_time(status.finished_unix_ms()) : ""},
        {"took", elapsed(status.created_unix_ms(), status.finished_unix_ms())},
        {"critical path", status.critical_path_ms() > 0 || !path.empty()

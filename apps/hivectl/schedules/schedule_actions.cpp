@@ -5,6 +5,7 @@
 
 #include "apps/hivectl/arguments/word_argument.hpp"
 #include "apps/hivectl/definitions/definition_arguments.hpp"
+#include "apps/hivectl/output/scope_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/duration.hpp"
 #include "base/released_words.hpp"
@@ -308,6 +309,7 @@ int show_schedule(session& context, client& connection, const std::string& name)
       {"backfill", status.backfill_waiting() == 0 ? "" : std::to_string(status.backfill_waiting()) + " waiting"},
       {"created", short_time(status.created_unix_ms())},
       {"by", status.created_by()},
+      {"scope", scope_text(status)},
   });
   if (!found->next().empty()) {
     context.out.print_line("");

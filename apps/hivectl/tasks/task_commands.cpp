@@ -1,5 +1,6 @@
 #include "apps/hivectl/journal/journal_commands.hpp"
 #include "apps/hivectl/tasks/task_sets.hpp"
+#include "apps/hivectl/tasks/task_token_command.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -190,6 +191,7 @@ void add_task_commands(CLI::App& app, session& context) {
   add_wait(*tasks, context);
   add_for_one(*tasks, context, "explain", "Explain why a task is waiting or how it ended.", explain_task);
   add_journal_commands(*tasks, context);
+  add_task_token_command(*tasks, context);
   auto* const purge =
       add_change(*tasks, context, "purge", "Delete finished tasks before their retention period ends.", purge_tasks)
           .first;
