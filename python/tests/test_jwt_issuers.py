@@ -30,6 +30,10 @@ claims = { groups = "g" }
 role = "reader"
 """
 KEYS_FILE = 'keys_file = "missing.json"'
+SCOPED_RULE = """role = "submitter"
+[[issuers.rules]]
+claims = { groups = ["g1", "g2*"], verified = true }
+queues = ["q"]"""
 
 
 @pytest.fixture
@@ -43,7 +47,16 @@ def provider() -> Iterator[Provider]:
     ("old", "new", "message"),
     [
         ('"reader"', '"node"', ":8: role must be reader, submitter, worker, operator or admin"),
-        ('"reader"', '"reader"\nqueues = ["q"]', ":9: unknown key queues in a rule"),
+        ('"reader"', '"reader"\nqueue = ["q"]', ":9: unknown key queue in a rule; did you mean 'queues'?"),
+        ('"reader"', '"reader"\nqueues = []', ":9: queues must be a list of one or more strings"),
+        ('"reader"', '"reader"\ntask_types = ["*a"]', ":9: task_types: '*a' may have a * only at its end"),
+        ('"reader"', '"operator"\nqueues = ["q"]', ":8: task_types and queues need the role reader, submitter or"),
+        ('"g" }', f'"g*" }}\n{SCOPED_RULE}', ":9: this rule's scope would never apply, because the rule in line 6"),
+        ('groups = "g" }', f'sub = "*" }}\n{SCOPED_RULE}', ":9: this rule's scope would never apply"),
+        ('["hive"]', '["hive"]\napprover_claims = "groups"', ":5: approver_claims must be a list of at most 16"),
+        ('["hive"]', '["hive"]\napprover_claims = ["a=b"]', ":5: each name in approver_claims must have at most"),
+        ('["hive"]', '["hive"]\napprover_claims = ["a.b", ["a", "b"]]', ":5: approver_claims lists a.b twice"),
+        ('name = "a"', 'name\u00a0= "a"', "line 2 has a no-break space"),
         ('role = "reader"', "", ":6: role is missing"),
         ('{ groups = "g" }', "{}", ":7: claims must not be empty"),
         ('"g"', "[]", ":7: claims.groups must not be an empty list"),
@@ -72,6 +85,12 @@ def test_keys_come_over_plain_http_only_from_loopback(tmp_path: Path, url: str) 
     # Without a rule the node cannot start, so it would not use the URL even if this check were broken.
     issuers = ISSUER.replace(KEYS_FILE, f'keys_url = "{url}"').partition("[[issuers.rules]]")[0]
     assert ":5: keys_url must be an https:// URL" in start_failure(issuers, tmp_path)
+
+
+def test_a_file_without_a_usable_key_stops_the_start(tmp_path: Path) -> None:
+    keys = tmp_path / "keys.json"
+    keys.write_text(json.dumps({"keys": [{**OLD.jwk, "use": "sign"}]}))
+    assert "has no usable key" in start_failure(ISSUER.replace("missing.json", str(keys)), tmp_path)
 
 
 def start_failure(issuers: str, folder: Path) -> str:
@@ -207,7 +226,7 @@ def test_service_accounts_work_as_the_manual_says(tmp_path: Path) -> None:
             eventually(lambda: "read new keys" in node.log(), "the first read ends")
             assert call(node, token("shop", "web")).json()["name"] == "oidc kubernetes:system:serviceaccount:shop:web"
             for account, statuses in (("web", [201, 403]), ("worker", [403, 201])):
-                asked = [("/tasks", {"type": "t"}), ("/sessions", {"name": "w", "task_types": ["t"]})]
+                asked = [("/tasks", {"type": "shop.t"}), ("/sessions", {"name": "w", "task_types": ["shop.t"]})]
                 assert [call(node, token("shop", account), "POST", *one).status for one in asked] == statuses
             assert "no rule" in refusal(node, token("other", "web"))
             assert "no audience" in refusal(node, token("shop", "web", audience="https://kubernetes.default.svc"))

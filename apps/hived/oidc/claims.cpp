@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "apps/hived/oidc/signatures.hpp"
+#include "base/text.hpp"
 #include "wire/gate/access/sha256.hpp"
 
 namespace hive::oidc {
@@ -21,6 +23,9 @@ using nlohmann::json;
 /// The node cuts a caller's name at 128 bytes, including the "oidc " before it.
 constexpr std::size_t caller_name_bytes_max = 123;
 constexpr std::size_t name_hash_digits = 40;
+/// The rules accept no longer approver, so a longer claim could never match one.
+constexpr std::size_t approver_bytes_max = 256;
+constexpr std::size_t approver_values_max = 2'000;
 
 /// Leaves only printable ASCII, and keeps the space and '#' free as separators.
 std::string escaped(std::string_view text) {
@@ -80,7 +85,39 @@ bool applies(const rule& one, const json& claims) {
   });
 }
 
+/// The approvers that name the token's holder. Neither the issuer's name has a ':' nor a claim's name a '=', so each
+/// can be read in only one way.
+std::set<std::string> approver_names(const issuer& from, const json& claims) {
+  std::set<std::string> names;
+  for (const auto& path : from.approver_claims) {
+    const std::string prefix = "claim " + from.name + ":" + join(path, ".") + "=";
+    has_claim(claims, path, [&](const json& value) {
+      if (!value.is_string()) return false;
+      const auto& text = value.get_ref<const std::string&>();
+      if (!text.empty() && prefix.size() + text.size() <= approver_bytes_max) names.insert(prefix + text);
+      return names.size() > approver_values_max;
+    });
+  }
+  return names;
+}
+
+/// A pattern has its only '*' at the end, so it matches another pattern's text exactly if it matches all its values.
+bool implies(const claim_condition& narrow, const claim_condition& wide) {
+  return narrow.path == wide.path && std::ranges::all_of(narrow.values, [&wide](const json& value) {
+           return std::ranges::any_of(wide.values, [&value](const json& wanted) { return matches(value, wanted); });
+         });
+}
+
 }  // namespace
+
+bool shadows(const rule& earlier, const rule& later) {
+  claim_condition has_subject{{"sub"}, {}};  // every accepted token meets it
+  has_subject.values.emplace_back("*");
+  return std::ranges::all_of(earlier.conditions, [&](const claim_condition& wide) {
+    return implies(has_subject, wide) ||
+           std::ranges::any_of(later.conditions, [&wide](const auto& narrow) { return implies(narrow, wide); });
+  });
+}
 
 result<gateway::jwt_grant> grant_for(const issuer& from, const json& claims, std::int64_t now_unix_ms,
                                      std::int64_t clock_skew_ms) {
@@ -111,6 +148,13 @@ result<gateway::jwt_grant> grant_for(const issuer& from, const json& claims, std
   if (found == from.rules.end())
     return jwt_refusal("is valid, but no rule in oidc.issuers_file gives a role to " + grant.who.subject());
   grant.who.roles = found->granted;
+  grant.who.task_types = found->task_types;
+  grant.who.queues = found->queues;
+  const std::set<std::string> approvers = approver_names(from, claims);
+  if (approvers.size() > approver_values_max)
+    return jwt_refusal("has more than " + std::to_string(approver_values_max) +
+                       " values in the approver_claims of the issuer " + from.name + "; have the provider send fewer");
+  grant.who.claims.assign(approvers.begin(), approvers.end());
   return grant;
 }
 

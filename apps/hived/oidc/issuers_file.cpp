@@ -8,8 +8,10 @@
 
 #include <toml++/toml.h>
 
+#include "apps/hived/oidc/claims.hpp"
 #include "apps/hived/oidc/signatures.hpp"
 #include "base/nearest_name.hpp"
+#include "base/task_scope.hpp"
 #include "base/text.hpp"
 #include "base/text_file.hpp"
 
@@ -19,6 +21,8 @@ namespace {
 constexpr std::size_t issuers_max = 32;
 constexpr std::size_t rules_max = 1'000;
 constexpr std::size_t issuer_name_bytes_max = 32;
+constexpr std::size_t approver_claims_max = 16;
+constexpr std::size_t approver_claim_bytes_max = 128;
 
 /// Does not leave this file.
 struct mistake : std::runtime_error {
@@ -102,21 +106,76 @@ void read_conditions(const toml::node& value, const std::vector<std::string>& pa
   into.push_back(std::move(condition));
 }
 
+/// An empty list is refused: it looks like "none", but a scope would read it as "any".
+void read_scope(const toml::table& table, rule& into) {
+  const auto names = [&table](const std::string& key) {
+    return table.contains(key) ? required_texts(table, key) : std::vector<std::string>{};
+  };
+  const auto scope = make_scope(names("task_types"), names("queues"));
+  if (!scope)
+    throw mistake(required(table, scope.failure().field), scope.failure().field + ": " + scope.failure().message);
+  into.task_types.assign(scope->task_types().begin(), scope->task_types().end());
+  into.queues.assign(scope->queues().begin(), scope->queues().end());
+}
+
+bool has_scope(const rule& one) { return !one.task_types.empty() || !one.queues.empty(); }
+
 rule read_rule(const toml::table& table) {
-  refuse_unknown_keys(table, "a rule", {"claims", "role"});
+  refuse_unknown_keys(table, "a rule", {"claims", "role", "task_types", "queues"});
   rule made;
   read_conditions(required(table, "claims"), {}, made.conditions);
   const std::string name = required_text(table, "role");
   made.granted = name == "submitter" ? role_set(role::client) : parse_role(name);
   if (made.granted.is_empty() || made.granted.has_any_of(role::node))
     throw mistake(required(table, "role"), "role must be reader, submitter, worker, operator or admin, found " + name);
+  read_scope(table, made);
+  if (has_scope(made) && !made.granted.has_any_of(scopable_roles()))
+    throw mistake(required(table, "role"), "task_types and queues need the role reader, submitter or worker");
   return made;
+}
+
+std::vector<rule> read_rules(const toml::array& tables) {
+  std::vector<rule> rules;
+  for (const toml::node& one : tables) {
+    rule next = read_rule(*one.as_table());
+    for (std::size_t i = 0; has_scope(next) && i < rules.size(); ++i) {
+      if (!shadows(rules[i], next)) continue;
+      throw mistake(one, "this rule's scope would never apply, because the rule in line " +
+                             std::to_string(tables[i].source().begin.line) +
+                             " matches all its tokens first; put the narrower rule first");
+    }
+    rules.push_back(std::move(next));
+  }
+  return rules;
+}
+
+/// Each item is a claim's name, or the list of names that leads to a nested claim.
+std::vector<std::vector<std::string>> read_approver_claims(const toml::node& list) {
+  if (!list.is_array() || list.as_array()->size() > approver_claims_max)
+    throw mistake(list, "approver_claims must be a list of at most " + std::to_string(approver_claims_max) + " claims");
+  const std::string key = "each name in approver_claims";
+  std::vector<std::vector<std::string>> paths;
+  for (const toml::node& item : *list.as_array()) {
+    std::vector<std::string> path;
+    if (const auto* const nested = item.as_array(); nested != nullptr && !nested->empty()) {
+      for (const toml::node& part : *nested) path.push_back(text_of(part, key));
+    } else {
+      path.push_back(text_of(item, key));
+    }
+    const std::string name = join(path, ".");
+    if (name.size() > approver_claim_bytes_max || name.find('=') != std::string::npos)
+      throw mistake(item, key + " must have at most " + std::to_string(approver_claim_bytes_max) + " bytes, and no =");
+    if (std::ranges::any_of(paths, [&name](const auto& earlier) { return join(earlier, ".") == name; }))
+      throw mistake(item, "approver_claims lists " + name + " twice");
+    paths.push_back(std::move(path));
+  }
+  return paths;
 }
 
 issuer read_issuer(const toml::table& table) {
   refuse_unknown_keys(table, "an issuer",
-                      {"name", "issuer", "audiences", "algorithms", "name_claim", "keys_file", "keys_url", "ca_file",
-                       "keys_token_file", "proxy", "rules"});
+                      {"name", "issuer", "audiences", "algorithms", "name_claim", "approver_claims", "keys_file",
+                       "keys_url", "ca_file", "keys_token_file", "proxy", "rules"});
   issuer made;
   made.name = required_text(table, "name");
   if (!is_identity_word(made.name) || made.name.size() > issuer_name_bytes_max)
@@ -131,14 +190,14 @@ issuer read_issuer(const toml::table& table) {
       throw mistake(required(table, "algorithms"), "algorithms may list " + join(supported) + ", found " + algorithm);
   }
   made.name_claim = optional_text(table, "name_claim");
+  if (const toml::node* const list = table.get("approver_claims")) made.approver_claims = read_approver_claims(*list);
   made.keys = {optional_text(table, "keys_file"), optional_text(table, "keys_url"), optional_text(table, "ca_file"),
                optional_text(table, "keys_token_file"), optional_text(table, "proxy")};
   if (const auto usable = check_key_source(made.keys); !usable) {
     const toml::node* const at = table.get(usable.failure().field);
     throw mistake(at != nullptr ? *at : table, usable.failure().message);
   }
-  for (const toml::node& one : required_tables(table, "rules", rules_max))
-    made.rules.push_back(read_rule(*one.as_table()));
+  made.rules = read_rules(required_tables(table, "rules", rules_max));
   return made;
 }
 
@@ -169,8 +228,8 @@ result<std::vector<issuer>> read_issuers_file(const std::string& path) {
   try {
     return read_issuers(toml::parse(*text, path));
   } catch (const toml::parse_error& syntax) {
-    return invalid(path + ":" + std::to_string(syntax.source().begin.line) +
-                   ": not valid TOML: " + std::string(syntax.description()));
+    return invalid(path + ":" + std::to_string(syntax.source().begin.line) + ": not valid TOML: " +
+                   std::string(syntax.description()) + describe_pasted_text(*text, syntax.source().begin.line));
   } catch (const mistake& found) {
     return invalid(path + ":" + std::to_string(found.line) + ": " + found.what());
   }

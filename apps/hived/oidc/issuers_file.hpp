@@ -17,10 +17,12 @@ struct claim_condition {
   std::vector<nlohmann::json> values;  // booleans, integers and strings; a final '*' matches any rest
 };
 
-/// Grants a role to the tokens that meet all conditions.
+/// Grants a role, which a scope may limit, to the tokens that meet all conditions.
 struct rule {
   std::vector<claim_condition> conditions;  // never empty
   role_set granted;
+  std::vector<std::string> task_types;  // as in gate::identity
+  std::vector<std::string> queues;
 };
 
 struct issuer {
@@ -28,9 +30,10 @@ struct issuer {
   std::string url;   // the claim iss
   std::vector<std::string> audiences;
   std::vector<std::string> algorithms{"RS256"};
-  std::string name_claim;  // shown after the subject; may be empty
+  std::string name_claim;                                 // shown after the subject; may be empty
+  std::vector<std::vector<std::string>> approver_claims;  // the paths of the claims that may name approvers
   key_source keys;
-  std::vector<rule> rules;  // the first match applies
+  std::vector<rule> rules;  // the first match alone applies, with its role and its scope
 };
 
 /// Reads the file that oidc.issuers_file names. invalid_argument, with the file and line, for an unknown key or an

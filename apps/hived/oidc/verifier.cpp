@@ -23,6 +23,16 @@ namespace hive::oidc {
 namespace {
 
 constexpr std::size_t grants_max = 10'000;
+/// Of the scopes and approver claims of all cached grants.
+constexpr std::size_t grant_bytes_max = 64U << 20U;
+
+std::size_t list_bytes(const gate::identity& who) {
+  std::size_t bytes = 0;
+  for (const auto* const list : {&who.task_types, &who.queues, &who.claims}) {
+    for (const std::string& text : *list) bytes += sizeof(std::string) + text.size();
+  }
+  return bytes;
+}
 
 class issuers_verifier final : public gateway::jwt_verifier {
  public:
@@ -37,11 +47,16 @@ class issuers_verifier final : public gateway::jwt_verifier {
     const std::string hash = gate::hash_of_token(token);
     if (const auto known = grants_.find(hash); known != grants_.end()) {
       if (known->second->check()) return known->second;
+      grant_bytes_ -= list_bytes(known->second->who);
       grants_.erase(known);
     }
     auto grant = verify_anew(token);
     if (!grant) return grant;
-    if (grants_.size() >= grants_max) grants_.clear();
+    if (grants_.size() >= grants_max || grant_bytes_ >= grant_bytes_max) {
+      grants_.clear();
+      grant_bytes_ = 0;
+    }
+    grant_bytes_ += list_bytes((*grant)->who);
     grants_.emplace(hash, *grant);
     return grant;
   }
@@ -89,6 +104,7 @@ class issuers_verifier final : public gateway::jwt_verifier {
   std::map<std::string, known_issuer> issuers_;  // by URL
   /// By the token's hash. A signature costs the HTTP thread up to a millisecond, so each is checked once.
   std::unordered_map<std::string, gateway::jwt_grant_ptr> grants_;
+  std::size_t grant_bytes_ = 0;
 };
 
 /// A mistake in a file of keys stops the start. Keys from a URL arrive later.
@@ -96,9 +112,11 @@ result<key_set> read_first_keys(const issuer& one) {
   if (one.keys.file.empty()) return key_set{};
   const auto text = read_small_file(one.keys.file);
   auto keys = text ? parse_key_set(*text, {}) : result<key_set>(text.failure());
-  if (keys) return keys;
-  return error{errc::invalid_argument, "keys_file of the issuer " + one.name + ": " + keys.failure().message,
-               "oidc.issuers_file"};
+  if (keys && !keys->empty()) return keys;
+  const std::string why = keys ? "it has no usable key; hive needs an RSA key of at least 2048 bits or an EC key, "
+                                 "whose \"use\" is \"sig\" or absent"
+                               : keys.failure().message;
+  return error{errc::invalid_argument, "keys_file of the issuer " + one.name + ": " + why, "oidc.issuers_file"};
 }
 
 }  // namespace
