@@ -157,7 +157,12 @@ bool can_take_over(const context& on, const v1::TaskStatus& holder, const v1::Ta
                    const v1::TaskSpec& start) {
   const v1::JournalStatus& own = holder.journal();
   const v1::JournalStatus& left = ended.journal();
-  return type_of(on, holder) == start.type() && !check_signal_receiver(holder, {}, {}) &&
+  // Whoever may use only another queue must not get these signals.
+  const auto queue_of = [&on](const v1::TaskStatus& one) {
+    return on.state.signatures.at(one.signature_id()).record.queue();
+  };
+  const bool has_same_queue = queue_of(holder) == start.queue() || queue_of(holder) == queue_of(ended);
+  return type_of(on, holder) == start.type() && has_same_queue && !check_signal_receiver(holder, {}, {}) &&
          own.untaken_signals() + left.untaken_signals() <= untaken_signals_max &&
          own.untaken_bytes() + left.untaken_bytes() <= untaken_bytes_max &&
          !check_journal_room(holder, left.untaken_signals(), left.untaken_bytes());

@@ -27,10 +27,19 @@ bool scope_view::has_signature(std::uint32_t id, bool is_step) {
                          !(is_step && is_built_in_step_type(signature->type()));
 }
 
+bool scope_view::is_placed(const v1::TaskStatus& status) const {
+  const bool is_item = views::is_item(status);
+  if (is_item ? status.attempt() != 0 || status.state() == v1::TASK_STATE_QUEUED : !status.has_rules()) return true;
+  const auto step = views::read_step(tables_, status.plan_id(), status.step_index());
+  if (!step) return false;
+  if (step->placement().type().empty() && step->placement().queue().empty()) return true;
+  return !is_item && !status.is_array() && step->has_made_from();
+}
+
 bool scope_view::has_task(std::uint64_t id, const v1::TaskStatus& status) {
   if (status.is_plan_parent()) return has_plan(id);
-  const bool is_step = status.plan_id() != 0;
-  return has_signature(status.signature_id(), is_step) || (is_step && has_plan(status.plan_id()));
+  if (status.plan_id() == 0) return has_signature(status.signature_id(), /*is_step=*/false);
+  return has_plan(status.plan_id()) || (has_signature(status.signature_id(), /*is_step=*/true) && is_placed(status));
 }
 
 bool scope_view::has_task(std::uint64_t id) {

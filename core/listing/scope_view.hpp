@@ -41,6 +41,8 @@ class scope_view {
 
  private:
   bool has_signature(std::uint32_t id, bool is_step);
+  /// Whether a step or item has the type and queue that it runs with, and not those that stand for its templates.
+  [[nodiscard]] bool is_placed(const v1::TaskStatus& status) const;
   bool has_task_event(const v1::TaskEvent& event);
 
   const table_reader& tables_;

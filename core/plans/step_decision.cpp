@@ -9,6 +9,7 @@
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/plans/places.hpp"
 #include "core/plans/plan_changes.hpp"
+#include "core/queries/scoped_files.hpp"
 #include "core/scope/earlier_items.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/step_cache.hpp"
@@ -91,6 +92,7 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
                                   : list_source_items(on.tables, plan.id, spec.fan_out().items_of(0));
   if (!items) return items.failure();
   if (auto named = name_items(spec.fan_out(), *items); !named) return named;
+  if (const auto denied = plan.spec.has_scope() ? check_made_items({}, *items) : std::nullopt) return *denied;
   on.work_done += items->names.size() + (spec.fan_out().items_of().empty() ? 0 : items->list.size());
   values.log_escaped_values(id, status);
   const bool goes_on = plan.spec.failure_policy() == v1::FAILURE_POLICY_CONTINUE;

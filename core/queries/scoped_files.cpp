@@ -78,7 +78,7 @@ bool scoped_files::is_in_scope(std::string_view owner) {
 tree_set files_named_in(const google::protobuf::Message& message) {
   tree_set trees;
   const std::string bytes = message.SerializeAsString();
-  add_mentioned_files(bytes, trees);
+  add_possible_mentions(bytes, trees);
   if (may_have_reference(bytes)) add_references(message, trees);
   return trees;
 }
@@ -94,6 +94,25 @@ std::optional<error> check_tree_in_scope(const table_reader& tables, const v1::C
                                          const std::string& tree) {
   if (!is_sha256_hex(tree)) return error{errc::invalid_argument, "must be 64 lower-case hexadecimal digits", "tree"};
   return scoped_files{tables, caller}.has_tree(tree) ? std::nullopt : std::optional{file_outside_scope(tree, "tree")};
+}
+
+std::optional<error> check_made_items(const v1::FanOut& filled, const item_values& items) {
+  const auto refusal = [](const char* why, const char* field) {
+    return error{errc::permission_denied, std::string{"with a scope, "} + why, field};
+  };
+  const auto is_file_key = [](std::string_view name) {
+    return name.ends_with("$file") || name.find('\\') != name.npos;
+  };
+  bool has_file_key = std::ranges::any_of(filled.axes(), is_file_key, &v1::FanOut::Axis::name);
+  // A map of lists is a matrix too, and each combination has all its keys.
+  const bool is_map = filled.items().find_first_of("{[") == filled.items().find('{') && !filled.items().empty();
+  if (is_map && !items.list.empty() && items.list.front().is_map()) {
+    for (const auto& [name, value] : items.list.front().as_map()) has_file_key |= is_file_key(name);
+  }
+  if (has_file_key) return refusal("no key of a matrix may end in $file or contain a backslash", "axes");
+  tree_set named;
+  for (const std::string& name : items.names) add_possible_mentions(name, named);
+  return named.empty() ? std::nullopt : std::optional{refusal("an item's name may not refer to a file", "name_by")};
 }
 
 std::optional<error> check_computed_files(const table_reader& tables, std::uint64_t plan, const v1::PlanSpec& spec,

@@ -8,6 +8,7 @@
 
 #include "base/result.hpp"
 #include "core/listing/scope_view.hpp"
+#include "core/plan_validation/item_lists.hpp"
 #include "core/records/file_mentions.hpp"
 
 namespace hive::core {
@@ -40,6 +41,9 @@ error file_outside_scope(const std::string& tree, std::string field);
 
 /// permission_denied unless the caller has uploaded the tree, or may read it.
 std::optional<error> check_tree_in_scope(const table_reader& tables, const v1::Caller& caller, const std::string& tree);
+
+/// Refuses an array whose matrix or item names would put a reference together. Its templates have been filled in.
+std::optional<error> check_made_items(const v1::FanOut& filled, const item_values& items);
 
 /// An expression can put any reference together. If the plan has a scope, this refuses those that it was not given.
 std::optional<error> check_computed_files(const table_reader& tables, std::uint64_t plan, const v1::PlanSpec& spec,

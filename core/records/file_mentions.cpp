@@ -56,7 +56,7 @@ bool ends_with_quote_mark(std::string_view text) {
 }
 
 /// The hash, if `text` is the part of a reference that follows its dollar sign.
-std::optional<std::string> read_mention(std::string_view text) {
+std::optional<std::string> read_mention(std::string_view text, bool needs_outer_quotes) {
   unescaping_reader reader{text};
   for (const char expected : std::string_view{"file"}) {
     if (reader.next() != expected) return std::nullopt;
@@ -68,20 +68,28 @@ std::optional<std::string> read_mention(std::string_view text) {
     digit = reader.next();
     if (digit == 0) return std::nullopt;
   }
-  if (!is_sha256_hex(hash) || !is_quote_mark(reader.next())) return std::nullopt;
+  if (!is_sha256_hex(hash) || (needs_outer_quotes && !is_quote_mark(reader.next()))) return std::nullopt;
   return hash;
+}
+
+void add_mentions(std::string_view text, bool needs_outer_quotes, tree_set& trees) {
+  if (text.size() <= hash_digits) return;
+  for (const std::string_view dollar : {std::string_view{"$"}, std::string_view{"\\u0024"}}) {
+    for (std::size_t at = text.find(dollar); at != std::string_view::npos; at = text.find(dollar, at + 1)) {
+      auto hash = read_mention(text.substr(at + dollar.size()), needs_outer_quotes);
+      if (hash && (!needs_outer_quotes || ends_with_quote_mark(text.substr(0, at)))) trees.insert(*std::move(hash));
+    }
+  }
 }
 
 }  // namespace
 
 void add_mentioned_files(std::string_view text, tree_set& trees) {
-  if (text.size() <= hash_digits) return;
-  for (const std::string_view dollar : {std::string_view{"$"}, std::string_view{"\\u0024"}}) {
-    for (std::size_t at = text.find(dollar); at != std::string_view::npos; at = text.find(dollar, at + 1)) {
-      auto hash = read_mention(text.substr(at + dollar.size()));
-      if (hash && ends_with_quote_mark(text.substr(0, at))) trees.insert(*std::move(hash));
-    }
-  }
+  add_mentions(text, /*needs_outer_quotes=*/true, trees);
+}
+
+void add_possible_mentions(std::string_view text, tree_set& trees) {
+  add_mentions(text, /*needs_outer_quotes=*/false, trees);
 }
 
 }  // namespace hive::core

@@ -10,6 +10,7 @@
 #include "core/admission/task_index.hpp"
 #include "core/admission/wakings.hpp"
 #include "core/attempts/parking.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
@@ -103,12 +104,11 @@ std::optional<error> check_placement(const context& on, const v1::MoveTask& comm
                is_queue ? "queue" : "priority"};
 }
 
-/// A step stays within the scope of its plan, whoever moves it.
+/// What a plan has started stays within the plan's scope, whoever moves it.
 std::optional<error> check_plan_queue(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
-  if (command.queue().empty() || status.plan_id() == 0) return std::nullopt;
-  const auto plan = views::read_plan(on.tables, status.plan_id());
-  auto refusal = plan && plan->has_scope() ? check_queue_in_scope(plan->scope(), command.queue(), {}) : std::nullopt;
-  if (refusal) refusal->message += " of the step's plan";
+  const auto scope = command.queue().empty() ? std::nullopt : find_enclosing_scope(on.tables, status);
+  auto refusal = scope ? check_queue_in_scope(*scope, command.queue(), {}) : std::nullopt;
+  if (refusal) refusal->message += " of the task's plan";
   return refusal;
 }
 

@@ -11,6 +11,7 @@
 #include "core/listing/scope_view.hpp"
 #include "core/plan_validation/item_naming.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/queries/scoped_files.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/requests/forced_state.hpp"
 #include "core/requests/unique_claims.hpp"
@@ -143,14 +144,6 @@ v1::Outcome force_update(context& on, const v1::UpdateTaskStatus& update) {
   return outcome;
 }
 
-std::optional<error> check_task_scope(const context& on, const v1::TaskSpec& spec) {
-  if (on.scope == nullptr) return std::nullopt;
-  // Its items would be references to files, which the spec does not name.
-  if (std::ranges::any_of(spec.fan_out().axes(), [](const v1::FanOut::Axis& axis) { return axis.name() == "$file"; }))
-    return error{errc::permission_denied, "with a scope, no axis can have the name $file", "spec.fan_out.axes"};
-  return check_in_scope(*on.scope, spec.type(), spec.queue(), "spec.");
-}
-
 /// All of an update but its stage and annotations.
 v1::Outcome update_state(context& on, const v1::UpdateTaskStatus& update) {
   const task_id id{update.task_id()};
@@ -225,7 +218,9 @@ std::optional<error> check_task_needs(const context& on, const v1::TaskSpec& spe
 v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
   const v1::TaskSpec& spec = command.spec();
   if (const auto failure = check_task_form(on, spec, "spec.")) return refuse(*failure);
-  if (const auto denied = check_task_scope(on, spec)) return refuse(*denied);
+  if (on.scope != nullptr) {
+    if (const auto denied = check_in_scope(*on.scope, spec.type(), spec.queue(), "spec.")) return refuse(*denied);
+  }
   if (!spec.idempotency_key().empty()) {
     const key row = task_idempotency_key(spec.idempotency_key());
     if (const auto holder = find_key_holder(on, row, command.content_hash())) {
@@ -254,6 +249,8 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
       return refuse(listed.failure().code, listed.failure().message, "spec.fan_out." + listed.failure().field);
     if (const auto named = name_items(spec.fan_out(), *listed); !named)
       return refuse(named.failure().code, named.failure().message, "spec.fan_out.name_by");
+    if (const auto denied = on.scope != nullptr ? check_made_items(spec.fan_out(), *listed) : std::nullopt)
+      return refuse(denied->code, denied->message, "spec.fan_out." + denied->field);
     if (listed->count == 0)
       return refuse(errc::invalid_argument,
                     reworded("an array needs at least one item", "an array needs an item at least"),

@@ -8,7 +8,6 @@
 
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
-#include "base/file_tree.hpp"
 #include "base/task_scope.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
@@ -158,21 +157,8 @@ result<void> step_values::check_scope(const v1::PlanStep& step, const v1::TaskSp
 result<void> step_values::check_files_in(std::string_view json, const char* field) const {
   if (!plan_.spec.has_scope()) return {};
   tree_set trees;
-  add_mentioned_files(json, trees);
+  add_possible_mentions(json, trees);
   const auto denied = check_computed_files(on_.tables, plan_.id.value, plan_.spec, trees, field);
-  return denied ? result<void>{*denied} : result<void>{};
-}
-
-result<void> step_values::check_files_in(const item_values& items, const v1::FanOut& filled) const {
-  if (!plan_.spec.has_scope()) return {};
-  const tree_set listed = files_named_in(filled);
-  tree_set combined;  // by a matrix with the key "$file"
-  for (const expr::value& item : items.list) {
-    const expr::value hash = item.is_map() ? item.member("$file") : expr::value{};
-    if (hash.is_string() && is_sha256_hex(hash.as_string()) && !listed.contains(hash.as_string()))
-      combined.insert(hash.as_string());
-  }
-  const auto denied = check_computed_files(on_.tables, plan_.id.value, plan_.spec, combined, "foreach");
   return denied ? result<void>{*denied} : result<void>{};
 }
 
@@ -353,7 +339,8 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   if (!filled) return filled.failure();
   auto items = list_items(made, cost_, array_owner::step);
   if (on_.has(feature::item_depth_limit)) items = with_readable_depth(std::move(items));
-  if (auto allowed = items ? check_files_in(*items, made) : result<void>{}; !allowed) return allowed.failure();
+  if (const auto denied = items && plan_.spec.has_scope() ? check_made_items(made, *items) : std::nullopt)
+    return in_field(*denied, "foreach");
   if (items) return items;
   const std::string& field = items.failure().field;
   const bool is_whole = field.empty() || field == "items";

@@ -66,7 +66,6 @@ class step_values {
   // If the plan has a scope: refuse the types, queues and files that expressions have chosen outside it.
   [[nodiscard]] result<void> check_scope(const v1::PlanStep& step, const v1::TaskSpec& filled) const;
   [[nodiscard]] result<void> check_files_in(std::string_view json, const char* field) const;
-  [[nodiscard]] result<void> check_files_in(const item_values& items, const v1::FanOut& filled) const;
   /// What a worker must have. An expression that gives null asks for nothing.
   result<void> fill_requirements(v1::TaskSpec& spec);
   result<std::optional<std::string>> fill_text(const std::string& text, const char* field);
