@@ -148,6 +148,7 @@ json never_empty_in_responses(const std::string& name) {
       {"DefinitionEvent", {"name"}},
       {"Token", {"name", "role", "created_at"}},
       {"CreateTokenResponse", {"token", "secret"}},
+      {"CreateTaskTokenResponse", {"token", "expires_at"}},
       {"AddTreeResponse", {"file"}},
       {"ClusterStatusResponse", {"role"}},
       {"ClusterMember", {"node_id", "endpoint", "role"}},

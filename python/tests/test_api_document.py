@@ -181,6 +181,7 @@ def do_the_rest(api: Connection, task: str) -> None:
     api.ask("CreateToken", {"name": "t", "role": "reader", "lifetime_ms": 60_000})
     assert [token["name"] for token in api.ask("ListTokens")["tokens"]] == ["t"]
     api.ask("RevokeToken", name="t")
+    api.ask("CreateTaskToken", {"lifetime_ms": 60_000}, task_id=task)
     assert not api.ask("Check")["violations"]
 
 

@@ -187,6 +187,7 @@ def places(api):
             "SignalByKeyRequest": ({"unique_key": "function", "name": "go"}, post("/signals")),
             "Webhook": ({"name": "w", "url": receiver.url, "filter": {"names": ["none.*"]}}, post("/webhooks")),
             "CreateTokenRequest": ({"role": "reader"}, post("/tokens")),
+            "CreateTaskTokenRequest": ({}, post(f"/tasks/{held['task_id']}/tokens")),
             "TaskEvent": ({"name": "demo.happened"}, inside(event, "task")),
             "WorkflowEvent": ({"name": "demo.happened"}, inside(event, "workflow")),
             "WantedPiece": ({"hash": "0" * 64, "bytes": 1}, inside(({}, post("/pieces")), "pieces", is_list=True)),

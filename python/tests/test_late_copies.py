@@ -17,6 +17,7 @@ HEADER = "Hive-Call-Id"
 WITHOUT_CALL_ID = {
     "Check": "changes nothing",
     "WaitForTasks": "changes nothing",
+    "CreateTaskToken": "stores no token",
     "CheckFiles": "records what the store has now",
     "WantPieces": "pieces are named by their content",
     "PutPiece": "pieces are named by their content",
