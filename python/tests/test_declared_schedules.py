@@ -241,11 +241,11 @@ def test_a_worker_without_declarations_starts_despite_an_unusable_submitter_toke
 def test_a_worker_without_declarations_runs_tasks_while_its_check_hangs_or_fails(client, monkeypatch, caplog):
     has_run = threading.Event()
 
-    def hang_and_fail(_keeper):
+    def hang_and_fail(_reconciler, _operation):
         has_run.wait(2 * SECONDS)
         raise KeyError("operations")
 
-    monkeypatch.setattr(keeper.ScheduleKeeper, "_may_list", hang_and_fail)
+    monkeypatch.setattr(reconciler.Reconciler, "may", hang_and_fail)
     clean = declare()
     with Worker(tasks=[clean]) as worker:
         assert clean.submit().result(SECONDS) == "done"

@@ -1,7 +1,6 @@
 """A File that is passed on after its upload has expired is uploaded again, or refused."""
 
 import asyncio
-import json
 from contextlib import closing
 from typing import Optional
 
@@ -22,7 +21,8 @@ from hive_orchestration import (
     set_client,
     task,
 )
-from hive_orchestration.files.renewal import due_in
+from hive_orchestration.files.renewal import renewal_for
+from hive_orchestration.messages.exchange import change
 from hive_orchestration.testing import Server
 
 USES = ("result", "async_result", "step", "child", "restart", "payload", "async_payload", "signal", "plan", "schedule")
@@ -190,6 +190,6 @@ def test_a_node_that_is_down_is_not_reported_as_a_lost_file(tmp_path):
     with Server() as server, closing(Client(server.url)) as client:
         source = File(tmp_path / "data", client=client)
         url, reference = server.url, source.reference()
-    eventually(lambda: due_in(json.dumps(reference).encode()), "the file needs a check")
+    eventually(lambda: renewal_for(client.settings, change("POST", "/signals", reference)), "the file needs a check")
     with closing(Client(url, timeout=0.2)) as client, pytest.raises(UnavailableError):
         client.signal_task("task-0008000000001", "file", reference)

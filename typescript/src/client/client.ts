@@ -107,7 +107,7 @@ export class Client {
     this.files = new Files(this.#connection);
     for (const connection of [direct, this.#connection]) {
       connection.prepare = (body) => {
-        const due = dueIn(body);
+        const due = dueIn(body, connection.settings);
         return due.length > 0 ? Files.renew(this.files, due) : undefined;
       };
     }
@@ -193,6 +193,11 @@ export class Client {
       if (hasCode(error, "not_found")) return undefined;
       throw error;
     }
+  }
+
+  /** A token for a browser that follows one task; see {@link Handle.createToken}. */
+  createTaskToken(taskId: string, options?: { lifetime?: Duration }): Promise<Api.CreateTaskTokenResponse> {
+    return this.handle(taskId).createToken(options);
   }
 
   /** A task with its result, once it has ended. Concurrent waits share requests. */

@@ -114,6 +114,17 @@ export class Handle<Result = unknown> extends Reader {
     await this.#client.request("POST", `${this.#path}/move`, { body, isRepeatable: true });
   }
 
+  /**
+   * A token with which a browser can read the task's status, published state and stream, and nothing else.
+   *
+   * `lifetime` is at most an hour. Default: 15 minutes. The token also ends with the client's own.
+   */
+  async createToken({ lifetime, ...unknown }: { lifetime?: Duration } = {}): Promise<Api.CreateTaskTokenResponse> {
+    refuseUnknown(unknown);
+    const body = { lifetime_ms: milliseconds(lifetime, "lifetime") };
+    return this.#client.request("POST", `${this.#path}/tokens`, { body, isRepeatable: true });
+  }
+
   /** Says why the task is not running. */
   explain(): Promise<Api.ExplainTaskResponse> {
     return this.#client.request("GET", `${this.#path}/explain`);

@@ -2,6 +2,7 @@
 // a node is searched for the uploads of this process, and each is announced again.
 import type * as Api from "../generated/api.js";
 import type { FileRef } from "../base/values.js";
+import type { Settings } from "../http/settings.js";
 
 const NAMED = /"(?:\$file|tree)":"([0-9a-f]{64})"/g;
 /** Half of the shortest `files.hold_ms`. */
@@ -15,6 +16,8 @@ export interface Upload {
   /** Bytes are not kept alive for this. */
   source: string | WeakRef<Uint8Array>;
   renewedAt: number;
+  /** A renewal counts only for these credentials, because a token with a scope cannot name the uploads of another. */
+  renewedBy: Settings;
 }
 
 const byReference = new WeakMap<FileRef, Upload>();
@@ -40,17 +43,19 @@ export function isUpload(tree: string): boolean {
   return byTree.get(tree)?.deref() !== undefined;
 }
 
-export function isDue(upload: Upload): boolean {
-  return performance.now() - upload.renewedAt > TRUSTED_MS;
+export function isDue({ renewedAt, renewedBy }: Upload, { token, tokenFile, tls }: Settings): boolean {
+  const isSameCaller =
+    renewedBy.token === token && renewedBy.tokenFile === tokenFile && renewedBy.tls?.certificate === tls?.certificate;
+  return !isSameCaller || performance.now() - renewedAt > TRUSTED_MS;
 }
 
 /** The uploads that a JSON text names, or none if they have all just been renewed. */
-export function dueIn(text: string | undefined): Upload[] {
+export function dueIn(text: string | undefined, settings: Settings): Upload[] {
   if (!text || !hasUploads()) return [];
   const named = new Set<Upload>();
   for (const [, tree] of text.matchAll(NAMED)) {
     const upload = byTree.get(tree as string)?.deref();
     if (upload) named.add(upload);
   }
-  return [...named].some(isDue) ? [...named] : [];
+  return [...named].some((upload) => isDue(upload, settings)) ? [...named] : [];
 }

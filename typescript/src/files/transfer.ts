@@ -124,26 +124,30 @@ export class Files {
       }
     }
     const file = await this.#sendTree(source, entries);
-    const { urls } = this.#connection.settings;
+    const { settings } = this.#connection;
     const kept = typeof source === "string" ? resolve(source) : new WeakRef(source);
-    remember(file, { tree: file.$file, entries, urls, source: kept, renewedAt: performance.now() });
+    const renewal = { renewedAt: performance.now(), renewedBy: settings };
+    remember(file, { tree: file.$file, entries, urls: settings.urls, source: kept, ...renewal });
     this.#task?.uploaded.push(file);
     return file;
   }
 
   /** Makes sure that earlier uploads are still stored. Throws invalid_argument for one that cannot be repeated. */
   static async renew(files: Files, uploads: Upload[]): Promise<void> {
-    const own = uploads.filter(({ urls }) => urls.some((url) => files.#connection.settings.urls.includes(url)));
+    const { settings } = files.#connection;
+    const own = uploads.filter(({ urls }) => urls.some((url) => settings.urls.includes(url)));
     // While one upload waits for room, the others may expire.
     for (let round = 0, hasUploaded = true; hasUploaded && round < RENEWAL_ROUNDS_MAX; round++) {
       hasUploaded = false;
-      await inParallel(own.filter(isDue), async (upload) => {
+      const due = own.filter((upload) => isDue(upload, settings));
+      await inParallel(due, async (upload) => {
         const beganAt = performance.now();
         if (!(await files.#holdAgain(upload))) {
           await files.#putAgain(upload);
           hasUploaded = true;
         }
         upload.renewedAt = beganAt;
+        upload.renewedBy = settings;
       });
     }
   }

@@ -59,7 +59,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Get a task with its payload and result. */
+        /**
+         * Get a task with its payload and result.
+         * @description With a task token, the response has only `id`, `items` and these members of `status`: `state`, `reason`, `attempt`, `progress_ppm`, `progress_message`, `stage`, `created_at`, `started_at`, `finished_at`, `updated_at`. The only parameters are then `wait` and `timeout`.
+         */
         get: operations["GetTasks"];
         put?: never;
         post?: never;
@@ -320,6 +323,23 @@ export interface paths {
         get: operations["GetStreamByKey"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/tasks/{task_id}/tokens": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Get a short-lived token with which a browser can follow one task. */
+        post: operations["CreateTaskToken"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3752,6 +3772,8 @@ export interface components {
             is_truncated: boolean;
             /** @description The step is an array. The result then has one line of JSON for each item, in order, with "attempt", "exit_code", "item", "json", "output" and "state". Missing values are null. */
             is_array: boolean;
+            /** @description Only in GetStepInputs, for a step that has completed without a result and is not an array: its task type. */
+            completed_type?: string;
         };
         /** @description A page of a step's inputs. */
         GetStepInputsResponse: {
@@ -4263,6 +4285,29 @@ export interface components {
              */
             wait_ms?: number;
         };
+        /** @description Asks for a signed token with which a browser can read one task's status, published state and stream. */
+        CreateTaskTokenRequest: {
+            /**
+             * @description Leave this out of the body, because the path gives it.
+             * @example task-0000000000001
+             */
+            task_id?: string;
+            /**
+             * Format: int64
+             * @description How long the token is valid, at most 1 h. Default: 15 min. It never outlasts the caller's own credentials.
+             */
+            lifetime_ms?: number;
+        };
+        /** @description The signed token. The cluster does not store it. */
+        CreateTaskTokenResponse: {
+            /** @description The value for the header `Authorization: Bearer`, or for the query's `access_token`. */
+            token?: string;
+            /**
+             * Format: date-time
+             * @description When it expires.
+             */
+            expires_at?: string;
+        };
         /** @description Answers an open approval of a durable function. */
         ApproveTaskRequest: {
             /**
@@ -4320,7 +4365,7 @@ export interface components {
             kept_count: number;
             /** @description The idempotency key was known, and nothing was created. */
             is_replay: boolean;
-            /** @description Set if no known worker offers the resources that the new task needs. */
+            /** @description Names signals and work that are not kept, and resources that no known worker offers. */
             warning?: string;
         };
         /** @description A rate limit: `count` units in every `per_ms`, evenly spaced. */
@@ -5103,6 +5148,13 @@ export interface components {
             /** @description The part of the total that attempts hold. */
             used: string;
         };
+        /** @description A set of tasks: those whose type matches one of `task_types`, and whose queue matches one of `queues`. A name that ends in `*` is a prefix. */
+        TaskScope: {
+            /** @description The types. If empty, any. Only the exact name matches the type `process`. */
+            task_types: string[];
+            /** @description The queues. If empty, any. */
+            queues: string[];
+        };
         /** @description A registered worker. Its record is purged once it has been lost or gone for the retention time. */
         Worker: {
             /**
@@ -5174,6 +5226,10 @@ export interface components {
             resource_loads: components["schemas"]["ResourceLoad"][];
             /** @description True if it gets only runs that are pinned to its version. */
             is_version_draining: boolean;
+            /** @description The scope of its token or certificate, if that has one. It gets only these tasks. */
+            scope?: components["schemas"]["TaskScope"];
+            /** @description With `scope`: who registered it, such as "token thumbnails". */
+            owner?: string;
         };
         /** @description The registered worker. */
         RegisterWorkerResponse: {
@@ -5885,6 +5941,8 @@ export interface components {
             is_strict: boolean;
             /** @description Internal. For a rerun of a sub-plan: what its keys cover of the enclosing plans. */
             outer_side_effects?: unknown;
+            /** @description The scope of its submitter, if that had one. All work that the plan starts must lie in it. */
+            scope?: components["schemas"]["TaskScope"];
         };
         /**
          * @description The state of a plan. The final states are completed, failed and canceled.
@@ -6734,6 +6792,8 @@ export interface components {
             run_retry?: components["schemas"]["RetryPolicy"];
             /** @description When a schedule of a task is read or listed: the timeouts that a run would get now, with its queue's defaults. */
             run_timeouts?: components["schemas"]["Timeouts"];
+            /** @description The scope of the caller who set it, if that had one. All its runs must lie in it. */
+            scope?: components["schemas"]["TaskScope"];
         };
         /** @description Creates tasks or plans at set times. */
         Schedule: {
@@ -7285,6 +7345,8 @@ export interface components {
             subject?: string;
             /** @description For a published event: JSON about the event itself, up to 16 KiB. Bytes that are not UTF-8 are written as {"base64": "..."}. */
             metadata?: unknown;
+            /** @description The task's queue, unless that is `default`. */
+            queue?: string;
         };
         /**
          * @description An event about a plan.
@@ -8020,6 +8082,10 @@ export interface components {
              * @description How long it is valid. By default, until it is revoked.
              */
             lifetime_ms?: number;
+            /** @description Limits the token to tasks of these types. A name that ends in `*` is a prefix. At most 64. */
+            task_types?: string[];
+            /** @description Limits the token to tasks in these queues. A name that ends in `*` is a prefix. At most 64. */
+            queues?: string[];
         };
         /** @description An API token, without its secret. */
         Token: {
@@ -8039,6 +8105,10 @@ export interface components {
             expires_at?: string;
             /** @description Who created it. */
             created_by?: string;
+            /** @description Limits the token to tasks of these types. A name that ends in `*` is a prefix. At most 64. */
+            task_types: string[];
+            /** @description Limits the token to tasks in these queues. A name that ends in `*` is a prefix. At most 64. */
+            queues: string[];
         };
         /** @description The new token. */
         CreateTokenResponse: {
@@ -8234,6 +8304,8 @@ export interface components {
             result?: components["schemas"]["TaskResult"];
             /** @description Internal. A short hash of each part of the key. Bytes that are not UTF-8 are written as {"base64": "..."}. */
             key_parts?: unknown;
+            /** @description Set if a worker with a scope did the work: only steps in this queue get the result. */
+            only_queue?: string;
         };
         /** @description A page of cache entries. */
         ListCacheResponse: {
@@ -8290,6 +8362,10 @@ export interface components {
             name: string;
             /** @description The operations that it may use. */
             operations: string[];
+            /** @description For a caller with a scope: its task types. If empty, any. */
+            task_types?: string[];
+            /** @description For a caller with a scope: its queues. If empty, any. */
+            queues?: string[];
         };
         /** @description An entry of the event log, with its cursor. */
         EventWithCursor: {
@@ -9032,6 +9108,8 @@ export type StreamItemKind = components['schemas']['StreamItemKind'];
 export type StreamItem = components['schemas']['StreamItem'];
 export type GetStreamResponse = components['schemas']['GetStreamResponse'];
 export type GetStreamByKeyRequest = components['schemas']['GetStreamByKeyRequest'];
+export type CreateTaskTokenRequest = components['schemas']['CreateTaskTokenRequest'];
+export type CreateTaskTokenResponse = components['schemas']['CreateTaskTokenResponse'];
 export type ApproveTaskRequest = components['schemas']['ApproveTaskRequest'];
 export type ApproveTaskResponse = components['schemas']['ApproveTaskResponse'];
 export type RerunTaskRequest = components['schemas']['RerunTaskRequest'];
@@ -9086,6 +9164,7 @@ export type WorkerSpec = components['schemas']['WorkerSpec'];
 export type WorkerState = components['schemas']['WorkerState'];
 export type TaskAttempt = components['schemas']['TaskAttempt'];
 export type ResourceLoad = components['schemas']['ResourceLoad'];
+export type TaskScope = components['schemas']['TaskScope'];
 export type Worker = components['schemas']['Worker'];
 export type RegisterWorkerResponse = components['schemas']['RegisterWorkerResponse'];
 export type HeartbeatRequest = components['schemas']['HeartbeatRequest'];
@@ -10309,6 +10388,45 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["GetStreamResponse"];
                     "text/event-stream": string;
+                };
+            };
+            /** @description An error, as problem details (RFC 9457) */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    CreateTaskToken: {
+        parameters: {
+            query?: {
+                /** @description Server-side timeout, such as 10s; at most 10m */
+                timeout?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The task. */
+                task_id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["CreateTaskTokenRequest"];
+            };
+        };
+        responses: {
+            /** @description Success */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CreateTaskTokenResponse"];
                 };
             };
             /** @description An error, as problem details (RFC 9457) */
@@ -12323,7 +12441,7 @@ export interface operations {
                 after?: string;
                 /** @description The page size. Default: 1,000. */
                 limit?: number;
-                /** @description Also send a `status` event every 2 s (text/event-stream only) */
+                /** @description Also send a `status` event every 2 s (text/event-stream only, and not with a scope) */
                 with_status?: boolean;
                 /** @description Only events with these names. A name that ends in a star is a prefix, as in "task.*". */
                 names?: string[];

@@ -330,7 +330,8 @@ export class Attempt implements Link {
   }
 
   renewFiles(value: unknown): Promise<void> | undefined {
-    const due = value !== undefined && hasUploads() ? dueIn(stringify(value, "result")) : [];
+    if (value === undefined || !hasUploads()) return undefined;
+    const due = dueIn(stringify(value, "result"), this.services.connection.settings);
     if (due.length === 0) return undefined;
     return Files.renew(this.files, due).catch((cause: Error) => {
       throw new TaskError(cause.message, { cause }); // a retry can store the files anew

@@ -33,6 +33,11 @@ let endPause = () => {};
 // The worker sends a message when one of its own requests has failed.
 worker.on("message", () => endPause());
 
+/** A live worker of another token has the name. After a crash and a new token, that ends with its grace. */
+function isNameInUse(error: unknown): error is HiveError {
+  return hasCode(error, "permission_denied") && (error.field === "name" || error.field === "spec.name");
+}
+
 function isRefusedForGood(error: unknown): error is HiveError {
   if (hasCode(error, "resource_exhausted")) return error.field === "quota"; // otherwise the node is only busy
   return hasCode(error, "invalid_argument", "permission_denied", "already_exists") && error.field !== "rules_level";
@@ -68,14 +73,19 @@ async function openAt(url: string, probeTimeoutMs: number, offered: Api.OpenSess
 
 async function open(): Promise<Api.Session> {
   let warnsAt = performance.now() + WARN_AFTER_MS;
+  let isNameWarned = false;
   for (let failures = 0; ; ) {
     const rounds = Math.floor(failures / settings.urls.length);
     try {
       const timeoutMs = Math.min(patienceMs * (rounds + 1), ANSWER_MS);
       return await offer.register((offered) => openAt(connection.url, timeoutMs, offered));
     } catch (error) {
-      if (isRefusedForGood(error)) throw error;
-      if (performance.now() > warnsAt) {
+      if (isNameInUse(error)) {
+        if (!isNameWarned) connection.logger.warn(`the worker waits until its name is free: ${error.message}`);
+        isNameWarned = true;
+      } else if (isRefusedForGood(error)) {
+        throw error;
+      } else if (performance.now() > warnsAt) {
         warnsAt = Number.POSITIVE_INFINITY;
         connection.logger.warn(`the worker cannot register with any node; retrying: ${(error as Error).message}`);
       }

@@ -111,17 +111,33 @@ class ClusterCalls(Calls):
             member["is_forced"] = True
         return self.ask(_patient("/cluster", {action: member}, wait), Record)
 
-    def create_token(self, name: str, role: str, *, lifetime: Duration = 0.0) -> Token:
+    def create_token(
+        self,
+        name: str,
+        role: str,
+        *,
+        lifetime: Duration = 0.0,
+        task_types: Sequence[str] = (),
+        queues: Sequence[str] = (),
+    ) -> Token:
         """Makes a token for the HTTP API. Its ``secret`` is in this answer and nowhere else. Needs the role admin.
 
         ``role``: reader, submitter, worker, operator or admin. ``lifetime``: seconds; 0: until it is revoked. Sent
         once: after an UnavailableError or a DeadlineExceededError look at :meth:`list_tokens`.
+
+        ``task_types`` and ``queues`` limit a reader, submitter or worker to those tasks. A name that ends in ``*`` is
+        a prefix.
         """
-        spec = {
+        spec: Dict[str, Any] = {
             "name": text_of(name, "name"),
             "role": text_of(role, "role"),
             "lifetime_ms": milliseconds(lifetime, "lifetime"),
         }
+        for field, names in (("task_types", task_types), ("queues", queues)):
+            if isinstance(names, str):
+                raise InvalidArgumentError("must be a list of strings", field=field, next_step=f"write [{names!r}]")
+            if names:  # a node of release 1.1.0 refuses these fields
+                spec[field] = list(names)
         return self.ask(
             change("POST", "/tokens", spec), lambda answer: Token.of(answer["token"], answer.get("secret", ""))
         )

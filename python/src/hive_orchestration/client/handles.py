@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optio
 from ..base import providers
 from ..base.time_limit import time_limit
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
-from ..messages.answers import Task, TaskChange
+from ..messages.answers import Task, TaskChange, TaskToken
 from ..messages.celery_hints import HANDLE_ATTRIBUTES, missing_attribute
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import Steps, get, in_path, once
@@ -116,6 +116,10 @@ class Handle(Messaging, Generic[T]):
     def approve(self, name: str = "", *, reject: bool = False, data: Any = None, message: str = "") -> Record:
         """Answers an open approval; see :meth:`Client.approve_task`."""
         return self.client.approve_task(self.task_id, name, reject=reject, data=data, message=message)
+
+    def create_token(self, *, lifetime: Duration = 0.0) -> TaskToken:
+        """A token for a browser that follows the task; see :meth:`Client.create_task_token`. Blocks, or is awaited."""
+        return self.client.create_task_token(self.task_id, lifetime=lifetime)
 
     def rerun(self, start_at: str = "", *, keep_approvals: bool = False) -> Handle[T]:
         """Runs a finished task again from an entry, and returns the new task's handle; see :meth:`Client.rerun_task`.

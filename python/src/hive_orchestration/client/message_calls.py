@@ -5,7 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, cast
 
 from ..context.tracing import traced
+from ..messages.answers import TaskToken
 from ..messages.durations import Duration
+from ..messages.exchange import change, in_path, milliseconds
 from ..messages.streams import PublishedState
 from ..transport.calls import Calls
 from .keyed import KeyedHandle, check_start_options
@@ -87,3 +89,13 @@ class MessageCalls(Calls):
     ) -> Stream:
         """Yields the items of a stream, to ``for`` or ``async for``; see :meth:`Handle.stream`."""
         return Stream(cast("Client", self), Target.of(task_id, unique_key), after, timeout, result_type)
+
+    def create_task_token(self, task_id: str, *, lifetime: Duration = 0.0) -> TaskToken:
+        """A token with which a browser can read this task's status, published state and stream, and nothing else.
+
+        ``lifetime``: seconds, at most an hour; default: 15 minutes. The token also ends with this client's own.
+        """
+        body = {"lifetime_ms": milliseconds(lifetime, "lifetime")}
+        return self.ask(
+            change("POST", f"/tasks/{in_path(task_id, 'task_id')}/tokens", body, is_repeatable=True), TaskToken
+        )

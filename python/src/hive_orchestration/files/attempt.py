@@ -20,7 +20,7 @@ from ..values.references import file_refs_in
 from .globs import find_matches
 from .listing import list_chosen
 from .piece_cache import PieceCache
-from .renewal import Upload, due_in, is_watched, renew, upload_and_watch
+from .renewal import Upload, is_watched, renew, upload_and_watch, watched_in
 from .transfer import Progress, Transfer
 
 _LOOKUP_SECONDS = 5.0
@@ -108,7 +108,7 @@ class AttemptFiles:
     def _renew(self, files: bytes) -> None:
         with self.transfer() as transfer:
             try:
-                renew(transfer, due_in(files))
+                renew(transfer, watched_in(files))
             except HiveError as failure:
                 raise TaskError(f"result: {failure}") from None  # a retry can store the file anew
 

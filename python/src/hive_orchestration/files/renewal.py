@@ -2,6 +2,8 @@
 
 A node removes an upload that nothing names, and then takes its reference for ordinary data. So the JSON that goes to a
 node is searched for the files of this process. Each is announced again, or looked up if it has no local source.
+
+A check counts only for the token that made it, because a token with a scope cannot name the uploads of another.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ import time
 import weakref
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Callable
+from typing import Callable, NamedTuple
 
 from ..base.forks import lock_of_module
 from ..base.running_loop import running_loop
@@ -46,17 +48,24 @@ class Upload:
     entries: list[Entry]
 
 
+class _Check(NamedTuple):
+    at: float
+    token: str
+
+
+_UNCHECKED = _Check(-math.inf, "")
+
 _lock = lock_of_module()
-_checked_at: dict[str, float] = {}  # by tree, the least recently used first
+_checks: dict[str, _Check] = {}  # by tree, the least recently used first
 _uploads: weakref.WeakValueDictionary[str, Upload] = weakref.WeakValueDictionary()
 
 
-def watch(tree: str, upload: Upload | None, checked_at: float = -math.inf) -> None:
+def watch(tree: str, upload: Upload | None, check: _Check = _UNCHECKED) -> None:
     """Notes that a File is passed on. Its ``upload`` is remembered for as long as the caller keeps it."""
     with _lock:
-        _checked_at[tree] = max(_checked_at.pop(tree, -math.inf), checked_at)
-        if len(_checked_at) > _TREES_MAX:
-            del _checked_at[next(iter(_checked_at))]
+        _checks[tree] = max(_checks.pop(tree, _UNCHECKED), check)
+        if len(_checks) > _TREES_MAX:
+            del _checks[next(iter(_checks))]
         if upload is not None:
             _uploads[tree] = upload
 
@@ -65,32 +74,31 @@ def upload_and_watch(transfer: Transfer, root: Path, entries: list[Entry] | None
     """Uploads a file or folder, or only its ``entries``. It can be renewed while the caller keeps the Upload."""
     upload = Upload(transfer.urls, root, list_local(root) if entries is None else entries)
     reference = transfer.put(root, upload.entries)
-    watch(reference["$file"], upload, time.monotonic())
+    watch(reference["$file"], upload, _Check(time.monotonic(), transfer.token))
     return reference, upload
 
 
-def due_in(text: bytes | None) -> list[str]:
-    """The trees that a JSON text names, or none if it names no tree of this process that needs a check."""
-    if not text or not _checked_at:
+def watched_in(text: bytes | None) -> list[str]:
+    """The trees of this process that a JSON text names."""
+    if not text or not _checks:
         return []
-    trees = [tree.decode() for tree in dict.fromkeys(_NAMED.findall(text))]
-    return trees if _due(trees) else []
+    return list(filter(is_watched, (tree.decode() for tree in dict.fromkeys(_NAMED.findall(text)))))
 
 
 def is_watched(tree: str) -> bool:
     """Whether this process has passed the tree on as a File."""
-    return tree in _checked_at
+    return tree in _checks
 
 
-def _due(trees: list[str]) -> list[str]:
+def _due(trees: list[str], token: str) -> list[str]:
     since = time.monotonic() - _TRUSTED_SECONDS
-    return [tree for tree in trees if _checked_at.get(tree, math.inf) < since]
+    return [tree for tree in trees if (check := _checks.get(tree)) and (check.at < since or check.token != token)]
 
 
 def renew(transfer: Transfer, trees: list[str]) -> None:
     """Uploads again or looks up those trees that need a check. Raises FileGoneError."""
     for _ in range(_ROUNDS_MAX):  # while one upload waits for room, the others may expire
-        if not sum(_renew_one(transfer, tree) for tree in _due(trees)):
+        if not sum(_renew_one(transfer, tree) for tree in _due(trees, transfer.token)):
             return
 
 
@@ -112,14 +120,15 @@ def _renew_one(transfer: Transfer, tree: str) -> bool:
         raise FileGoneError(
             f"file {tree} is no longer stored{why}", next_step="upload it again with a new File(path)"
         ) from failure
-    watch(tree, None, began_at)
+    watch(tree, None, _Check(began_at, transfer.token))
     return has_uploaded
 
 
 def renewal_for(settings: Settings, request: Request) -> Callable[[], None] | None:
     """A function that renews the trees which a client's request names, or None if none needs a check."""
-    trees = due_in(request.body)
-    return functools.partial(_renew_for_request, settings, request, trees) if trees else None
+    trees = watched_in(request.body)
+    is_due = trees and _due(trees, settings.token)
+    return functools.partial(_renew_for_request, settings, request, trees) if is_due else None
 
 
 def _renew_for_request(settings: Settings, request: Request, trees: list[str]) -> None:
@@ -135,7 +144,7 @@ def _renew_for_request(settings: Settings, request: Request, trees: list[str]) -
 
 def renew_for_journal(task: Context, text: bytes) -> None:
     """Renews the trees that a journal entry names. On an event loop, it does not wait long for an absent node."""
-    if not (trees := due_in(text)) or (files := task.attempt_files()) is None:
+    if not (trees := watched_in(text)) or (files := task.attempt_files()) is None:
         return
     with files.transfer() as transfer:
         if running_loop() is not None:

@@ -78,6 +78,7 @@ class Transfer:
         progress: Progress | None = None,
     ) -> None:
         self.urls = settings.urls
+        self.token = settings.token
         self._seconds = settings.timeout
         self._deadline = current_deadline()
         self._waits_forever = task is not None and self._deadline is None

@@ -286,6 +286,9 @@ class Token(Record):
     created_at: str
     expires_at: str
     """Empty: never."""
+    task_types: List[str]
+    """With ``queues``, the token's scope. Both are empty if it has none."""
+    queues: List[str]
 
     @classmethod
     def of(cls, answer: Mapping[str, Any], secret: str = "") -> Token:
@@ -296,7 +299,16 @@ class Token(Record):
             created_by=answer.get("created_by", ""),
             created_at=answer.get("created_at", ""),
             expires_at=answer.get("expires_at", ""),
+            task_types=answer.get("task_types", []),
+            queues=answer.get("queues", []),
         )
+
+
+class TaskToken(Record):
+    """A signed token with which a browser can read one task's status, published state and stream."""
+
+    token: str
+    expires_at: str
 
 
 class ScheduleFiring(Record):

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional
 
-from ..errors import FailedPreconditionError, InvalidArgumentError, NotFoundError
+from ..errors import FailedPreconditionError, InvalidArgumentError, NotFoundError, PermissionDeniedError
 from ..messages.answers import WorkerInfo
 from ..messages.exchange import get
 from ..messages.statuses import word_of
@@ -91,6 +91,12 @@ def _find(client: Client, name: object) -> Optional[WorkerInfo]:
         if failure.field != "name":
             raise
         return None
+    except PermissionDeniedError:  # a worker's token cannot list workers, but it can read its own
+        try:
+            worker = client.get_worker(str(name))
+        except NotFoundError:
+            return None
+        return None if worker.status == "gone" else worker
     return next((worker for worker in map(WorkerInfo.of, workers) if worker.status != "gone"), None)
 
 

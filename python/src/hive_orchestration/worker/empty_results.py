@@ -7,14 +7,15 @@ skipped. Only the state of the earlier step and the return annotation of its fun
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 from ..durable.values import BINARY_TYPE
 from ..errors import PermissionDeniedError
-from ..messages.exchange import get, once
+from ..messages.exchange import Steps, get, once
 from ..transport.blocking import BlockingConnections
 from ..transport.retries import Nodes
+from .session import inputs_of
 
 if TYPE_CHECKING:
     from ..authoring.signatures import Signature
@@ -38,13 +39,26 @@ def with_empty_bytes(
     if not (missing := missing_bytes(assignment, functions[assignment["spec"]["type"]].signature)):
         return assignment
     inputs = [dict(one) for one in assignment["inputs"]]
-    # A token that cannot read tasks leaves the inputs missing, so the argument is rejected.
-    with closing(BlockingConnections(settings, Nodes(settings.urls))) as node, suppress(PermissionDeniedError):
-        for one in inputs:
-            if one["step_name"] in missing:
-                task = node.run(once(get(f"/tasks/{one['task_id']}", {"with_payload": "false"})))
-                function = functions.get(task["spec"].get("type", ""))
-                codec = None if function is None or "items" in task else function.signature.result_codec
-                if task["status"]["state"] == "completed" and codec is not None and codec.is_bytes:
-                    one["result"] = _EMPTY_BYTES
+    with closing(BlockingConnections(settings, Nodes(settings.urls))) as node:
+        types = node.run(_completed_types(assignment, missing))
+    for one in inputs:
+        function = functions.get(types.get(one["step_name"], ""))
+        codec = None if function is None else function.signature.result_codec
+        if codec is not None and codec.is_bytes:
+            one["result"] = _EMPTY_BYTES
     return {**assignment, "inputs": inputs}
+
+
+def _completed_types(assignment: Mapping[str, Any], names: set[str]) -> Steps[dict[str, str]]:
+    """The task types of those of these steps that have completed and are not arrays."""
+    types = {}
+    try:
+        for one in assignment["inputs"]:
+            if one["step_name"] in names:
+                task = yield from once(get(f"/tasks/{one['task_id']}", {"with_payload": "false"}))
+                if task["status"]["state"] == "completed" and "items" not in task:
+                    types[one["step_name"]] = task["spec"].get("type", "")
+    except PermissionDeniedError:  # a worker with a scope reads only its own task; older nodes lack `completed_type`
+        inputs = yield from inputs_of(assignment["task_id"], attempt=0)
+        return {one["step_name"]: one.get("completed_type", "") for one in inputs if one["step_name"] in names}
+    return types

@@ -362,6 +362,7 @@ class Registration:
         pause = 0.0
         patience = self._patience_now()
         is_warned = False
+        is_name_warned = False
         count = 0
         while not self.is_closed:
             url = self._nodes.current
@@ -372,6 +373,10 @@ class Registration:
                     continue
                 if self.offer.awaits_upgrade(failure):
                     is_warned = True  # the offer has said why
+                elif _is_name_in_use(failure):
+                    if not is_name_warned:
+                        _log.warning("the worker waits until its name is free: %s", failure)
+                    is_warned = is_name_warned = True
                 elif _is_refused_for_good(failure):
                     raise
                 self._nodes.leave(url)
@@ -430,6 +435,11 @@ def _read_claim(reply: Reply) -> Dict[str, Any]:
             if why := why_unreadable(assignment):
                 assignment["unreadable"] = why
     return answer
+
+
+def _is_name_in_use(failure: HiveError) -> bool:
+    """A live worker of another token has the name. After a crash and a new token, that ends with its grace."""
+    return isinstance(failure, PermissionDeniedError) and failure.field in ("name", "spec.name")
 
 
 def _is_refused_for_good(failure: HiveError) -> bool:

@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping
 from contextlib import closing
 
 from ...errors import HiveError, PermissionDeniedError
-from ...messages.exchange import get
 from ..options import WorkerOptions
 from .declarations import Function, declarations_of, labels_of
 from .reconciler import Reconciler
@@ -88,8 +87,8 @@ class ScheduleKeeper:
 
     def _run_round(self) -> bool:
         """Returns whether another round is needed."""
-        if not self._declarations and not self._may_list():
-            return False
+        if not self._declarations and not self._reconciler.may("ListSchedules"):
+            return False  # a worker that declares nothing needs no submitter token
         self._reconciler.begin_round()
         for declaration in self._declarations:
             if self._is_ending():
@@ -97,14 +96,10 @@ class ScheduleKeeper:
             self._reconciler.reconcile(declaration)
         return self._reconciler.report_removed(self._declarations) or bool(self._declarations)
 
-    def _may_list(self) -> bool:
-        """A worker that declares nothing needs no submitter token, and must not cause a denial on the node."""
-        return self._client.ask(get("/whoami"), lambda answer: "ListSchedules" in answer["operations"])
-
     def _log_failure(self, failure: Exception) -> None:
         advice = "it keeps trying"
         if isinstance(failure, PermissionDeniedError):
-            advice = "set HIVE_SUBMITTER_TOKEN to a token from: hivectl token create NAME --role submitter"
+            advice = "set HIVE_SUBMITTER_TOKEN to a token from: hivectl token create NAME --role submitter --type TYPE"
         _log.warning(
             "the worker runs tasks, but cannot create or update its declared schedules names=%s: %s; %s",
             ",".join(one.mark.name for one in self._declarations),

@@ -3,6 +3,7 @@
 Every write is conditional on what was read, so any number of workers can do this at once. Two versions of the code run
 side by side during a deployment. The newer declaration replaces the older one at once, and the older one returns only
 when no running worker has the newer. So an old worker that restarts undoes nothing, and a rollback still takes effect.
+A token with a scope cannot list the workers, so it leaves the newer declaration in place and logs what to do.
 """
 
 from __future__ import annotations
@@ -16,8 +17,15 @@ from typing import Any
 
 from ...client import Client
 from ...client.schedule_calls import set_schedule_request
-from ...errors import AlreadyExistsError, FailedPreconditionError, InvalidArgumentError, NotFoundError
+from ...errors import (
+    AlreadyExistsError,
+    FailedPreconditionError,
+    InvalidArgumentError,
+    NotFoundError,
+    PermissionDeniedError,
+)
 from ...messages.answers import Schedule
+from ...messages.exchange import get
 from .declarations import APPLY_SET, Declaration, Mark, workers_by_digest
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -36,6 +44,10 @@ class Reconciler:
         self._removed: list[Mark] | None = None  # not reported yet; None until the schedules have been listed
         self._running: dict[str, str] | None = None
 
+    def may(self, operation: str) -> bool:
+        """Whether the token has this right. Unlike a refused request, asking leaves no denial in the node's log."""
+        return self._client.ask(get("/whoami"), lambda answer: operation in answer["operations"])
+
     def begin_round(self) -> None:
         """Forgets which workers run."""
         self._running = None
@@ -47,7 +59,9 @@ class Reconciler:
             self._reconcile(declaration)
         except (AlreadyExistsError, NotFoundError):
             return
-        except (InvalidArgumentError, FailedPreconditionError) as refusal:
+        except (InvalidArgumentError, FailedPreconditionError, PermissionDeniedError) as refusal:
+            if isinstance(refusal, PermissionDeniedError) and not self.may("SetSchedule"):
+                raise  # otherwise only this schedule lies outside the token's scope
             if refusal.field != "expected_revision":
                 details = f"{refusal}; it is declared by {declaration.mark.origin}"
                 self._log_once(logging.ERROR, "the node refuses a declared schedule", name, details)
@@ -97,7 +111,16 @@ class Reconciler:
         is_same_code = (own.app, own.origin) == (other.app, other.origin)
         is_newer = is_same_code and other.digest in history[: history.index(own.digest)]
         advice = "if that is another application, give each its own name with --app or Worker(app=...)"
-        if not is_newer and (worker := self._worker_with(other)):
+        worker = "" if is_newer else self._worker_with(other)
+        if worker is None:
+            details = (
+                f"it has another declaration, from {other.origin}, and a token with a scope cannot see whether that "
+                f"code still runs; once it has stopped, run: hivectl schedule delete {shlex.quote(own.name)}"
+            )
+            self._settled.discard(own.name)  # so that this worker then creates it
+            self._log_once(logging.WARNING, "a declared schedule is not in effect", own.name, details)
+            return
+        if worker:
             if is_same_code:
                 advice = f"this is expected during a deployment or a rollback; {advice}"
             details = f"the worker {worker} still runs with another declaration, from {other.origin}; {advice}"
@@ -140,10 +163,12 @@ class Reconciler:
             return self._client.get_schedule(name, next_count=0)
         return None
 
-    def _worker_with(self, mark: Mark) -> str:
-        """The name of a running worker with this declaration, or "". A list from before the schedule was read can
-        lack the worker that wrote it, so only a hit is taken from there."""
+    def _worker_with(self, mark: Mark) -> str | None:
+        """The name of a running worker with this declaration, or ""; None if the token cannot list workers. A list
+        from before the schedule was read can lack the worker that wrote it, so only a hit is taken from there."""
         if self._running is None or mark.digest not in self._running:
+            if not self.may("ListWorkers"):
+                return None
             self._running = workers_by_digest(self._client.get_active_workers())
         return self._running.get(mark.digest, "")
 

@@ -1,0 +1,87 @@
+// Clients and workers with scoped tokens, task tokens, and JWTs that are renewed.
+import { generateKeyPairSync, randomUUID, sign } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type Api, Client, type FileRef, task, Worker, workflow } from "hive-orchestration";
+import { expect, onTestFinished, test } from "vitest";
+import { ownNode, sharedNode, temporaryFolder, work } from "./scene.js";
+
+const { server, client: admin } = await sharedNode();
+
+async function scoped(role: string, warnings: string[] = []): Promise<Client> {
+  const body = { name: randomUUID(), role, task_types: ["shop.*"] };
+  const { secret } = await admin.request<Api.CreateTokenResponse>("POST", "/tokens", { body });
+  return new Client({ url: server.url, token: secret, logger: { warn: (text) => warnings.push(text) } });
+}
+
+const double = task("shop.double", (number: number) => 2 * number);
+const shout = task("shop.shout", async (source: FileRef, ctx) => {
+  const text = (await ctx.files.read(source)).toString();
+  return ctx.files.put(Buffer.from(text.toUpperCase()));
+});
+const order = workflow("shop.order", (source: FileRef, ctx) => ctx.call(shout, source));
+
+test("a workflow passes files to its child and back, also one that another token has uploaded", async () => {
+  const client = await scoped("submitter");
+  await work([order, shout], { client: await scoped("worker") });
+  const run = await client.submit(order, await admin.files.put(Buffer.from("hello")));
+  expect((await client.files.read(await run.result())).toString()).toBe("HELLO");
+  await expect(client.submit("mail.send", null)).rejects.toMatchObject({ code: "permission_denied" });
+});
+
+test("a worker waits for a name that another token holds", async () => {
+  const warnings: string[] = [];
+  const old = await work([double], { name: "one", client: await scoped("worker") });
+  const next = new Worker({ tasks: [double], name: "one", client: await scoped("worker", warnings) });
+  onTestFinished(() => next.stop());
+  const started = next.start();
+  await expect.poll(() => warnings.join(), { timeout: 20_000 }).toContain("waits until its name is free");
+  await old.stop();
+  await started;
+  expect(await (await admin.submit(double, 2)).result()).toBe(4);
+});
+
+test("a task token reads only its task", async () => {
+  const client = await scoped("submitter");
+  const [own, other] = [await client.submit("shop.idle", null), await client.submit("shop.idle", null)];
+  const { token, expires_at } = await client.createTaskToken(own.id, { lifetime: "1m" });
+  expect(Date.parse(expires_at as string) - Date.now()).toBeLessThanOrEqual(60_000);
+  const browser = new Client({ url: server.url, token });
+  expect((await browser.getTask(own.id))?.status.state).toBe("queued");
+  await expect(browser.getTask(other.id)).rejects.toMatchObject({ code: "permission_denied" });
+  await expect(own.createToken({ lifetime: "2h" })).rejects.toMatchObject({ code: "invalid_argument" });
+});
+
+/** A node that accepts only JWTs, and a function that signs one. */
+async function nodeWithIssuer(folder: string) {
+  const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  const [keys, issuers] = [join(folder, "keys.json"), join(folder, "issuers.toml")];
+  writeFileSync(keys, JSON.stringify({ keys: [{ ...publicKey.export({ format: "jwk" }), kid: "one" }] }));
+  const issuer = `name = "a"\nissuer = "https://a.example"\naudiences = ["hive"]\nkeys_file = "${keys}"`;
+  writeFileSync(issuers, `[[issuers]]\n${issuer}\n[[issuers.rules]]\nclaims = { sub = "app" }\nrole = "admin"\n`);
+  const settings = [`oidc.issuers_file=${issuers}`, "http.trust_local_users=false"];
+  const node = await ownNode({ args: settings.flatMap((setting) => ["--set", setting]) });
+  const jwtFor = (seconds: number) => {
+    const claims = { iss: "https://a.example", aud: "hive", sub: "app", exp: Math.ceil(Date.now() / 1000) + seconds };
+    const parts = [{ alg: "RS256", kid: "one" }, claims];
+    const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+    return `${text}.${sign("sha256", Buffer.from(text), privateKey).toString("base64url")}`;
+  };
+  return { url: node.url, jwtFor };
+}
+
+test("a client and a worker go on with the renewed JWT of their file", async () => {
+  const folder = temporaryFolder();
+  const { url, jwtFor } = await nodeWithIssuer(folder);
+  const [first, tokenFile] = [jwtFor(4), join(folder, "token")];
+  writeFileSync(tokenFile, first);
+  const client = new Client({ url, tokenFile });
+  await work([double], { client });
+  const waiting = (await client.submit(double, 1, { delay: "1h" })).result();
+  writeFileSync(tokenFile, jwtFor(600));
+  const expired = new Client({ url, token: first });
+  const refusal = () => expired.request("GET", "/whoami").catch((error) => error.code);
+  await expect.poll(refusal, { timeout: 20_000 }).toBe("permission_denied");
+  for await (const { id } of client.listTasks()) await client.handle(id).move({ delay: 0 });
+  expect(await waiting).toBe(2);
+});
