@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useErrorBoundary, useState } from "preact/hooks";
-import { Route, Switch, useLocation, useSearch } from "wouter-preact";
-import { caller } from "./api/caller";
+import { Redirect, Route, Switch, useLocation, useSearch } from "wouter-preact";
+import { caller, mayNot } from "./api/caller";
 import { cluster, link, now, status } from "./api/live";
 import { loginNeeded } from "./api/request";
 import { ClusterPage } from "./pages/cluster";
@@ -20,23 +20,35 @@ import { Notices } from "./parts/actions";
 import { nameInPath } from "./parts/address";
 import { clockTime, dateTime } from "./parts/clock";
 import { Page } from "./parts/page";
+import { scopeText } from "./parts/scope";
 import { duration } from "./parts/text";
 import { ZoneSwitch } from "./parts/zone_switch";
 import { SubmitPage } from "./runs/submit";
 import { SearchBox } from "./search/box";
 import { SearchPage } from "./search/page";
 
-const views: [string, string][] = [
-  ["/", "Overview"],
-  ["/tasks", "Tasks"],
-  ["/plans", "Plans"],
-  ["/definitions", "Definitions"],
-  ["/workers", "Workers"],
-  ["/queues", "Queues and limits"],
-  ["/schedules", "Schedules"],
-  ["/events", "Events"],
-  ["/cluster", "Cluster"],
+const views: [href: string, name: string, operation: string][] = [
+  ["/", "Overview", "GetStatus"],
+  ["/tasks", "Tasks", "ListTasks"],
+  ["/plans", "Plans", "ListPlans"],
+  ["/definitions", "Definitions", "ListDefinitions"],
+  ["/workers", "Workers", "ListWorkers"],
+  ["/queues", "Queues and limits", "ListQueues"],
+  ["/schedules", "Schedules", "ListSchedules"],
+  ["/events", "Events", "ReadEvents"],
+  ["/cluster", "Cluster", "GetClusterStatus"],
 ];
+
+/** Takes the place of a view that the caller may not read. */
+function Closed({ name }: { name: string }) {
+  return (
+    <Page title={name} name={name}>
+      <p class="empty">
+        You are not allowed to see this page. <a href="tasks">Go to the tasks</a>
+      </p>
+    </Page>
+  );
+}
 
 /** Whether what the page shows is true, and since when it is not. */
 function Banner() {
@@ -67,7 +79,7 @@ function Navigation() {
         Menu
       </button>
       <nav id="views" class={isOpen ? "open" : ""} aria-label="Views" onClick={(event) => event.target instanceof HTMLAnchorElement && setOpen(false)}>
-        {views.map(([href, name]) => (
+        {views.filter(([, , operation]) => !mayNot(operation)).map(([href, name]) => (
           <a key={href} href={`.${href}`} aria-current={isHere(href) ? "page" : undefined}>
             {name}
           </a>
@@ -106,6 +118,8 @@ export function App() {
   const [path] = useLocation();
   useSearch(); // the skip link repeats the address
   if (loginNeeded.value !== null) return <LoginPage why={loginNeeded.value} />;
+  const scope = scopeText(caller.value);
+  const closed = views.find(([href, , operation]) => href === path && mayNot(operation));
   return (
     <>
       <a class="skip" href={`${location.pathname}${location.search}#main`}>
@@ -123,8 +137,10 @@ export function App() {
         </p>
       )}
       <main id="main">
+        {scope && <p class="quiet scope">You see only your scope: {scope}.</p>}
         <Guarded key={path}>
           <Switch>
+            {closed && <Route path={path}>{path === "/" ? <Redirect to="/tasks" replace /> : <Closed name={closed[1]} />}</Route>}
             <Route path="/" component={OverviewPage} />
             <Route path="/tasks" component={TasksPage} />
             <Route path="/tasks/:id">{({ id }) => <TaskPage key={id} id={id} />}</Route>

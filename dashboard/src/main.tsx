@@ -1,6 +1,5 @@
 import { render } from "preact";
 import { Router } from "wouter-preact";
-import { startCaller } from "./api/caller";
 import { startLive } from "./api/live";
 import { App } from "./app";
 import { basePath, followLinks } from "./parts/address";
@@ -11,7 +10,6 @@ import "./style.css";
 if (!`${location.pathname}/`.startsWith(`${basePath}/`)) history.replaceState(null, "", basePath + location.pathname + location.search);
 
 startLive();
-startCaller();
 followLinks();
 isolateText();
 render(<Router base={basePath}><App /></Router>, document.getElementById("app")!);

@@ -1,8 +1,11 @@
 // The one event stream of the page. It tells every two seconds how the node is, and the events that the view asked for.
 // After a loss it goes on behind the last one that it saw. While nobody looks at the page there is none.
+// A caller with a scope may not read the node's status, so the page then polls for the end of the event log.
 import { effect, signal } from "@preact/signals";
+import { caller, may } from "./caller";
 import { readStream } from "./event_stream";
 import { get, loginNeeded, Problem } from "./request";
+import type { Caller, EventPage } from "./schema_types";
 import type { Activity, Cluster, HiveEvent, Status } from "./types";
 
 export const status = signal<Status | null>(null);
@@ -14,6 +17,8 @@ export const link = signal<{ state: "connecting" | "live" | "silent" | "offline"
 export const now = signal(Date.now());
 /** Grows whenever something has changed at the node. */
 export const changes = signal(0);
+/** Grows every two seconds while the node answers. */
+export const beats = signal(0);
 /** Whether somebody may look at the page: it is not in a tab behind others. */
 export const isSeen = signal(!document.hidden);
 
@@ -21,6 +26,9 @@ const periodsKept = 180;
 const silentAfter = 4_500;
 const deadAfter = 10_000;
 const pauseMax = 8_000;
+const pollInterval = 2_000;
+/** A cursor that no log reaches. */
+export const farBehind = "e999999999999999";
 
 /** Operators' business, which is rare: what every view listens to if it asks for nothing else. */
 const quietFilter = "name=worker.lost&name=queue.*&name=hold.*&name=token.*";
@@ -45,7 +53,20 @@ function takeStatus(told: Status) {
   now.value = nodeTime();
   activity.value = mergeActivity(activity.value, told.activity);
   status.value = told;
-  if (told.event_seq_last !== changes.value) changes.value = told.event_seq_last;
+  ++beats.value;
+  changes.value = told.event_seq_last;
+}
+
+async function readStatus(signal: AbortSignal) {
+  const [told, members] = await Promise.all([get<Status>(`/status?activity_periods=${periodsKept}`, signal), get<Cluster>("/cluster", signal)]);
+  takeStatus(told);
+  cluster.value = members;
+}
+
+async function readLogEnd(signal: AbortSignal) {
+  const { last_cursor } = await get<EventPage>(`/events?limit=1&after=${farBehind}`, signal);
+  ++beats.value;
+  changes.value = Number(last_cursor.slice(1));
 }
 
 const pause = (ms: number, signal: AbortSignal) =>
@@ -61,8 +82,18 @@ const pause = (ms: number, signal: AbortSignal) =>
     addEventListener("online", stop);
   });
 
+/** A failure counts as silence. */
+async function pollLogEnd(signal: AbortSignal, onWord: () => void) {
+  for (await pause(pollInterval, signal); !signal.aborted; await pause(pollInterval, signal)) await readLogEnd(signal).then(onWord, () => undefined);
+}
+
 async function run(own: AbortController) {
   let wait = 500;
+  const onWord = () => {
+    lastWord = Date.now();
+    wait = 500;
+    if (link.value.state !== "live") link.value = { state: "live", since: lastWord };
+  };
   while (!own.signal.aborted) {
     const attempt = new AbortController();
     const stop = () => attempt.abort();
@@ -73,12 +104,18 @@ async function run(own: AbortController) {
     lastWord = Date.now();
     let why = "the event stream ended";
     try {
-      // The stream's first word may take two seconds, and leaves out a quarter of an hour of history.
-      const [told, members] = await Promise.all([get<Status>(`/status?activity_periods=${periodsKept}`, attempt.signal), get<Cluster>("/cluster", attempt.signal)]);
-      takeStatus(told);
-      cluster.value = members;
+      caller.value = await get<Caller>("/whoami", attempt.signal);
+      const hasStatus = may("GetStatus");
+      if (hasStatus) {
+        // The stream's first word may take two seconds, and leaves out a quarter of an hour of history.
+        await readStatus(attempt.signal);
+      } else {
+        status.value = cluster.value = null; // of an earlier login
+        await readLogEnd(attempt.signal);
+        void pollLogEnd(attempt.signal, onWord);
+      }
       await readStream(
-        `/events?with_status=true&${filter}`,
+        `/events?with_status=${hasStatus}&${filter}`,
         cursor,
         attempt.signal,
         (event) => {
@@ -94,16 +131,13 @@ async function run(own: AbortController) {
             onEvent?.(JSON.parse(event.data));
           }
         },
-        () => {
-          lastWord = Date.now();
-          wait = 500;
-          if (link.value.state !== "live") link.value = { state: "live", since: lastWord };
-        },
+        onWord,
       );
     } catch (failure) {
       if (failure instanceof Problem) why = failure.message;
       else if (!own.signal.aborted) why = "the connection was lost";
     } finally {
+      attempt.abort();
       clearInterval(watch);
       own.signal.removeEventListener("abort", stop);
     }

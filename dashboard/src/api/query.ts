@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { changes, link, status } from "./live";
+import { beats, changes, link } from "./live";
 import { get, Problem, queryOf } from "./request";
 import type { TaskList } from "./types";
 
@@ -52,7 +52,7 @@ export function useRead<T>(key: string | null, read: (signal: AbortSignal) => Pr
   useLayoutEffect(() => {
     void load();
     const at = state.current;
-    const stopRetries = status.subscribe(() => {
+    const stopRetries = beats.subscribe(() => {
       // The link is still offline at the first status after a loss. What is under way since then may hang.
       if ((at.isDue && !at.isBusy) || link.peek().state === "offline") void load();
     });
@@ -130,7 +130,7 @@ export function useTasks(fields: Record<string, string | string[] | boolean | un
     }
   };
   // The node looks at so many tasks a time: an answer may have no rows, and yet more behind it.
-  useEffect(() => void goOn(), [list, status.value]);
+  useEffect(() => void goOn(), [list, beats.value]);
 
   return {
     ...first,

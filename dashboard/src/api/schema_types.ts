@@ -2128,6 +2128,8 @@ export interface components {
             is_truncated: boolean;
             /** @description The step is an array. The result then has one line of JSON for each item, in order, with "attempt", "exit_code", "item", "json", "output" and "state". Missing values are null. */
             is_array: boolean;
+            /** @description Only in GetStepInputs, for a step that has completed without a result and is not an array: its task type. */
+            completed_type?: string;
         };
         /** @description A page of a step's inputs. */
         GetStepInputsResponse: {
@@ -2614,6 +2616,29 @@ export interface components {
             /** @description The `id` of the last item that the caller has. Default, or "0": from the start of the key's latest task. */
             after?: string;
         };
+        /** @description Asks for a signed token with which a browser can read one task's status, published state and stream. */
+        CreateTaskTokenRequest: {
+            /**
+             * @description Leave this out of the body, because the path gives it.
+             * @example task-0000000000001
+             */
+            task_id?: string;
+            /**
+             * Format: int64
+             * @description How long the token is valid, at most 1 h. Default: 15 min. It never outlasts the caller's own credentials.
+             */
+            lifetime_ms?: number;
+        };
+        /** @description The signed token. The cluster does not store it. */
+        CreateTaskTokenResponse: {
+            /** @description The value for the header `Authorization: Bearer`, or for the query's `access_token`. */
+            token?: string;
+            /**
+             * Format: date-time
+             * @description When it expires.
+             */
+            expires_at?: string;
+        };
         /** @description Answers an open approval of a durable function. */
         ApproveTaskRequest: {
             /**
@@ -2671,7 +2696,7 @@ export interface components {
             kept_count: number;
             /** @description The idempotency key was known, and nothing was created. */
             is_replay: boolean;
-            /** @description Set if no known worker offers the resources that the new task needs. */
+            /** @description Names signals and work that are not kept, and resources that no known worker offers. */
             warning?: string;
         };
         /** @description A rate limit: `count` units in every `per_ms`, evenly spaced. */
@@ -3427,6 +3452,13 @@ export interface components {
             /** @description The part of the total that attempts hold. */
             used: string;
         };
+        /** @description A set of tasks: those whose type matches one of `task_types`, and whose queue matches one of `queues`. A name that ends in `*` is a prefix. */
+        TaskScope: {
+            /** @description The types. If empty, any. Only the exact name matches the type `process`. */
+            task_types: string[];
+            /** @description The queues. If empty, any. */
+            queues: string[];
+        };
         /** @description A registered worker. Its record is purged once it has been lost or gone for the retention time. */
         Worker: {
             /**
@@ -3498,6 +3530,10 @@ export interface components {
             resource_loads: components["schemas"]["ResourceLoad"][];
             /** @description True if it gets only runs that are pinned to its version. */
             is_version_draining: boolean;
+            /** @description The scope of its token or certificate, if that has one. It gets only these tasks. */
+            scope?: components["schemas"]["TaskScope"];
+            /** @description With `scope`: who registered it, such as "token thumbnails". */
+            owner?: string;
         };
         /** @description The registered worker. */
         RegisterWorkerResponse: {
@@ -4176,6 +4212,8 @@ export interface components {
             large_arguments: components["schemas"]["LargeArgument"][];
             /** @description True if the plan's document is strict. */
             is_strict: boolean;
+            /** @description The scope of its submitter, if that had one. All work that the plan starts must lie in it. */
+            scope?: components["schemas"]["TaskScope"];
         };
         /**
          * @description The state of a plan. The final states are completed, failed and canceled.
@@ -4998,6 +5036,8 @@ export interface components {
             run_retry?: components["schemas"]["RetryPolicy"];
             /** @description When a schedule of a task is read or listed: the timeouts that a run would get now, with its queue's defaults. */
             run_timeouts?: components["schemas"]["Timeouts"];
+            /** @description The scope of the caller who set it, if that had one. All its runs must lie in it. */
+            scope?: components["schemas"]["TaskScope"];
         };
         /** @description Creates tasks or plans at set times. */
         Schedule: {
@@ -5549,6 +5589,8 @@ export interface components {
             subject?: string;
             /** @description For a published event: JSON about the event itself, up to 16 KiB. Bytes that are not UTF-8 are written as {"base64": "..."}. */
             metadata?: string;
+            /** @description The task's queue, unless that is `default`. */
+            queue?: string;
         };
         /**
          * @description An event about a plan.
@@ -6284,6 +6326,10 @@ export interface components {
              * @description How long it is valid. By default, until it is revoked.
              */
             lifetime_ms?: number;
+            /** @description Limits the token to tasks of these types. A name that ends in `*` is a prefix. At most 64. */
+            task_types?: string[];
+            /** @description Limits the token to tasks in these queues. A name that ends in `*` is a prefix. At most 64. */
+            queues?: string[];
         };
         /** @description An API token, without its secret. */
         Token: {
@@ -6303,6 +6349,10 @@ export interface components {
             expires_at?: string;
             /** @description Who created it. */
             created_by?: string;
+            /** @description Limits the token to tasks of these types. A name that ends in `*` is a prefix. At most 64. */
+            task_types: string[];
+            /** @description Limits the token to tasks in these queues. A name that ends in `*` is a prefix. At most 64. */
+            queues: string[];
         };
         /** @description The new token. */
         CreateTokenResponse: {
@@ -6496,6 +6546,8 @@ export interface components {
             expires_at?: string;
             /** @description The result with its files. Lists leave out the payload. */
             result?: components["schemas"]["TaskResult"];
+            /** @description Set if a worker with a scope did the work: only steps in this queue get the result. */
+            only_queue?: string;
         };
         /** @description A page of cache entries. */
         ListCacheResponse: {
@@ -6552,6 +6604,10 @@ export interface components {
             name: string;
             /** @description The operations that it may use. */
             operations: string[];
+            /** @description For a caller with a scope: its task types. If empty, any. */
+            task_types?: string[];
+            /** @description For a caller with a scope: its queues. If empty, any. */
+            queues?: string[];
         };
         /** @description An entry of the event log, with its cursor. */
         EventWithCursor: {
@@ -7289,6 +7345,8 @@ export type StreamItemKind = components['schemas']['StreamItemKind'];
 export type StreamItem = components['schemas']['StreamItem'];
 export type GetStreamResponse = components['schemas']['GetStreamResponse'];
 export type GetStreamByKeyRequest = components['schemas']['GetStreamByKeyRequest'];
+export type CreateTaskTokenRequest = components['schemas']['CreateTaskTokenRequest'];
+export type CreateTaskTokenResponse = components['schemas']['CreateTaskTokenResponse'];
 export type ApproveTaskRequest = components['schemas']['ApproveTaskRequest'];
 export type ApproveTaskResponse = components['schemas']['ApproveTaskResponse'];
 export type RerunTaskRequest = components['schemas']['RerunTaskRequest'];
@@ -7343,6 +7401,7 @@ export type WorkerSpec = components['schemas']['WorkerSpec'];
 export type WorkerState = components['schemas']['WorkerState'];
 export type TaskAttempt = components['schemas']['TaskAttempt'];
 export type ResourceLoad = components['schemas']['ResourceLoad'];
+export type TaskScope = components['schemas']['TaskScope'];
 export type Worker = components['schemas']['Worker'];
 export type RegisterWorkerResponse = components['schemas']['RegisterWorkerResponse'];
 export type HeartbeatRequest = components['schemas']['HeartbeatRequest'];

@@ -1,4 +1,5 @@
 import { signal } from "@preact/signals";
+import { may } from "./caller";
 import { get } from "./request";
 import type { ListWorkersResponse } from "./schema_types";
 
@@ -16,6 +17,6 @@ async function read() {
 
 export function workerName(id: string): string {
   const known = names.value[id];
-  if (!known && !reading && Date.now() - readAt > pauseMin) reading = read().catch(() => undefined).finally(() => void (reading = null));
+  if (!known && may("ListWorkers") && !reading && Date.now() - readAt > pauseMin) reading = read().catch(() => undefined).finally(() => void (reading = null));
   return known ?? id;
 }

@@ -1,3 +1,4 @@
+import { mayNot } from "../api/caller";
 import { useQuery, useRead } from "../api/query";
 import { get, queryOf } from "../api/request";
 import type { GetDefinitionResponse, ListDefinitionsResponse } from "../api/schema_types";
@@ -87,7 +88,7 @@ export function DefinitionPage({ name }: { name: string }) {
           ["Schedules", version.schedules.length > 0 && version.schedules.map((one) => <a key={one} href={schedulePath(one)} class="spaced">{one}</a>)],
         ]}
       />
-      <DefinitionRuns name={name} />
+      {!mayNot("ListDefinitionRuns") && <DefinitionRuns name={name} />}
       {version.source && (
         <section>
           <h2>Plan file</h2>

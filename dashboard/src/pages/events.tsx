@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { listen } from "../api/live";
+import { mayNot } from "../api/caller";
+import { farBehind, listen } from "../api/live";
 import { useQuery } from "../api/query";
 import { queryOf } from "../api/request";
 import type { EventPage } from "../api/schema_types";
@@ -7,14 +8,12 @@ import type { HiveEvent } from "../api/types";
 import { useFields } from "../parts/address";
 import { clockTime, dateTime } from "../parts/clock";
 import { Page, Tabs } from "../parts/page";
-import { TaskLink } from "../parts/links";
+import { TaskLink, WorkerLink } from "../parts/links";
 import { Table, type Column } from "../parts/table";
 import { count, plural, words } from "../parts/text";
 import { Webhooks } from "./webhooks";
 
 const keptMax = 5_000;
-/** A cursor that no log reaches. */
-const farBehind = "e999999999999999";
 const parts = ["task", "workflow", "worker", "queue", "limit", "schedule", "hold", "token", "webhook", "rule"] as const;
 
 /** The part that says what has happened: its fields are those of its kind. */
@@ -25,7 +24,7 @@ function About({ event }: { event: HiveEvent }) {
   if (body.subject) return <span>{body.subject}</span>;
   if (body.task_id && event.task) return <TaskLink id={body.task_id} />;
   if (body.plan_id) return <a href={`plans/${body.plan_id}`}>{body.plan_name ?? body.plan_id}</a>;
-  if (body.worker_id) return <a href={`workers?open=${body.worker_id}`}>{body.worker_name ?? body.worker_id}</a>;
+  if (body.worker_id) return <WorkerLink id={body.worker_id} name={body.worker_name ?? body.worker_id} />;
   if (body.schedule_name) return <a href={`schedules/${encodeURIComponent(body.schedule_name)}`}>{body.schedule_name}</a>;
   return <span>{body.queue_name ?? body.limit_name ?? body.hold_name ?? body.webhook_name ?? body.token_name ?? body.command}</span>;
 }
@@ -121,10 +120,11 @@ function Log() {
 
 export function EventsPage() {
   const [fields, change] = useFields();
-  const isWebhooks = fields.get("view") === "webhooks";
+  const hasWebhooks = !mayNot("ListWebhooks");
+  const isWebhooks = hasWebhooks && fields.get("view") === "webhooks";
   return (
     <Page title="Events" name="Events">
-      <Tabs names={{ log: "Log", webhooks: "Webhooks" }} open={isWebhooks ? "webhooks" : "log"} onOpen={(key) => change({ view: key === "webhooks" ? key : null }, true)} />
+      {hasWebhooks && <Tabs names={{ log: "Log", webhooks: "Webhooks" }} open={isWebhooks ? "webhooks" : "log"} onOpen={(key) => change({ view: key === "webhooks" ? key : null }, true)} />}
       {isWebhooks ? <Webhooks /> : <Log />}
     </Page>
   );

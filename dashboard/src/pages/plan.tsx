@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from "preact/hooks";
+import { Redirect } from "wouter-preact";
 import { nodeTime } from "../api/live";
 import { useQuery, useRead } from "../api/query";
 import type { Plan, Task, TaskList } from "../api/types";
@@ -10,6 +11,7 @@ import { useFields } from "../parts/address";
 import { Approval, ApprovalById } from "../parts/approval";
 import { Missing, Page, Tabs } from "../parts/page";
 import { PlanRelatives } from "../parts/relatives";
+import { scopeText } from "../parts/scope";
 import { State, StepCounts } from "../parts/state";
 import { duration, plural } from "../parts/text";
 import { Ago, Span } from "../parts/time";
@@ -71,6 +73,9 @@ export function PlanPage({ id }: { id: string }) {
   const madeFor = useQuery<Task>(`/tasks/${id}`, false).data?.spec.made_for;
   const subPlans = useSubPlans(selection.expanded);
   const plan = outline?.plan ?? (query.problem ? undefined : head);
+  // A caller with a scope can see a step without seeing its plan.
+  const step = fields.get("step");
+  if (query.problem?.status === 403 && step?.startsWith("task-")) return <Redirect to={`/tasks/${encodeURIComponent(step)}`} replace />;
   if (!plan)
     return (
       <Page title="Plan" name="Plan">
@@ -106,6 +111,7 @@ export function PlanPage({ id }: { id: string }) {
         </a>{" "}
         · created <Ago at={plan.status.created_at} /> {plan.status.created_by && `by ${plan.status.created_by}`} · {isOver ? "took" : "elapsed"} <Span from={plan.status.created_at} to={plan.status.finished_at} />
         {plan.status.critical_path_ms > 0 && ` · critical path ${duration(plan.status.critical_path_ms)}`}
+        {plan.spec.scope && ` · scope: ${scopeText(plan.spec.scope)}`}
         <PlanRelatives plan={plan} schedule={madeFor?.schedule} />
       </p>
       <Parameters values={plan.spec.arguments} />

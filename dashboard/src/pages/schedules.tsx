@@ -1,5 +1,6 @@
 import { useMemo } from "preact/hooks";
 import { useLocation } from "wouter-preact";
+import { mayNot } from "../api/caller";
 import type { JsonText } from "../api/json";
 import { useQuery } from "../api/query";
 import type { GetScheduleResponse, ListSchedulesResponse, Schedule, ScheduleFiring } from "../api/schema_types";
@@ -7,6 +8,7 @@ import { Action } from "../parts/actions";
 import { shortArguments } from "../parts/names";
 import { Facts, Missing, Page } from "../parts/page";
 import { definitionPath, schedulePath } from "../parts/links";
+import { scopeText } from "../parts/scope";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { count, duration, words } from "../parts/text";
@@ -141,6 +143,7 @@ export function SchedulePage({ name }: { name: string }) {
         facts={[
           ["When", whenOf(schedule)],
           ["Creates", whatOf(schedule)],
+          ["Scope", scopeText(status.scope)],
           ["Overlap policy", words(spec.overlap) || "skip"],
           ["Scheduled runs", `${count(status.firings)} started, ${count(status.skipped)} skipped`],
           ["Active runs", status.under_way || undefined],
@@ -149,7 +152,7 @@ export function SchedulePage({ name }: { name: string }) {
         ]}
       />
       <Parameters values={spec.definition?.arguments as JsonText | undefined} />
-      {spec.definition ? <DefinitionRuns name={spec.definition.name} schedule={name} /> : <RecentGrid response={told} />}
+      {spec.definition && !mayNot("ListDefinitionRuns") ? <DefinitionRuns name={spec.definition.name} schedule={name} /> : <RecentGrid response={told} />}
       <div class="columns">
         <section>
           <h2>Recent runs</h2>

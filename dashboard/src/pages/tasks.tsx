@@ -1,3 +1,4 @@
+import { mayNot } from "../api/caller";
 import { status } from "../api/live";
 import { useQuery, useTasks } from "../api/query";
 import { queryOf } from "../api/request";
@@ -92,15 +93,19 @@ export function TasksPage() {
     <Page title="Tasks" name="Tasks" actions={<StartTaskButton type={filter.type} />}>
       <Tabs names={{ list: "List", errors: "Errors" }} open={isErrors ? "errors" : "list"} onOpen={(key) => change({ view: key === "errors" ? key : null }, true)} />
       <div class="filters" role="search">
-        <label>
-          Type
-          <select value={filter.type ?? ""} onChange={(event) => change({ type: event.currentTarget.value })}>
-            <option value="">all</option>
-            {[...new Set([...(status.value?.tasks.map((one) => one.type) ?? []), ...(filter.type ? [filter.type] : [])])].map((type) => (
-              <option key={type}>{type}</option>
-            ))}
-          </select>
-        </label>
+        {mayNot("GetStatus") ? (
+          field("type", "Type", "name")
+        ) : (
+          <label>
+            Type
+            <select value={filter.type ?? ""} onChange={(event) => change({ type: event.currentTarget.value })}>
+              <option value="">all</option>
+              {[...new Set([...(status.value?.tasks.map((one) => one.type) ?? []), ...(filter.type ? [filter.type] : [])])].map((type) => (
+                <option key={type}>{type}</option>
+              ))}
+            </select>
+          </label>
+        )}
         {field("title_contains", "Title", "contains…")}
         {field("queue", "Queue", "name")}
         {field("stage", "Stage", "name")}

@@ -7,6 +7,7 @@ import { useFields } from "../parts/address";
 import { TaskLink } from "../parts/links";
 import { Facts, Json, Missing, Page } from "../parts/page";
 import { PoolBars, poolsOf, sumPools } from "../parts/resources";
+import { scopeText } from "../parts/scope";
 import { Meter, State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { count, duration, pairs, plural } from "../parts/text";
@@ -51,8 +52,9 @@ function WorkerDetails({ worker, onDone }: { worker: Worker; onDone: () => void 
           ["Registered", <Ago at={worker.registered_at} />],
           ["Reserved for", worker.reserved_task_id && <TaskLink id={worker.reserved_task_id} />],
           ["Retires", isThere && worker.retires_at && <Ago at={worker.retires_at} />],
-          ["Task types", spec.task_types.join(", ") || "any type"],
-          ["Queues", spec.queues.join(", ") || "all"],
+          ["Task types", spec.task_types.join(", ") || (worker.scope ? "any in its scope" : "any type")],
+          ["Queues", spec.queues.join(", ") || (worker.scope ? "all in its scope" : "all")],
+          ["Scope", worker.scope && `${scopeText(worker.scope)} (${worker.owner})`],
           ["Capabilities", spec.capabilities.join(", ")],
           ["Labels", pairs(spec.labels)],
           ["Grace period", spec.grace_ms ? duration(spec.grace_ms) : undefined],

@@ -11,8 +11,9 @@ import { Back, DialogButton, Form } from "./form";
 import { TaskLink } from "./links";
 import { Json } from "./page";
 
-/** An approver is a caller's whole name, such as "token ci", or that name without its kind. */
+/** An approver is a caller's whole name, such as "token ci", or that name without its kind. Only the node can compare a claim. */
 function isApprover(approvers: string[], name: string): boolean {
+  if (name.startsWith("oidc ") && approvers.some((one) => one.startsWith("claim "))) return true;
   return approvers.length === 0 || approvers.includes(name) || approvers.includes(name.slice(name.indexOf(" ") + 1));
 }
 

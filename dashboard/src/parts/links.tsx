@@ -1,4 +1,5 @@
 import { Fragment } from "preact";
+import { mayNot } from "../api/caller";
 import type { ErrorGroup } from "../api/schema_types";
 import type { Task } from "../api/types";
 import { workerName } from "../api/workers";
@@ -33,7 +34,7 @@ export function FailedPlans({ group, most }: { group: ErrorGroup; most?: number 
 
 export const TaskLink = ({ id, children }: { id: string; children?: preact.ComponentChildren }) => <a href={`tasks/${id}`}>{children ?? <code>{id}</code>}</a>;
 
-export const WorkerLink = ({ id }: { id: string }) => <a href={`workers?open=${id}`}>{workerName(id)}</a>;
+export const WorkerLink = ({ id, name = workerName(id) }: { id: string; name?: string }) => (mayNot("ListWorkers") ? <span>{name}</span> : <a href={`workers?open=${id}`}>{name}</a>);
 
 const parts = /((?:task|worker)-[0-9a-hjkmnp-tv-z]{13}|\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)/;
 

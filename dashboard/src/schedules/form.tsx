@@ -2,6 +2,7 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 import { useLocation } from "wouter-preact";
 import { type JsonText, membersOf, withJson } from "../api/json";
+import { may } from "../api/caller";
 import { useQuery } from "../api/query";
 import { Problem, postOnce, send } from "../api/request";
 import type { ListDefinitionsResponse, SetScheduleResponse } from "../api/schema_types";
@@ -46,7 +47,7 @@ function TimingFields({ bind }: { bind: Bind }) {
 }
 
 function DefinitionFields({ bind }: { bind: Bind }) {
-  const definitions = useQuery<ListDefinitionsResponse>("/definitions?limit=1000", false).data?.definitions ?? [];
+  const definitions = useQuery<ListDefinitionsResponse>(may("ListDefinitions") ? "/definitions?limit=1000" : null, false).data?.definitions ?? [];
   return (
     <>
       <TextField label="Definition" required suggestions={definitions.map((one) => one.name)} {...bind("definition")} />

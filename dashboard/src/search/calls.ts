@@ -1,14 +1,21 @@
 // Finds tasks by their type and arguments. The node filters only by whole types, so the page compares the rest.
+import { caller, mayNot } from "../api/caller";
 import { get } from "../api/request";
 import { type ReadPage, scan, taskPages } from "../api/scan";
 import type { Status, Task } from "../api/types";
 import { shortArguments } from "../parts/names";
+import { exactNames } from "../parts/scope";
 
 const typesMax = 10;
 const pageTasks = 500;
 const pagesPerRound = 4;
 
+/** A caller with a scope cannot list the types, so it gets those that its scope names, and those of its newest tasks. */
 async function readTypes(signal: AbortSignal): Promise<string[]> {
+  if (mayNot("GetStatus")) {
+    const { items } = await taskPages({ newest_first: true, limit: 1_000 })(undefined, signal);
+    return [...new Set([...exactNames(caller.value?.task_types), ...items.map(({ spec }) => spec.type)])];
+  }
   const { tasks } = await get<Status>("/status", signal);
   return tasks.filter((one) => Object.values(one.by_state).some((count) => count > 0)).map((one) => one.type);
 }

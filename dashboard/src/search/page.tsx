@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Redirect } from "wouter-preact";
+import { caller, may } from "../api/caller";
 import { useQuery, useRead } from "../api/query";
 import { get, queryOf } from "../api/request";
 import { planPages, taskPages, useScan, type ReadPage, type Scan } from "../api/scan";
@@ -31,8 +32,9 @@ interface Match {
 }
 
 /** Pages of a list that the node cannot filter. `cursor` names its parameter, which the response has with "next_" in front. */
-function listPages<Item>(list: string, cursor: string, toMatch: (item: Item) => Match | false): ReadPage<Match> {
+function listPages<Item>(operation: string, list: string, cursor: string, toMatch: (item: Item) => Match | false): ReadPage<Match> {
   return async (next, signal) => {
+    if (!may(operation)) return { items: [] };
     const page = await get<Record<string, unknown>>(`/${list}${queryOf({ limit: 1_000, [cursor]: next })}`, signal);
     return { items: (page[list] as Item[]).flatMap((item) => toMatch(item) || []), next: page[`next_${cursor}`] as string | undefined };
   };
@@ -57,11 +59,11 @@ function sourcesOf(text: string): { title: string; read: ReadPage<Match>; all: s
   const labelMatch = (task: Task): Match => ({ ...taskMatch(task), all: `tasks${queryOf({ label: labels[0] ?? Object.entries(task.spec.labels).find(([, value]) => has(value))?.join("=") })}` });
   const newest = { newest_first: true, limit: shownMax + 1 };
   return [
-    { title: "Definitions", all: "definitions", read: listPages<Definition>("definitions", "after_name", ({ name, description }) => has(name) && { name, href: definitionPath(name), note: description }) },
-    { title: "Schedules", all: "schedules", read: listPages<Schedule>("schedules", "after_name", ({ spec }) => has(spec.name) && { name: spec.name, href: schedulePath(spec.name) }) },
-    { title: "Workers", all: "workers", read: listPages<Worker>("workers", "after_id", (one) => (has(one.spec.name) || hasLabels(one)) && { name: one.spec.name, href: `workers?open=${one.id}`, state: one.state, note: pairs(one.spec.labels) }) },
-    { title: "Queues", all: "queues", read: listPages<QueueView>("queues", "after_name", ({ queue: { name } }) => has(name) && { name, href: `tasks${queryOf({ queue: name })}` }) },
-    { title: "Limits", all: "queues", read: listPages<LimitView>("limits", "after_name", ({ limit: { name } }) => has(name) && { name, href: `limits/${encodeURIComponent(name)}` }) },
+    { title: "Definitions", all: "definitions", read: listPages<Definition>("ListDefinitions", "definitions", "after_name", ({ name, description }) => has(name) && { name, href: definitionPath(name), note: description }) },
+    { title: "Schedules", all: "schedules", read: listPages<Schedule>("ListSchedules", "schedules", "after_name", ({ spec }) => has(spec.name) && { name: spec.name, href: schedulePath(spec.name) }) },
+    { title: "Workers", all: "workers", read: listPages<Worker>("ListWorkers", "workers", "after_id", (one) => (has(one.spec.name) || hasLabels(one)) && { name: one.spec.name, href: `workers?open=${one.id}`, state: one.state, note: pairs(one.spec.labels) }) },
+    { title: "Queues", all: "queues", read: listPages<QueueView>("ListQueues", "queues", "after_name", ({ queue: { name } }) => has(name) && { name, href: `tasks${queryOf({ queue: name })}` }) },
+    { title: "Limits", all: "queues", read: listPages<LimitView>("ListLimits", "limits", "after_name", ({ limit: { name } }) => has(name) && { name, href: `limits/${encodeURIComponent(name)}` }) },
     { title: "Plans", all: `plans${queryOf({ name_contains: text })}`, read: mapPages(planPages({ name_contains: text, limit: shownMax + 1 }), planMatch) },
     { title: "Tasks and plans by label", all: "tasks", read: mapPages(taskPages({ ...newest, ...(labels.length > 0 ? { label: labels } : { label_contains: text }) }), labelMatch) },
     // A plan's own task usually has the plan's name as its title, and is then listed under Plans. These pages are larger, to get past such tasks.
@@ -150,7 +152,7 @@ export function SearchPage() {
   const id = idOf(text);
   return (
     <Page title={text ? `Results for “${text}”` : "Search"} name={text || "Search"}>
-      {!text ? hint : id ? <ById key={text} id={id} text={text} /> : <Results key={text} text={text} />}
+      {!text ? hint : !caller.value ? <Missing /> : id ? <ById key={text} id={id} text={text} /> : <Results key={text} text={text} />}
     </Page>
   );
 }

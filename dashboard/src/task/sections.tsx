@@ -1,5 +1,6 @@
 // The parts of a task that its page and a plan's step panel both show.
 import type { ComponentChildren } from "preact";
+import { mayNot } from "../api/caller";
 import { useQuery } from "../api/query";
 import { type Explanation, isFinal, type Task, type TaskStatus } from "../api/types";
 import { RerunButton, SignalButton } from "../journal/actions";
@@ -125,7 +126,7 @@ export function Details({ task: { spec, status } }: { task: Task }) {
         ["Duration", !status.is_array && status.started_at && <Span from={status.started_at} to={status.finished_at} />],
         ["Worker", status.worker_id && <WorkerLink id={status.worker_id} />],
         ["Required capabilities", spec.required_capabilities.join(", ")],
-        ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={`limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
+        ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={mayNot("GetLimit") ? undefined : `limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
         ["Labels", pairs(spec.labels)],
         ["Annotations", pairs(status.annotations)],
         ["Attempts", !status.is_array && spec.retry && attemptsText(status, spec.retry.max_attempts)],

@@ -1,5 +1,6 @@
 // The form that starts a task. Schedules use its fields too.
 import { useLocation } from "wouter-preact";
+import { caller, may } from "../api/caller";
 import { JsonBody, withMembers } from "../api/json";
 import { status } from "../api/live";
 import { useQuery } from "../api/query";
@@ -7,18 +8,19 @@ import { request } from "../api/request";
 import type { ListWorkersResponse } from "../api/schema_types";
 import { type Binding, TextField, useTexts } from "../parts/fields";
 import { Back, DialogButton, Form } from "../parts/form";
+import { exactNames } from "../parts/scope";
 import { type TaskDraft, taskDraftOf, taskSpecOf } from "./draft";
 
 export function TaskFields({ bind }: { bind: (name: keyof TaskDraft) => Binding }) {
-  const workers = useQuery<ListWorkersResponse>("/workers?limit=1000", false).data?.workers ?? [];
-  const types = [...workers.flatMap((one) => one.spec.task_types), ...(status.peek()?.tasks.map((one) => one.type) ?? [])];
+  const workers = useQuery<ListWorkersResponse>(may("ListWorkers") ? "/workers?limit=1000" : null, false).data?.workers ?? [];
+  const types = [...exactNames(caller.value?.task_types), ...workers.flatMap((one) => one.spec.task_types), ...(status.peek()?.tasks.map((one) => one.type) ?? [])];
   return (
     <>
       <TextField label="Function or task type" required suggestions={types.filter((type) => !/^plan(\.|$)/.test(type)).sort()} {...bind("type")} />
       <TextField label="Arguments, as JSON" rows={4} placeholder='{"order": 17}' {...bind("payload")} />
       <div class="fields">
         <TextField label="Title" placeholder="optional" {...bind("title")} />
-        <TextField label="Queue" placeholder="default" suggestions={workers.flatMap((one) => one.spec.queues)} {...bind("queue")} />
+        <TextField label="Queue" placeholder="default" suggestions={[...exactNames(caller.value?.queues), ...workers.flatMap((one) => one.spec.queues)]} {...bind("queue")} />
         <TextField label="Priority" placeholder="0" {...bind("priority")} />
       </div>
     </>

@@ -1,5 +1,6 @@
 // Moves one run, or all unfinished runs of a version, to another worker version.
 import { useState } from "preact/hooks";
+import { may, mayNot } from "../api/caller";
 import { useQuery } from "../api/query";
 import { request } from "../api/request";
 import type { ListWorkerVersionsResponse, WorkerVersion } from "../api/schema_types";
@@ -10,7 +11,7 @@ import { Back, DialogButton, Form } from "../parts/form";
 import { Missing } from "../parts/page";
 import { plural } from "../parts/text";
 
-export const useVersions = (isLive = true) => useQuery<ListWorkerVersionsResponse>("/worker-versions", isLive);
+export const useVersions = (isLive = true) => useQuery<ListWorkerVersionsResponse>(may("ListWorkerVersions") ? "/worker-versions" : null, isLive);
 
 /** The filter of the task list for the runs that a version's count includes. */
 export const runsOf = (version: string) => ({ version, state: taskStates.filter((one) => !isFinal(one)).join(",") });
@@ -53,7 +54,7 @@ function TargetForm({ from, label, note, onSubmit, close }: { from: string; labe
 export function MoveRunButton({ task: { id, status }, onDone }: { task: Task; onDone: () => void }) {
   const from = status.run?.version ?? "";
   const hasVersions = (useVersions(false).data?.versions.length ?? 0) > 0;
-  if (!from && !hasVersions) return null;
+  if ((!from && !hasVersions) || mayNot("ListWorkerVersions")) return null;
   const isParked = status.journal?.parking !== undefined;
   const move = async (version: string, close: () => void) => {
     await request("POST", `/tasks/${id}/move`, { to_version: version, delay_ms: isParked ? 0 : undefined });
