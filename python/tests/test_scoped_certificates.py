@@ -203,9 +203,9 @@ def test_hivectl_makes_tokens_with_a_scope_and_for_one_task(
             mail.create_task("mail.send")
     assert admin.try_ctl("token", "create", "--role", "admin", "--type", "t").returncode != 0
 
-    task = shop.ctl("task", "create", "--type", "shop.pack", "--queue", "builds").split()[0]
-    with client(shop.ctl("task", "token", task, "--expires", "5m")) as browser:
-        assert browser.get_published(task) == {}
+    packing = shop.ctl("task", "create", "--type", "shop.pack", "--queue", "builds").split()[0]
+    with client(shop.ctl("task", "token", packing, "--expires", "5m")) as browser:
+        assert browser.get_published(packing) == {}
         with pytest.raises(PermissionDeniedError):
             browser.get_published(sent)
-    assert "--expires" in shop.try_ctl("task", "token", task, "--expires", "2h").stderr
+    assert "--expires" in shop.try_ctl("task", "token", packing, "--expires", "2h").stderr
