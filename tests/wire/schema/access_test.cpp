@@ -30,7 +30,7 @@ TEST_CASE("of the roles of tokens each next one may more, and a worker what work
     if (who.has_any_of(role::operator_)) CHECK(who.has_any_of(role::admin));
     if (who.has_any_of(role::worker)) CHECK(who.has_any_of(role::admin));
     // Who has no role, or one that this version does not know, may nothing.
-    CHECK_FALSE(schema::authorize({}, one));
+    CHECK_FALSE(schema::authorize(role_set{}, one));
   }
   CHECK(may(v1::TOKEN_ROLE_READER, "ListTasks"));
   CHECK_FALSE(may(v1::TOKEN_ROLE_READER, "CreateTasks"));
