@@ -304,10 +304,13 @@ class Context(DurableCalls):
 
     def _step_stop_flag(self) -> Any:
         """None outside a step. Also in a forked process, where the journal's lock may be held for ever."""
-        return None if self._durable is None or self._fork_count != len(_forks) else self._durable.stop_flag()
+        return None if self._durable is None or self._is_forked() else self._durable.stop_flag()
+
+    def _is_forked(self) -> bool:
+        return self._fork_count != len(_forks)
 
     def _refuse_in_fork(self, call: str) -> None:
-        if self._fork_count != len(_forks) and self is not _OUTSIDE:
+        if self._is_forked() and self is not _OUTSIDE:
             raise FailedPreconditionError(
                 f"ctx.{call} was called in a forked process, which cannot send values to the node",
                 next_step=f"pass the value to the parent process, and {call} it there",

@@ -8,6 +8,7 @@ from typing import Any, NoReturn
 from ..context import TaskStoppedError
 from ..messages.entries import STEP
 from .closing import Closing
+from .forked import refuse_in_fork
 from .handles import Handle
 from .journal import Journal
 from .outside import GEVENT_TIMEOUT_TEXT, has_gevent_timeouts, is_outer_gevent_timeout
@@ -26,11 +27,13 @@ class Started(Handle):
 
     def result(self) -> Any:
         """Waits for the result. Raises as the blocking call does, or TaskCanceledError after :meth:`cancel`."""
+        refuse_in_fork(self.journal)
         return result_of(self.journal, self.wait)
 
     def cancel(self) -> None:
         """Cancels the step, wait or child, without waiting. If it ends first, :meth:`result` still gives its result."""
         journal = self.journal
+        refuse_in_fork(journal)
         journal.rules.require_level("cancel() of a handle")
         with journal.lock:
             journal.check_call("cancel of another entry")

@@ -31,6 +31,7 @@ from .closing import Closing
 from .digests import fingerprint
 from .direct import DirectCalls
 from .findings import kind_text
+from .forked import refuse_in_fork
 from .handler_scope import in_handler
 from .handles import Handle
 from .journal import Journal
@@ -419,7 +420,8 @@ class Front:
         return pending
 
     def _driver(self) -> LoopDriver | None:
-        """The driver of the running event loop; None where no loop runs."""
+        """The driver of the running event loop; None where no loop runs. Every journal call begins here."""
+        refuse_in_fork(self.journal)
         loop = running_loop()
         if loop is None:
             return None

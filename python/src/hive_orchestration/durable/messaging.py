@@ -17,6 +17,7 @@ from . import values
 from .batches import batch
 from .entities import serve
 from .findings import described
+from .forked import refuse_in_fork
 from .requests import Request
 from .waits import Outcome, Signal, Single
 from .work import Call, Reply
@@ -47,6 +48,7 @@ class Messaging:
     def answer(self, request: Key, expects_reply: bool, value: Any, rejection: str | None) -> Any:
         """Replies with ``value``, unless there is a ``rejection``."""
         front, journal = self._front, self._journal
+        refuse_in_fork(journal)
         with journal.lock:
             journal.check_call("answer of a request")
         body: dict[str, Any] = {"request": request.json()}
@@ -101,17 +103,20 @@ class Messaging:
 
     def should_restart(self) -> bool:
         """See :attr:`Context.should_restart`."""
+        refuse_in_fork(self._journal)
         with self._journal.lock:
             return self._journal.progress.should_restart()
 
     def batch(self, name: str, **options: Any) -> Any:
         """See :meth:`Context.batch`."""
         self._journal.rules.require_level("ctx.batch()")
+        refuse_in_fork(self._journal)
         return batch(self._front, name, **options)
 
     def serve(self, state: Any, handlers: Mapping[str, Callable[..., Any]], **options: Any) -> Any:
         """See :meth:`Context.serve`."""
         self._journal.rules.require_level("ctx.serve()")
+        refuse_in_fork(self._journal)
         is_first, self._has_served = not self._has_served, True
         return serve(self._front, state, handlers, is_first=is_first, **options)
 
