@@ -2,6 +2,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/mig_slices.hpp"
 #include "base/resources.hpp"
 
 namespace hive {
@@ -22,16 +23,31 @@ std::int64_t end_of_grant(const v1::ResourceGrant& grant) {
   return grant.until_unix_ms() == 0 ? std::numeric_limits<std::int64_t>::max() : grant.until_unix_ms();
 }
 
+/// Whether `amount` fits into indexed items of `size`, of which those `in_use` are partly or wholly taken.
+bool fits_items(std::uint64_t amount, std::uint64_t size, const std::map<std::string, std::uint64_t>& in_use) {
+  const std::uint64_t unused = size - std::min<std::uint64_t>(size, in_use.size() * whole_resource);
+  if (amount <= unused) return true;
+  const std::uint64_t fraction = amount % whole_resource;
+  return amount - fraction <= unused &&
+         std::ranges::any_of(in_use, [&](const auto& item) { return item.second + fraction <= whole_resource; });
+}
+
 }  // namespace
 
 void resource_book::set_pools(const label_pairs& offered) {
-  auto pools = parse_pools(offered);
+  const bool has_lone_slices = !offered.empty() && offered.rbegin()->key() == lone_slices_mark;
+  auto pools = has_lone_slices ? parse_pools({offered.begin(), offered.end() - 1}) : parse_pools(offered);
   pools_ = pools ? *std::move(pools) : resource_pools{};
   for (holdings& held : held_) held.size = 0;
   for (const auto& [name, pool] : pools_) {
     holdings& held = change_holdings(name);
     held.size = pool.size;
     held.is_indexed = !pool.items.empty();
+  }
+  if (const auto gpus = pools_.find("gpus"); has_lone_slices && gpus != pools_.end()) {
+    // Nothing is ever taken from these holdings. Their size is the part of the pool that is slices.
+    const auto slices = static_cast<std::uint64_t>(std::ranges::count_if(gpus->second.items, is_mig_slice));
+    change_holdings(std::string{lone_slices_mark}).size = slices * whole_resource;
   }
 }
 
@@ -89,6 +105,8 @@ resource_book::holdings& resource_book::change_holdings(const std::string& name)
 
 const resource_book::lane* resource_book::find_lane(const resource_request& request) const {
   const auto is_same = [this](const resource_need& need, const resource_need& given) {
+    // A lane of `all` has slices.
+    if (asks_for_several_gpus(need) && holdings_of(lone_slices_mark).size != 0 && !could_hold(need)) return false;
     return need.name == given.name && (need.is_all ? holdings_of(need.name).size : need.amount) == given.amount;
   };
   const lane* found = nullptr;
@@ -116,7 +134,8 @@ std::optional<std::string> resource_book::find_overbooked() const {
 
 bool resource_book::could_hold(const resource_need& need) const {
   const std::uint64_t size = holdings_of(need.name).size;
-  return size != 0 && need.amount <= size;
+  const std::uint64_t slices = asks_for_several_gpus(need) ? holdings_of(lone_slices_mark).size : 0;
+  return size != 0 && need.amount + slices <= size;
 }
 
 const resource_request* resource_book::find_holdable(const std::vector<resource_request>& variants) const {
@@ -132,18 +151,23 @@ bool resource_book::has_room(const resource_need& need) const {
   const std::uint64_t amount = need.is_all ? held.size : need.amount;
   if (held.size == 0 || held.amount + amount > held.size) return false;
   if (!held.is_indexed) return true;
-  const std::uint64_t unused = held.size - std::min<std::uint64_t>(held.size, held.items.size() * whole_resource);
-  if (amount <= unused) return true;
-  const std::uint64_t fraction = amount % whole_resource;
-  return amount - fraction <= unused &&
-         std::ranges::any_of(held.items, [&](const auto& item) { return item.second + fraction <= whole_resource; });
+  const std::uint64_t slices = asks_for_several_gpus(need) ? holdings_of(lone_slices_mark).size : 0;
+  if (slices == 0) return fits_items(amount, held.size, held.items);
+  auto cards_in_use = held.items;
+  std::erase_if(cards_in_use, [](const auto& item) { return is_mig_slice(item.first); });
+  return fits_items(amount, held.size - slices, cards_in_use);
 }
 
 bool resource_book::has_room_beside(const resource_need& need, const resource_need& taken) const {
   if (need.is_all || taken.is_all) return false;
   // A fraction may open an item of its own.
-  const std::uint64_t step = holdings_of(need.name).is_indexed ? whole_resource : 1;
-  return has_room({need.name, need.amount + ((taken.amount + step - 1) / step * step), false});
+  const holdings& held = holdings_of(need.name);
+  const std::uint64_t step = held.is_indexed ? whole_resource : 1;
+  const std::uint64_t both = need.amount + ((taken.amount + step - 1) / step * step);
+  // A request for one GPU can have a slice, although the sum is several GPUs.
+  if (held.is_indexed && !asks_for_several_gpus(need))
+    return held.amount + both <= held.size && fits_items(both, held.size, held.items);
+  return has_room({need.name, both, false});
 }
 
 bool resource_book::has_room(const resource_request& request) const {
@@ -167,8 +191,10 @@ v1::ResourceGrant resource_book::allot(const resource_request& request) const {
     std::uint64_t wholes_left = amount / whole_resource;
     const std::string* shared = nullptr;
     std::uint64_t shared_use = 0;
+    const bool skips_slices = asks_for_several_gpus(need) && holdings_of(lone_slices_mark).size != 0;
     for (const std::string& item : pool.items) {
       if (wholes_left == 0 && fraction == 0) break;
+      if (skips_slices && is_mig_slice(item)) continue;
       const auto found = in_use.find(item);
       const std::uint64_t use = found == in_use.end() ? 0 : found->second;
       if (use == 0 && wholes_left > 0) {

@@ -18,6 +18,8 @@ inline constexpr std::string_view folder_parts = "folder_parts";
 inline constexpr std::string_view output_globs = "output_globs";
 /// No task needs this by itself. A memory request gets a warning if its workers lack it.
 inline constexpr std::string_view memory_limits = "memory_limits";
+/// No task needs this. The node gives no MIG slice of such a worker to a task that asks for several GPUs.
+inline constexpr std::string_view lone_mig_slices = "lone_mig_slices";
 }  // namespace worker_feature
 
 /// The most entries in a task's `worker_features`.
@@ -27,7 +29,7 @@ inline constexpr std::uint32_t task_features_max = 16;
 /// other fields. They are stored in signatures, so a field of a released rules level must never begin to need one.
 std::vector<std::string> needed_worker_features(const v1::TaskSpec& spec);
 
-/// All features of this release.
+/// All features of this release, except lone_mig_slices, which depends on the machine.
 std::vector<std::string> known_worker_features();
 
 bool has_worker_feature(const v1::WorkerSpec& worker, std::string_view name);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/mig_slices.hpp"
 #include "core/admission/resource_offer.hpp"
 #include "core/records/abandoned_rows.hpp"
 
@@ -80,7 +81,7 @@ bool is_kept_out_by_stuck(const context& on, const v1::Worker& worker, const std
   std::optional<resource_book> book;
   for_each_abandoned(on.tables, abandoned_key({worker.id()}), [&](task_id, const v1::TaskStatus& row) {
     if (row.due_unix_ms() - abandoned_ms_max + stuck_after_ms > on.now) return;
-    if (!book) book.emplace(worker.spec().resources());
+    if (!book) book.emplace(on.has(feature::worker_features) ? booked_pools(worker.spec()) : worker.spec().resources());
     book->take(row.grant());
   });
   return book && !book->has_room(variants);

@@ -1,7 +1,9 @@
 #include "core/admission/worker_matching.hpp"
 
+#include "base/mig_slices.hpp"
 #include "core/admission/resource_offer.hpp"
 #include "core/records/run_kinds.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -19,7 +21,9 @@ bool may_take(const machine_state& state, const worker_entry& worker, std::uint3
 
 void match_signatures(const machine_state& state, worker_entry& worker) {
   worker.signatures.clear();
-  worker.resources.set_pools(worker.record.spec().resources());
+  const v1::WorkerSpec& spec = worker.record.spec();
+  const bool has_features = has_feature(state.meta.rules_level, feature::worker_features);
+  worker.resources.set_pools(has_features ? booked_pools(spec) : spec.resources());
   for (std::uint32_t id = 1; id <= state.signatures.size(); ++id) {
     if (may_take(state, worker, id)) worker.signatures.push_back(id);
   }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/duration.hpp"
+#include "base/mig_slices.hpp"
 #include "core/explain/worker_fit.hpp"
 #include "core/records/abandoned_rows.hpp"
 #include "core/records/limit_table.hpp"
@@ -17,7 +18,9 @@ namespace {
 constexpr std::size_t explained_workers_max = 5;
 
 /// "has 1 of 4 cpus free and offers no gpus".
-std::string describe_shortage(const resource_book& book, const std::vector<resource_request>& variants) {
+std::string describe_shortage(const v1::WorkerSpec& worker, const resource_book& book,
+                              const std::vector<resource_request>& variants) {
+  const bool has_lone_slices = has_worker_feature(worker, worker_feature::lone_mig_slices);
   std::vector<std::string> parts;
   for (const resource_request& request : variants) {
     for (const resource_need& need : request) {
@@ -29,6 +32,8 @@ std::string describe_shortage(const resource_book& book, const std::vector<resou
         const std::string total = describe_amount(need.name, size) + " " + need.name;
         const std::string left = describe_amount(need.name, size - std::min(size, book.used(need.name)));
         part = book.could_hold(need) ? "has " + left + " of " + total + " free" : "offers only " + total;
+        if (has_lone_slices && asks_for_several_gpus(need) && book.used(need.name) + need.amount <= size)
+          part = "has " + left + " of " + total + " free, but too few whole cards (a task can have only one MIG slice)";
       }
       if (std::ranges::find(parts, part) == parts.end()) parts.push_back(part);
     }
@@ -67,9 +72,11 @@ worker_verdict judge_worker(const table_reader& tables, const v1::Worker& worker
   const std::uint32_t grants_max = task.variants.empty() ? 0 : worker.spec().grants_max();
   if (!task.variants.empty()) {
     const resource_book book = views::read_resources(tables, worker);
-    if (book.find_holdable(task.variants) == nullptr) return {distance::size, describe_shortage(book, task.variants)};
+    if (book.find_holdable(task.variants) == nullptr)
+      return {distance::size, describe_shortage(worker.spec(), book, task.variants)};
     if (!book.has_room(task.variants))
-      return {distance::room, describe_shortage(book, task.variants) + describe_abandoned(tables, {worker.id()})};
+      return {distance::room,
+              describe_shortage(worker.spec(), book, task.variants) + describe_abandoned(tables, {worker.id()})};
     if (reserved_for != 0 && reserved_for != task.id.value)
       return {distance::reserved, "is reserved for " + to_string(task_id{reserved_for})};
     if (grants_max != 0 && book.lane_count() >= grants_max)

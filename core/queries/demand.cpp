@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/mig_slices.hpp"
 #include "base/worker_features.hpp"
 #include "core/queries/due_tasks.hpp"
 #include "core/queries/ending_waits.hpp"
@@ -40,7 +41,7 @@ struct sized_worker {
   v1::Worker record;
   resource_book book;  // without grants
 
-  explicit sized_worker(v1::Worker worker) : record(std::move(worker)), book(record.spec().resources()) {}
+  explicit sized_worker(v1::Worker worker) : record(std::move(worker)), book(booked_pools(record.spec())) {}
 
   [[nodiscard]] worker_load load_of_slot() const { return {{slots_load, one_in(record.spec().slots())}}; }
 
@@ -96,7 +97,8 @@ struct sized_worker {
     return own.slots() >= wanted.slots() && has_names(own.queues(), wanted.queues()) &&
            has_names(own.task_types(), wanted.task_types()) && fits(traits, own) &&
            std::ranges::all_of(kind.book.pools(), [this](const auto& pool) {
-             return book.could_hold({pool.first, pool.second.size, false});
+             const auto offered = book.pools().find(pool.first);
+             return offered != book.pools().end() && offered->second.size >= pool.second.size;
            });
   }
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mig_slices.hpp"
 #include "base/released_words.hpp"
 #include "base/worker_features.hpp"
 #include "core/plan_documents/linking.hpp"
@@ -48,7 +49,7 @@ bool request_warnings::read_more_workers() {
     if (index++ < workers_.size()) return true;
     known_worker& worker = workers_.emplace_back();
     worker.record = *views::parse_record<v1::Worker>(table::worker, row);
-    worker.book.set_pools(worker.record.spec().resources());
+    worker.book.set_pools(booked_pools(worker.record.spec()));
     return workers_.size() < workers_wanted_;
   });
   return true;

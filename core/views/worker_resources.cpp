@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/mig_slices.hpp"
 #include "base/worker_features.hpp"
 #include "core/records/abandoned_rows.hpp"
 #include "core/records/lingering_rows.hpp"
@@ -12,7 +13,7 @@
 namespace hive::core::views {
 
 resource_book read_resources(const table_reader& tables, const v1::Worker& worker) {
-  resource_book book{worker.spec().resources()};
+  resource_book book{booked_pools(worker.spec())};
   scan_prefix(tables, table::lease, key{}.u64(worker.id()), [&](std::string_view at, std::string_view) {
     if (const auto status = read_status(tables, read_u64(at, 8))) book.take(status->grant());
   });

@@ -11,6 +11,7 @@ from programs import ended_task, environment, hivectl, program, running, shell
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, InvalidArgumentError, Worker
+from hive_orchestration.resources.gpu_assignment import GpuAssignment
 from hive_orchestration.testing import Server
 
 THIRD = "GPU-33333333-1111-2222-3333-444455556666"
@@ -72,10 +73,6 @@ def variables_of(node, task):
     return dict(line.split("=", 1) for line in lines if line.startswith(("CUDA_", "ROCR_", "HIP_", "HIVE_GPUS")))
 
 
-def await_refusal(node, task):
-    eventually(lambda: "needs 2 whole GPUs, but was assigned a MIG" in hivectl(node, "task", "get", task), "it returns")
-
-
 def test_a_list_without_prefixes_names_amd_gpus_on_a_machine_without_others(node, worker_on):
     with worker_on(AMD, NO_DRIVER, "--resource", "gpus=[1,GPU-0123456789abcdef]", "--cuda-indexes"):
         assert variables_of(node, start(node, 2)) == {
@@ -108,10 +105,11 @@ def test_a_task_with_two_gpus_waits_for_whole_cards(node, worker_on, tmp_path):
         eventually((tmp_path / "held").exists, "the cards are in use")
         assert variables_of(node, start(node, 1))["CUDA_VISIBLE_DEVICES"] == SLICES[0]
         waiting = start(node, 2)
-        await_refusal(node, waiting)
+        assert "too few whole cards" in hivectl(node, "task", "explain", waiting)
         (tmp_path / "go").touch()
         for task in (holder, waiting):
             assert variables_of(node, task)["CUDA_VISIBLE_DEVICES"] == f"{FIRST},{THIRD}"
+            assert node.client.get_task(task).attempt == 1
         assert variables_of(node, start(node, "all"))["HIVE_GPUS"] == ",".join([FIRST, THIRD, *SLICES])
 
 
@@ -120,7 +118,16 @@ def test_an_option_lets_a_task_have_a_card_and_a_slice(node, worker_on):
         assert variables_of(node, start(node, 2))["CUDA_VISIBLE_DEVICES"] == f"{FIRST},{SLICES[0]}"
 
 
-def test_a_worker_with_threads_also_returns_a_card_and_a_slice(node):
+def test_a_worker_returns_a_card_and_a_slice_if_the_node_ignores_its_feature(node, monkeypatch):
+    monkeypatch.setattr(GpuAssignment, "features", [])  # as below rules level 21
+    worker = Worker(url=node.url, resources={"gpus": [FIRST, SLICES[0]]})
+    worker.task("look")(lambda: None)
+    with worker:
+        task = node.client.create_task("look", resources={"gpus": 2}, max_attempts=1)
+        eventually(lambda: "but was assigned a MIG slice" in hivectl(node, "task", "get", task), "it returns")
+
+
+def test_a_worker_with_threads_also_keeps_a_card_and_a_slice_apart(node):
     def look(ctx: Context):
         return ctx.resources["gpus"].items
 
@@ -131,7 +138,7 @@ def test_a_worker_with_threads_also_returns_a_card_and_a_slice(node):
 
     with worker(combines=False):
         task = node.client.create_task("look", resources={"gpus": 2}, max_attempts=1)
-        await_refusal(node, task)
+        eventually(lambda: "too few whole cards" in hivectl(node, "task", "explain", task), "it waits")
     with worker(combines=True):
         assert node.client.get_task(task, wait=SECONDS).result == [FIRST, SLICES[0]]
     with pytest.raises(InvalidArgumentError, match="only applies to process mode"):

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/mig_slices.hpp"
 #include "base/text.hpp"
 
 namespace hive::executor {

@@ -16,6 +16,7 @@
 #include "apps/executor/resources/slurm.hpp"
 #include "apps/executor/resources/system_files.hpp"
 #include "base/file_io.hpp"
+#include "base/mig_slices.hpp"
 
 namespace hive::executor {
 namespace {

@@ -15,8 +15,6 @@ constexpr std::string_view lost_gpu = "lost";
 /// Marks the items of a pool that are AMD's GPUs.
 constexpr std::string_view amd_prefix = "amd:";
 
-inline bool is_mig_slice(std::string_view item) { return item.starts_with("MIG-"); }
-
 struct machine_gpus {
   gpu_list nvidia;          // those that this process can open, in the order of their PCI addresses
   bool has_nvidia = false;  // also if it can open none yet

@@ -28,6 +28,11 @@ class GpuAssignment:
         uuids = [item for item in items if item.startswith(("GPU-", "MIG-")) and not self._is_amd(item)]
         self._indexes = {uuid: _cuda_index_of(machine.nvidia, uuid) for uuid in uuids if cuda_indexes}
 
+    @property
+    def features(self) -> list[str]:
+        """The worker features that these GPUs need."""
+        return ["lone_mig_slices"] if self._lone_slices else []
+
     def variables(self, items: Sequence[str]) -> dict[str, str]:
         """The environment variables that show a process these items, and hide all other GPUs."""
         nvidia = [self._indexes.get(item, item) for item in items if not self._is_amd(item)]
@@ -44,7 +49,10 @@ class GpuAssignment:
         return variables
 
     def find_refusal(self, assignment: Mapping[str, Any]) -> str:
-        """Why the task must go back to the node: a process could not use all its GPUs. Empty if it may run."""
+        """Why the task must go back to the node: a process could not use all its GPUs. Empty if it may run.
+
+        Below rules level 21, the node makes such assignments.
+        """
         share = shares_of(assignment).get("gpus") if self._lone_slices else None
         if share is None or len(share.items) == 1 or self._lone_slices.isdisjoint(share.items):
             return ""

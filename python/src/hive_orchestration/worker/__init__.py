@@ -337,6 +337,7 @@ class Worker:
             "name": self.name,
             "incarnation": secrets.randbits(62),  # tells a worker that comes back from one that was started anew
         }
+        spec["features"] += gpus.features
         recipe = None
         if self._options.start_method == "spawn":
             recipe = Recipe(self, self._functions, self._hooks, self._options, self._imports)
