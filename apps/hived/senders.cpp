@@ -1,23 +1,18 @@
 #include "apps/hived/senders.hpp"
 
 #include <chrono>
-#include <cstdlib>
 #include <utility>
 
 #include <spdlog/spdlog.h>
 
 #include "apps/hived/outgoing/sender.hpp"
 #include "apps/hived/outgoing/trust.hpp"
+#include "base/environment.hpp"
 #include "config/logging.hpp"
 #include "config/repeated_line.hpp"
 
 namespace hive::apps {
 namespace {
-
-std::string variable_text(const char* name) {
-  const char* const value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
 
 outgoing::text_pairs variable_pairs(const char* name) {
   auto pairs = outgoing::parse_otel_pairs(variable_text(name));
@@ -32,7 +27,7 @@ void describe_tracing(outgoing::sender_options& options, metrics::node_probe& pr
   options.traces_headers = variable_pairs("OTEL_EXPORTER_OTLP_TRACES_HEADERS");
   if (options.traces_headers.empty()) options.traces_headers = variable_pairs("OTEL_EXPORTER_OTLP_HEADERS");
   options.traces_resource = variable_pairs("OTEL_RESOURCE_ATTRIBUTES");
-  if (const std::string service = variable_text("OTEL_SERVICE_NAME"); !service.empty())
+  if (const std::string service{variable_text("OTEL_SERVICE_NAME")}; !service.empty())
     options.traces_resource.emplace_back("service.name", service);
   options.on_dropped = [&probe, line = config::repeated_line{}, unlogged = std::size_t{0}](
                            std::size_t count, const std::string& why) mutable {

@@ -100,7 +100,7 @@ def test_a_new_key_works_at_once_and_a_withdrawn_one_ends_its_streams(provider: 
 
 def test_routine_reads_notice_a_changed_file_and_leave_streams_alone(provider: Provider, tmp_path: Path) -> None:
     keys = tmp_path / "keys.json"
-    keys.write_text(json.dumps(provider.key_set()))
+    keys.write_text(json.dumps(provider.key_set()), encoding="utf-16")  # as PowerShell saves it
     issuers = provider.issuers().replace(f'keys_url = "{provider.url}/keys"', f'keys_file = "{keys}"')
     with node_with(issuers, tmp_path, "oidc.keys_refresh_ms=100") as node:
         token = provider.token()

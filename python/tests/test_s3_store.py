@@ -1,5 +1,6 @@
 """The credentials, rights and retries of an S3 store, against mocks. scripts/dev/test-s3 uses a real server."""
 
+import itertools
 import os
 import ssl
 import subprocess
@@ -13,6 +14,7 @@ from waiting_for import eventually
 from hive_orchestration.errors import UnavailableError
 from hive_orchestration.testing import Server
 
+KEYS_WARNING = "keeping the previous S3 keys"
 START_WARNING = "cannot read the file store at the start"
 ROLE = "arn:aws:iam::123456789012:role/hive"
 TOKEN = "header.pay+load/with=odd&letters.signature"
@@ -93,11 +95,20 @@ def test_new_keys_apply_without_a_restart_and_a_broken_file_leaves_the_old_ones(
         bucket.keys = {"second": ("other", "to/ken+==")}
         round_trip(rig, "after")
         (tmp_path / "keys").write_text("")
-        round_trip(rig, "empty")
+        texts = map(str, itertools.count())
+        eventually(lambda: round_trip(rig, next(texts)) or KEYS_WARNING in log_of(rig), "the node reads the file")
         (tmp_path / "keys").unlink()
         round_trip(rig, "gone")
-        assert log_of(rig).count("the S3 keys in use stay") == 1
+        assert log_of(rig).count(KEYS_WARNING) == 1
         assert "needs attention" not in log_of(rig)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_keys_file_may_be_saved_by_a_windows_tool(bucket, with_keys_file, tmp_path, encoding):
+    (tmp_path / "keys").write_text("second:other\r\n", encoding=encoding)
+    bucket.keys = {"second": ("other", None)}
+    with node_with(with_keys_file, tmp_path) as rig:
+        round_trip(rig, "content")
 
 
 def test_a_request_is_repeated_if_the_keys_change_while_it_is_under_way(bucket, with_keys_file, tmp_path):
@@ -151,7 +162,7 @@ def test_variables_fill_in_what_the_settings_leave_empty(bucket, bystander, tmp_
         ({"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_SESSION_TOKEN": "c\nd"}, "AWS_SESSION_TOKEN"),
         ({"AWS_WEB_IDENTITY_TOKEN_FILE": "token", "AWS_ROLE_ARN": ROLE}, "files.s3_sts_endpoint must be set"),
         ({"HIVE_FILES_S3_ROLE_ARN": ROLE}, "files.s3_web_identity_token_file or AWS_WEB_IDENTITY_TOKEN_FILE"),
-        ({"HIVE_FILES_S3_KEYS_FILE": os.devnull}, "files.s3_keys_file must name a readable file"),
+        ({"HIVE_FILES_S3_KEYS_FILE": os.devnull}, f"{os.devnull} must begin with the line ACCESS_KEY:SECRET_KEY"),
         ({"HIVE_FILES_S3_KEYS_FILE": "keys", "HIVE_FILES_S3_ROLE_ARN": ROLE}, "cannot be combined"),
     ],
 )

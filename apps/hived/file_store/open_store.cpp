@@ -1,10 +1,10 @@
-#include <cstdlib>
 #include <initializer_list>
 #include <string>
 #include <utility>
 
 #include "apps/hived/file_store/file_store.hpp"
 #include "apps/hived/outgoing/trust.hpp"
+#include "base/environment.hpp"
 #include "base/file_tree.hpp"
 #include "base/text.hpp"
 
@@ -38,8 +38,7 @@ class aws_variables {
 
   /// Without blanks around it, because a Kubernetes Secret often ends with a newline.
   [[nodiscard]] std::string get(const char* name) const {
-    const char* const value = is_ignored_ ? nullptr : std::getenv(name);
-    return value == nullptr ? std::string{} : std::string{trim(value)};
+    return is_ignored_ ? std::string{} : std::string{trim(variable_text(name))};
   }
 
   /// The setting, or else the first variable that is not empty.

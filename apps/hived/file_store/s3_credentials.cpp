@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
-#include <fstream>
 #include <mutex>
 #include <optional>
 #include <system_error>
@@ -11,9 +10,10 @@
 
 #include <spdlog/logger.h>
 
-#include "base/file_io.hpp"
 #include "base/hex_text.hpp"
+#include "base/small_file.hpp"
 #include "base/text.hpp"
+#include "base/text_file.hpp"
 #include "base/time_text.hpp"
 #include "base/utf8.hpp"
 #include "base/wall_clock.hpp"
@@ -27,19 +27,12 @@ using std::chrono::steady_clock;
 /// Of a keys file or a token's file.
 constexpr std::size_t credential_bytes_max = 64UL << 10U;
 constexpr std::string_view session_token_prefix = "session_token=";
+constexpr std::chrono::seconds keys_file_pause{1};
 constexpr std::chrono::milliseconds renewal_pause_min{1'000};
 /// A missing right looks like revoked keys, and must not flood the token service.
 constexpr std::chrono::seconds forced_renewal_pause{30};
 /// AWS issues keys for at most this long.
 constexpr std::int64_t key_lifetime_ms_max = 12LL * 3600 * 1000;
-
-/// Empty if the file is unreadable or too large.
-std::string read_credential_file(const std::string& path) {
-  std::ifstream file{path, std::ios::binary};
-  std::string text = read_up_to(file, credential_bytes_max + 1);
-  if (text.size() > credential_bytes_max) text.clear();
-  return text;
-}
 
 /// Ignores other words after the first. The token cannot follow a second colon, because a secret may contain one.
 std::optional<s3_keys> parse_keys(std::string_view text) {
@@ -53,6 +46,17 @@ std::optional<s3_keys> parse_keys(std::string_view text) {
     if (word.starts_with(session_token_prefix)) keys.session_token = word.substr(session_token_prefix.size());
   }
   return keys;
+}
+
+/// The failure's message begins with the path.
+result<s3_keys> read_keys_file(const std::string& path) {
+  const auto bytes = read_small_file(path, credential_bytes_max);
+  if (!bytes) return bytes.failure();
+  const auto text = decode_text_file(*bytes);
+  if (!text) return error{errc::invalid_argument, path + " " + text.failure().message, {}};
+  auto keys = parse_keys(*text);
+  if (!keys) return error{errc::invalid_argument, path + " must begin with the line ACCESS_KEY:SECRET_KEY", {}};
+  return *std::move(keys);
 }
 
 /// As a value in application/x-www-form-urlencoded.
@@ -89,27 +93,42 @@ class file_credentials final : public s3_credentials {
   }
 
   result<s3_keys> current(s3_http&) override {
+    // One thread reads. The others do not wait for it.
+    if (const std::unique_lock reading(reading_mutex_, std::try_to_lock); reading && steady_clock::now() >= read_at_)
+      read_again();
     const std::lock_guard lock(mutex_);
-    if (!is_rereadable_) return keys_;
-    auto keys = parse_keys(read_credential_file(path_));
-    if (!keys && was_readable_)
-      config::logger("files")->warn("the S3 keys in use stay file={}: it is unreadable or has no keys", path_);
-    was_readable_ = keys.has_value();
-    if (keys && *keys != keys_) {
-      keys_ = *std::move(keys);
-      config::logger("files")->info("the S3 keys have changed file={}", path_);
-    }
     return keys_;
+  }
+
+  void note_refusal(const s3_keys&) override {
+    const std::lock_guard reading(reading_mutex_);
+    read_again();
   }
 
   [[nodiscard]] std::string origin() const override { return path_; }
 
  private:
+  /// Call with reading_mutex_ held.
+  void read_again() {
+    if (!is_rereadable_) return;
+    auto keys = read_keys_file(path_);
+    read_at_ = steady_clock::now() + keys_file_pause;
+    if (!keys && was_readable_)
+      config::logger("files")->warn("keeping the previous S3 keys file={}: {}", path_, keys.failure().message);
+    was_readable_ = keys.has_value();
+    if (!keys || *keys == keys_) return;
+    config::logger("files")->info("the S3 keys have changed file={}", path_);
+    const std::lock_guard lock(mutex_);
+    keys_ = *std::move(keys);
+  }
+
   const std::string path_;
   bool is_rereadable_ = false;  // opening a pipe again would block
-  std::mutex mutex_;
-  s3_keys keys_;
+  std::mutex reading_mutex_;    // guards the next two members
+  steady_clock::time_point read_at_;
   bool was_readable_ = true;
+  std::mutex mutex_;
+  s3_keys keys_;  // written under both mutexes
 };
 
 class web_identity_credentials final : public s3_credentials {
@@ -168,7 +187,8 @@ class web_identity_credentials final : public s3_credentials {
   }
 
   [[nodiscard]] result<temporary_keys> exchange_token(s3_http& http) const {
-    const std::string token{trim(read_credential_file(identity_.token_file))};
+    const auto text = read_small_file(identity_.token_file, credential_bytes_max);
+    const std::string token{text ? trim(*text) : ""};
     if (token.empty())
       return error{errc::unavailable, identity_.token_file + " is unreadable, empty or larger than 64 KiB", {}};
     std::string form =
@@ -225,12 +245,9 @@ std::unique_ptr<s3_credentials> make_fixed_credentials(s3_keys keys, std::string
 }
 
 result<std::unique_ptr<s3_credentials>> open_keys_file(const std::string& path) {
-  auto keys = parse_keys(read_credential_file(path));
-  if (!keys) {
-    return error{errc::invalid_argument,
-                 "files.s3_keys_file must name a readable file of at most 64 KiB with the line ACCESS_KEY:SECRET_KEY",
-                 "files.s3_keys_file"};
-  }
+  auto keys = read_keys_file(path);
+  if (!keys)
+    return error{errc::invalid_argument, "files.s3_keys_file: " + keys.failure().message, "files.s3_keys_file"};
   return std::unique_ptr<s3_credentials>{std::make_unique<file_credentials>(path, *std::move(keys))};
 }
 

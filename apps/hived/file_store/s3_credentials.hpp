@@ -30,8 +30,8 @@ bool is_credential_text(std::string_view text);
 
 std::unique_ptr<s3_credentials> make_fixed_credentials(s3_keys keys, std::string origin);
 
-/// Reads the file now, and again for each request. While it is unreadable or malformed, its last keys stay in use.
-/// invalid_argument if it has no keys now.
+/// Reads the file now, after each refusal, and otherwise at most once a second. While it is unreadable or malformed,
+/// its last keys stay in use. invalid_argument if it has no keys now.
 result<std::unique_ptr<s3_credentials>> open_keys_file(const std::string& path);
 
 struct web_identity {

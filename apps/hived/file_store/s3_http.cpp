@@ -112,12 +112,7 @@ void s3_http::set_connection(void* easy) {
   set(CURLOPT_NOPROGRESS, 0L);
   set(CURLOPT_XFERINFOFUNCTION, is_aborted);
   set(CURLOPT_XFERINFODATA, static_cast<void*>(&is_aborted_));
-  curl_blob trusted{route_.trusted_pem.data(), route_.trusted_pem.size(), CURL_BLOB_NOCOPY};
-  if (!route_.trusted_pem.empty()) {
-    for (const CURLoption option : {CURLOPT_CAINFO_BLOB, CURLOPT_PROXY_CAINFO_BLOB}) set(option, &trusted);
-  } else if (!ca_bundle_.empty()) {
-    for (const CURLoption option : {CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO}) set(option, ca_bundle_.c_str());
-  }
+  outgoing::set_trust(easy, route_.trusted_pem, ca_bundle_);
 }
 
 result<s3_answer> s3_http::send_once(const s3_request& request) {

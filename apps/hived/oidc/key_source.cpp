@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <fstream>
 #include <memory>
 
 #include <curl/curl.h>
 
 #include "apps/hived/outgoing/trust.hpp"
-#include "base/file_io.hpp"
 #include "base/text.hpp"
 #include "config/config.hpp"
 
@@ -64,7 +62,7 @@ CURLcode perform(CURL* easy, const std::stop_token& stop) {
 
 result<std::string> download(const key_source& source, const std::stop_token& stop) {
   // Kubernetes replaces both files while a pod runs.
-  auto trusted = outgoing::read_trusted_certificates(source.ca_file, "ca_file");
+  const auto trusted = outgoing::read_trusted_certificates(source.ca_file, "ca_file");
   if (!trusted) return trusted.failure();
   const auto authorization = read_authorization(source.token_file);
   if (!authorization) return authorization.failure();
@@ -87,12 +85,7 @@ result<std::string> download(const key_source& source, const std::stop_token& st
   set(CURLOPT_WRITEFUNCTION, append_body);
   set(CURLOPT_WRITEDATA, static_cast<void*>(&body));
   set(CURLOPT_ERRORBUFFER, problem.data());
-  curl_blob blob{trusted->data(), trusted->size(), CURL_BLOB_COPY};
-  if (!trusted->empty()) {
-    for (const CURLoption option : {CURLOPT_CAINFO_BLOB, CURLOPT_PROXY_CAINFO_BLOB}) set(option, &blob);
-  } else if (const std::string bundle = outgoing::find_ca_bundle(); !bundle.empty()) {
-    for (const CURLoption option : {CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO}) set(option, bundle.c_str());
-  }
+  outgoing::set_trust(easy.get(), *trusted, outgoing::find_ca_bundle());
   const CURLcode code = perform(easy.get(), stop);
   if (code == CURLE_WRITE_ERROR) return error{errc::unavailable, "the response is larger than 1 MiB", {}};
   if (code != CURLE_OK)
@@ -128,13 +121,6 @@ result<std::string> read_key_source(const key_source& source, const std::stop_to
   static const CURLcode begun = curl_global_init(CURL_GLOBAL_DEFAULT);
   static_cast<void>(begun);
   return source.url.empty() ? read_small_file(source.file) : download(source, stop);
-}
-
-result<std::string> read_small_file(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::string text = read_up_to(file, text_bytes_max + 1);
-  if (!file.eof()) return error{errc::unavailable, path + " cannot be read, or is larger than 1 MiB", {}};
-  return text;
 }
 
 }  // namespace hive::oidc

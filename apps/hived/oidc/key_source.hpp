@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/result.hpp"
+#include "base/small_file.hpp"
 
 namespace hive::oidc {
 
@@ -21,8 +22,5 @@ result<void> check_key_source(const key_source& source);
 
 /// The text of the key set, of at most 1 MiB. Blocks for up to 5 s, or until `stop`. Follows no redirects.
 result<std::string> read_key_source(const key_source& source, const std::stop_token& stop);
-
-/// A file of at most 1 MiB. The failure names the path.
-result<std::string> read_small_file(const std::string& path);
 
 }  // namespace hive::oidc

@@ -9,6 +9,7 @@
 #include <cjose/cjose.h>
 
 #include "base/text.hpp"
+#include "base/text_file.hpp"
 #include "http_api/jwt_verifier.hpp"
 
 namespace hive::oidc {
@@ -88,7 +89,11 @@ std::string text_member(const json& object, const std::string& name) {
 }
 
 result<key_set> parse_key_set(std::string_view text, const key_set& earlier) {
-  const json document = json::parse(text, nullptr, false);
+  const auto decoded = decode_text_file(std::string{text});
+  if (!decoded) return error{errc::invalid_argument, "the text " + decoded.failure().message, {}};
+  const json document = json::parse(*decoded, nullptr, false);
+  if (document.is_discarded())
+    return error{errc::invalid_argument, "the text is not a JWK set: it is not valid JSON", {}};
   const auto list = document.find("keys");
   if (list == document.end() || !list->is_array())
     return error{errc::invalid_argument, "the text is not a JWK set, a JSON object with the list \"keys\"", {}};

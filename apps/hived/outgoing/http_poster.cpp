@@ -81,14 +81,7 @@ void set_route(CURL* easy, const http_route& route, const std::string& ca_bundle
   curl_easy_setopt(easy, CURLOPT_PROXY, route.proxy.c_str());
   curl_easy_setopt(easy, CURLOPT_NOPROXY, "");
   curl_easy_setopt(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
-  if (!route.trusted_pem.empty()) {
-    curl_blob trusted{const_cast<char*>(route.trusted_pem.data()), route.trusted_pem.size(), CURL_BLOB_NOCOPY};
-    for (const CURLoption option : {CURLOPT_CAINFO_BLOB, CURLOPT_PROXY_CAINFO_BLOB})
-      curl_easy_setopt(easy, option, &trusted);
-  } else if (!ca_bundle.empty()) {
-    for (const CURLoption option : {CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO})
-      curl_easy_setopt(easy, option, ca_bundle.c_str());
-  }
+  set_trust(easy, route.trusted_pem, ca_bundle);
 }
 
 /// False if libcurl has no memory for it.

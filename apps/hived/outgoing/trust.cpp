@@ -3,10 +3,10 @@
 #include <array>
 #include <cstddef>
 #include <cstdlib>
-#include <fstream>
-#include <optional>
 
-#include "base/file_io.hpp"
+#include <curl/curl.h>
+
+#include "base/small_file.hpp"
 
 namespace hive::outgoing {
 namespace {
@@ -21,12 +21,6 @@ constexpr std::array bundle_paths{
     "etc/ssl/cert.pem",                                  // Alpine
 };
 
-std::optional<std::string> read_bundle(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::string text = read_up_to(file, bundle_bytes_max + 1);
-  return file.eof() ? std::optional{std::move(text)} : std::nullopt;
-}
-
 }  // namespace
 
 std::string find_ca_bundle(const std::filesystem::path& root) {
@@ -40,11 +34,23 @@ std::string find_ca_bundle(const std::filesystem::path& root) {
 
 result<std::string> read_trusted_certificates(const std::string& ca_file, const std::string& setting) {
   if (ca_file.empty()) return std::string{};
-  const auto own = read_bundle(ca_file);
-  if (!own) return error{errc::invalid_argument, ca_file + " cannot be read, or is larger than 4 MiB", setting};
+  const auto own = read_small_file(ca_file, bundle_bytes_max);
+  if (!own) return error{errc::invalid_argument, own.failure().message, setting};
   if (own->find("-----BEGIN CERTIFICATE-----") == std::string::npos)
     return error{errc::invalid_argument, ca_file + " contains no certificate in PEM format", setting};
-  return *own + "\n" + read_bundle(find_ca_bundle()).value_or("");
+  const auto system = read_small_file(find_ca_bundle(), bundle_bytes_max);
+  return *own + "\n" + (system ? *system : "");
+}
+
+void set_trust(void* easy, const std::string& trusted_pem, const std::string& ca_bundle) {
+  if (!trusted_pem.empty()) {
+    curl_blob trusted{const_cast<char*>(trusted_pem.data()), trusted_pem.size(), CURL_BLOB_NOCOPY};
+    for (const CURLoption option : {CURLOPT_CAINFO_BLOB, CURLOPT_PROXY_CAINFO_BLOB})
+      curl_easy_setopt(easy, option, &trusted);
+  } else if (!ca_bundle.empty()) {
+    for (const CURLoption option : {CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO})
+      curl_easy_setopt(easy, option, ca_bundle.c_str());
+  }
 }
 
 }  // namespace hive::outgoing

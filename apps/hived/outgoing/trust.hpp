@@ -15,4 +15,8 @@ std::string find_ca_bundle(const std::filesystem::path& root = "/");
 /// invalid_argument, naming `setting`, if the file is unreadable, larger than 4 MiB, or has no certificate.
 result<std::string> read_trusted_certificates(const std::string& ca_file, const std::string& setting);
 
+/// Makes a libcurl handle trust `trusted_pem` for servers and proxies, or the file `ca_bundle` if that is empty.
+/// `trusted_pem` is not copied, and must outlive the transfer.
+void set_trust(void* easy, const std::string& trusted_pem, const std::string& ca_bundle);
+
 }  // namespace hive::outgoing
