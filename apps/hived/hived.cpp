@@ -33,6 +33,7 @@
 #include "apps/hived/listener.hpp"
 #include "apps/hived/membership.hpp"
 #include "apps/hived/notify.hpp"
+#include "apps/hived/outgoing/founding_record.hpp"
 #include "apps/hived/pages.hpp"
 #include "apps/hived/senders.hpp"
 #include "apps/hived/web.hpp"
@@ -88,6 +89,7 @@ Exit codes: 0 clean shutdown; 2 usage error; 10 + the error code otherwise (11 i
 struct options {
   std::string config_file;
   std::vector<config::setting_override> overrides;
+  std::string founded_release;
   bool is_printing_config = false;
   bool is_upgrading_in_place = false;
 };
@@ -361,6 +363,9 @@ result<options> parse_arguments(int argc, char** argv, std::optional<int>& exit_
   app.add_flag("--upgrade-in-place", parsed.is_upgrading_in_place,
                "Convert data from the previous storage format without first copying it to DATA_DIR/format-1");
   app.add_flag("--print-config", parsed.is_printing_config, "Print the effective configuration and exit");
+  app.add_option("--record-founding", parsed.founded_release,
+                 "For the Helm chart's job: wait until a node of this release is ready, record that, and exit")
+      ->type_name("RELEASE");
   command_line::refuse_nonsense(app, {"--metrics-listen", "--http-listen"});
   if (const std::string bad = command_line::find_bad_argument(argc, argv); !bad.empty()) {
     std::cerr << "hived: " << bad << "\n";
@@ -397,6 +402,10 @@ int run(int argc, char** argv) {
   const auto parsed = parse_arguments(argc, argv, exit_now);
   if (exit_now) return *exit_now;
   if (!parsed) return fail(parsed.failure());
+  if (!parsed->founded_release.empty()) {
+    const auto recorded = outgoing::record_founding(parsed->founded_release, block_signals());
+    return recorded ? 0 : fail(recorded.failure());
+  }
   const auto settings = config::load_node_config(parsed->config_file, parsed->overrides);
   if (!settings) return fail(settings.failure());
   if (parsed->is_printing_config) {

@@ -14,14 +14,13 @@ from pathlib import Path
 from typing import Any
 
 from containers import PROGRAMS, Container, Mount, Process
-from control_plane import KUBERNETES_PROGRAMS, PORT, ControlPlane
+from control_plane import PORT, ControlPlane
 
 # The programs and the entry point of each image. A pod with another image stays pending.
 IMAGES = {
     r"hive:1\.1\.0": (Path(os.environ["OLD_HIVED"]).parent, "hived"),
     r"hive:([0-9.]+|next)": (PROGRAMS, "hived"),
     r"hive-worker": (PROGRAMS, "hive-worker"),
-    r"registry\.k8s\.io/kubectl:.*": (KUBERNETES_PROGRAMS, "kubectl"),
 }
 
 

@@ -2,10 +2,10 @@
 replicas: 3
 # Create a new cluster once all nodes are up. It has no effect after that; see docs/operate/kubernetes-upgrades.md.
 founding: true
-# Records that the cluster exists, so that pods with empty volumes never create another. It needs a Role.
+# Records that the cluster exists, so that pods with empty volumes never create another. It runs the nodes' image,
+# and needs a Role.
 foundingJob:
   enabled: true
-  image: registry.k8s.io/kubectl:v1.33.0   # its entry point is kubectl
   podAnnotations: {}
   resources:
     requests: {cpu: 10m, memory: 64Mi}
@@ -87,7 +87,7 @@ serviceAccount:
   mountToken: false                     # mount the account's token for the Kubernetes API
 
 # The workers' Pod Security level: restricted, or baseline, which lets tasks use sudo and namespaces. auto is restricted
-# if the namespace enforces that level, and under `helm template`, which cannot tell.
+# if the namespace enforces that level. Under `helm template`, which cannot tell, it is restricted for hive's own image.
 workerPodSecurity: auto
 
 # Workers on demand, by the name of their pool. Each pool is a KEDA ScaledJob, so KEDA must be installed.

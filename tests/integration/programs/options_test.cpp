@@ -337,6 +337,7 @@ TEST_CASE("no option of hived takes what nobody can have meant") {
       {good, "--set", {"tasks.retention=5"}, invalid, "did you mean"},
       {"hived", "--log-level", {"loud"}, invalid, "log.level"},
       {"hived", "--log-format", {"xml"}, invalid, "log.format"},
+      {"hived", "--record-founding", {""}},
   };
   auto lines = lines_of(options);
   lines.push_back({{"hived", "--dat-dir", "x"}, usage, "did you mean '--data-dir'?"});

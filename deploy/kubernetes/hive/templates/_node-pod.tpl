@@ -39,8 +39,7 @@ spec:
   {{- end }}
   containers:
     - name: hived
-      image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-      imagePullPolicy: {{ .Values.image.pullPolicy }}
+      {{- include "hive.image" . | nindent 6 }}
       envFrom:
         # The last source wins, so the record of the founding cancels the list of founders. See founding.yaml.
         - configMapRef: {name: {{ .Release.Name }}-founders, optional: true}

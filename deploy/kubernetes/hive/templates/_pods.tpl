@@ -19,17 +19,28 @@ capabilities: {drop: [ALL]}
 {{- end }}
 
 {{/*
-The workers' Pod Security level. "restricted" breaks tasks that use sudo or namespaces, so `auto` chooses it only if the
-namespace enforces it, or if there is no API server to ask. With --create-namespace, only kube-system can be found.
+A pool's Pod Security level. Takes the root and the pool's image. "restricted" breaks tasks that use sudo or namespaces,
+so `auto` chooses it if the namespace enforces it. With no API server to ask, it chooses it only for hive's own image,
+which is known to work there. With --create-namespace, only kube-system can be found.
 */}}
 {{- define "hive.workerSecurity" -}}
-{{- $level := .Values.workerPodSecurity | default "auto" -}}
+{{- $root := index . 0 -}}
+{{- $level := $root.Values.workerPodSecurity | default "auto" -}}
 {{- if eq $level "auto" -}}
-{{- $namespace := lookup "v1" "Namespace" "" .Release.Namespace -}}
+{{- $namespace := lookup "v1" "Namespace" "" $root.Release.Namespace -}}
 {{- $level = dig "metadata" "labels" "pod-security.kubernetes.io/enforce" "baseline" $namespace -}}
-{{- if not $namespace }}{{ if not (lookup "v1" "Namespace" "" "kube-system") }}{{ $level = "restricted" }}{{ end }}{{ end -}}
+{{- $isOwnImage := regexMatch "(^|/)hive-worker(:(latest|[0-9.]+))?(@.*)?$" (index . 1) -}}
+{{- if and $isOwnImage (not $namespace) -}}
+{{- if not (lookup "v1" "Namespace" "" "kube-system") }}{{ $level = "restricted" }}{{ end -}}
+{{- end -}}
 {{- end -}}
 {{ $level }}
+{{- end }}
+
+{{/* The image of the nodes and of the founding job. */}}
+{{- define "hive.image" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end }}
 
 {{/* A quoted argument or variable value, in which Kubernetes expands no $(NAME). */}}

@@ -23,7 +23,8 @@ metadata:
   labels: {{- include "hive.labels" . | nindent 4 }}
 data:
   HIVE_CLUSTER_PEERS: {{ include "hive.peers" . | quote }}
-{{- if (.Values.foundingJob).enabled }}
+{{- /* Releases before 1.2.0 lack the job's option. */}}
+{{- if and (.Values.foundingJob).enabled (not (regexMatch "^v?1[.][01]([^0-9]|$)" (toString .Values.image.tag))) }}
 {{- $name := print .Release.Name "-founding" }}
 ---
 apiVersion: v1
@@ -38,8 +39,8 @@ metadata:
   name: {{ $name }}
   labels: {{- include "hive.labels" . | nindent 4 }}
 rules:
-  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote .Release.Name }}], verbs: [get, list, watch]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $founded }}], verbs: [get, patch]}
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote .Release.Name }}], verbs: [get]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $founded }}], verbs: [patch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -82,21 +83,12 @@ spec:
   {{ $field }}: {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- end }}
-  initContainers:
-    - name: wait
-      # Kubernetes leaves this field out until a pod is ready.
-      args: [wait, statefulset/{{ .Release.Name }}, "--for=jsonpath={.status.readyReplicas}", --timeout=24h]
-      {{- include "hive.kubectl" $job | nindent 6 }}
   containers:
     - name: record
-      args: [patch, configmap/{{ .Release.Name }}-founded, --type=merge, '--patch={"data":{"HIVE_CLUSTER_PEERS":""}}']
-      {{- include "hive.kubectl" $job | nindent 6 }}
-{{- end }}
-
-{{- define "hive.kubectl" -}}
-image: {{ required "foundingJob.image is missing" .image | quote }}
-resources: {{ .resources | default dict | toJson }}
-securityContext:
-  {{- include "hive.restrictedContainer" . | nindent 2 }}
-  readOnlyRootFilesystem: true
+      {{- include "hive.image" . | nindent 6 }}
+      args: [--record-founding={{ .Release.Name }}]
+      resources: {{ $job.resources | default dict | toJson }}
+      securityContext:
+        {{- include "hive.restrictedContainer" . | nindent 8 }}
+        readOnlyRootFilesystem: true
 {{- end }}

@@ -18,7 +18,7 @@
 {{- $triggers = append $triggers (printf "%s://%s:7119/api/v1/demand?%s" (include "hive.scheme" $) $host $query) }}
 {{- end }}
 {{- $isPlain := ($.Values.http).withoutTls }}
-{{- $isRestricted := eq (include "hive.workerSecurity" $) "restricted" }}
+{{- $isRestricted := eq (include "hive.workerSecurity" (list $ $pool.image)) "restricted" }}
 {{- $security := ternary (include "hive.restrictedContainer" . | fromYaml) dict $isRestricted | toJson }}
 {{- if hasKey $pool "securityContext" }}{{ $security = toJson $pool.securityContext }}{{ end }}
 {{- include "hive.serviceAccount" (list $ $pool $full) }}
