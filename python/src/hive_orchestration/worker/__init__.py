@@ -330,7 +330,7 @@ class Worker:
         if self.name in ("", self._generated_name):  # at each start: a forked process starts another worker
             self.name = self._generated_name = f"{own_name()}-{secrets.token_hex(4)}"
         pools, gpus = self._options.detect()
-        spec = {
+        spec: Dict[str, Any] = {
             **spec_of_functions(self._functions),
             **self._options.spec(),
             "resources": pools,
