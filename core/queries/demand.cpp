@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/task_scope.hpp"
+#include "base/mig_slices.hpp"
 #include "base/worker_features.hpp"
 #include "core/queries/due_tasks.hpp"
 #include "core/queries/ending_waits.hpp"
@@ -41,7 +42,7 @@ struct sized_worker {
   v1::Worker record;
   resource_book book;  // without grants
 
-  explicit sized_worker(v1::Worker worker) : record(std::move(worker)), book(record.spec().resources()) {}
+  explicit sized_worker(v1::Worker worker) : record(std::move(worker)), book(booked_pools(record.spec())) {}
 
   [[nodiscard]] worker_load load_of_slot() const { return {{slots_load, one_in(record.spec().slots())}}; }
 
@@ -103,7 +104,8 @@ struct sized_worker {
     return own.slots() >= wanted.slots() && has_names(own.queues(), wanted.queues()) &&
            has_names(own.task_types(), wanted.task_types()) && fits(traits, own) &&
            std::ranges::all_of(kind.book.pools(), [this](const auto& pool) {
-             return book.could_hold({pool.first, pool.second.size, false});
+             const auto offered = book.pools().find(pool.first);
+             return offered != book.pools().end() && offered->second.size >= pool.second.size;
            });
   }
 };

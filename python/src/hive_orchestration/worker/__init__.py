@@ -330,13 +330,14 @@ class Worker:
         if self.name in ("", self._generated_name):  # at each start: a forked process starts another worker
             self.name = self._generated_name = f"{own_name()}-{secrets.token_hex(4)}"
         pools, gpus = self._options.detect()
-        spec = {
+        spec: Dict[str, Any] = {
             **spec_of_functions(self._functions),
             **self._options.spec(),
             "resources": pools,
             "name": self.name,
             "incarnation": secrets.randbits(62),  # tells a worker that comes back from one that was started anew
         }
+        spec["features"] += gpus.features
         recipe = None
         if self._options.start_method == "spawn":
             recipe = Recipe(self, self._functions, self._hooks, self._options, self._imports)
