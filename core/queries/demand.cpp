@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "base/task_scope.hpp"
 #include "base/mig_slices.hpp"
+#include "base/task_scope.hpp"
 #include "base/worker_features.hpp"
 #include "core/queries/due_tasks.hpp"
 #include "core/queries/ending_waits.hpp"

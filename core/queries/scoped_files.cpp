@@ -100,9 +100,6 @@ std::optional<error> check_made_items(const v1::FanOut& filled, const item_value
   const auto refusal = [](const char* why, const char* field) {
     return error{errc::permission_denied, std::string{"with a scope, "} + why, field};
   };
-  const auto is_file_key = [](std::string_view name) {
-    return name.ends_with("$file") || name.find('\\') != name.npos;
-  };
   bool has_file_key = std::ranges::any_of(filled.axes(), is_file_key, &v1::FanOut::Axis::name);
   // A map of lists is a matrix too, and each combination has all its keys.
   const bool is_map = filled.items().find_first_of("{[") == filled.items().find('{') && !filled.items().empty();

@@ -29,6 +29,10 @@ std::optional<error> check_head_scope(const v1::TaskScope& scope, const v1::Task
     if (auto refusal = check_type_in_scope(scope, parent.type(), "parent_spec.")) return refusal;
   }
   for (const v1::PreparedPlan& document : documents.plans()) {
+    if (std::ranges::any_of(document.head().parameters(), is_file_key, &v1::PlanParameter::name)) {
+      return error{errc::permission_denied,
+                   "with a scope, no parameter of a sub-plan may end in $file or contain a backslash", "parameters"};
+    }
     for (const v1::PlannedStep& step : document.steps()) {
       auto refusal = check_step_scope(scope, step, /*inherits_queue=*/true);
       if (!refusal) continue;

@@ -16,6 +16,11 @@ inline constexpr std::string_view plan_task_type = "plan";
 /// Whether a step of this type joins, waits, ends its plan, runs a sub-plan, or has no type yet.
 inline bool is_built_in_step_type(std::string_view type) { return type.starts_with("plan."); }
 
+/// Whether a JSON key of this name could make its value a reference to a file. Escapes could spell one too.
+inline bool is_file_key(std::string_view name) {
+  return name.ends_with("$file") || name.find('\\') != std::string_view::npos;
+}
+
 /// Whether a worker will get the step's task.
 bool runs_on_worker(const v1::PlanStep& step, const v1::TaskSpec& task);
 
