@@ -82,7 +82,6 @@ from .messages.answers import (
     Task,
     TaskChange,
     TaskCounts,
-    TaskToken,
     Token,
     WorkerChange,
     WorkerInfo,
@@ -93,6 +92,7 @@ from .messages.forecasts import CacheForecast
 from .messages.records import Id, Items, Record
 from .messages.statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
 from .messages.streams import PublishedState, StreamItem, StreamView
+from .messages.task_tokens import TaskToken
 from .operations import get_execution_plan_status_cached, mark_plan_execution_started
 from .values.step_refs import StepRef, StepResult
 from .version import __version__ as __version__  # noqa: PLC0414

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optio
 from ..base import providers
 from ..base.time_limit import time_limit
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
-from ..messages.answers import Task, TaskChange, TaskToken
+from ..messages.answers import Task, TaskChange
 from ..messages.celery_hints import HANDLE_ATTRIBUTES, missing_attribute
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import Steps, get, in_path, once
 from ..messages.records import Id, Items, Record
 from ..messages.specs import Spec
+from ..messages.task_tokens import TaskToken
 from .creating import create_all
 from .journal_calls import rerun_of
 from .keyed import Messaging

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, cast
 
 from ..context.tracing import traced
-from ..messages.answers import TaskToken
 from ..messages.durations import Duration
 from ..messages.exchange import change, in_path, milliseconds
 from ..messages.streams import PublishedState
+from ..messages.task_tokens import TaskToken
 from ..transport.calls import Calls
 from .keyed import KeyedHandle, check_start_options
 from .reading import Selection, Stream, Watch, read_published, read_published_state

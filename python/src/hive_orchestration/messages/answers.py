@@ -304,13 +304,6 @@ class Token(Record):
         )
 
 
-class TaskToken(Record):
-    """A signed token with which a browser can read one task's status, published state and stream."""
-
-    token: str
-    expires_at: str
-
-
 class ScheduleFiring(Record):
     """What became of one of a schedule's times, or of several in a row that were skipped for the same reason."""
 
