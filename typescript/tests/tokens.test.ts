@@ -45,7 +45,7 @@ test("a task token reads only its task", async () => {
   const client = await scoped("submitter");
   const [own, other] = [await client.submit("shop.idle", null), await client.submit("shop.idle", null)];
   const { token, expires_at } = await client.createTaskToken(own.id, { lifetime: "1m" });
-  expect(Date.parse(expires_at as string) - Date.now()).toBeLessThanOrEqual(60_000);
+  expect(Date.parse(expires_at) - Date.now()).toBeLessThanOrEqual(60_000);
   const browser = new Client({ url: server.url, token });
   expect((await browser.getTask(own.id))?.status.state).toBe("queued");
   await expect(browser.getTask(other.id)).rejects.toMatchObject({ code: "permission_denied" });

@@ -2632,12 +2632,12 @@ export interface components {
         /** @description The signed token. The cluster does not store it. */
         CreateTaskTokenResponse: {
             /** @description The value for the header `Authorization: Bearer`, or for the query's `access_token`. */
-            token?: string;
+            token: string;
             /**
              * Format: date-time
              * @description When it expires.
              */
-            expires_at?: string;
+            expires_at: string;
         };
         /** @description Answers an open approval of a durable function. */
         ApproveTaskRequest: {
