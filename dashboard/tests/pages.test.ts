@@ -229,7 +229,7 @@ test("a queue goes on, and a schedule fires, when somebody says so", async () =>
 
 test("events come by themselves, pass the filter, and wait while the list is paused", async () => {
   const { page } = await show("/events?name=task.created&task_type=ping");
-  await page.getByText("No events match the filter yet").waitFor();
+  await page.getByText("No recent events match the filter").waitFor();
   const create = () => system.node.api("POST", "/tasks", { type: "ping" });
   await until("the first event", async () => {
     await create(); // the stream may not have begun yet

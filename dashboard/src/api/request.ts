@@ -50,6 +50,7 @@ export async function send(method: string, path: string, options: { body?: unkno
   }
   if (response.ok) return response;
   const told = await response.json().catch(() => ({}));
+  options.signal?.throwIfAborted(); // the body is missing, which would look like a proxy's answer
   if (response.status === 401) {
     // The proxy itself has answered, or the node has refused a token that the proxy added.
     isProxyLogin.value = told.code === undefined || (!token && told.field === "Authorization");

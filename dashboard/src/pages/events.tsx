@@ -110,7 +110,7 @@ function Log() {
           {end.problem.message}
         </p>
       )}
-      <Table label="Events" columns={columns} rows={events} keyOf={(one) => one.cursor} height="calc(100vh - 14rem)" empty="No events match the filter yet. New events appear automatically." />
+      <Table label="Events" columns={columns} rows={events} keyOf={(one) => one.cursor} height="calc(100vh - 14rem)" empty={`No ${after ? "" : "recent "}events match the filter. New events appear automatically.`} />
       <p class="quiet" aria-live="off">
         {isPaused ? `Paused: ${plural(waiting, "new event")}.` : `${plural(total.current, "event")}, newest first. This page keeps the latest ${count(keptMax)}.`}
       </p>

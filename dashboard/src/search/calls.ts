@@ -14,7 +14,7 @@ const pagesPerRound = 4;
 async function readTypes(signal: AbortSignal): Promise<string[]> {
   if (mayNot("GetStatus")) {
     const { items } = await taskPages({ newest_first: true, limit: 1_000 })(undefined, signal);
-    return [...new Set([...exactNames(caller.value?.task_types), ...items.map(({ spec }) => spec.type)])];
+    return [...new Set([...exactNames(caller.value?.task_types), ...items.flatMap(({ spec }) => spec.type ?? [])])];
   }
   const { tasks } = await get<Status>("/status", signal);
   return tasks.filter((one) => Object.values(one.by_state).some((count) => count > 0)).map((one) => one.type);
