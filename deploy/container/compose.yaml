@@ -55,7 +55,7 @@ services:
           install -o 10001 -g 10001 -m 600 hive-tls/authority.crt "/tls/$$2/authority.crt"
         }
         for name in n1 n2 n3; do issue node "$$name" --host "$$name" --host localhost; done
-        issue worker worker
+        issue worker worker --type process
         issue admin admin
         chown 10001:10001 /files
     volumes:
