@@ -1,5 +1,5 @@
 import { Worker as Thread } from "node:worker_threads";
-import { errorOf, HiveError } from "../base/errors.js";
+import { errorOf, HiveError, hasCode } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 import { Bell } from "../reports/bell.js";
@@ -42,6 +42,8 @@ export class Session {
     readonly path: string,
     /** When the last heartbeat that the node has answered was sent, by `clockNs`. */
     readonly heartbeatNs: () => bigint = () => 0n,
+    /** Called when a node answers that it does not have this session. */
+    readonly onUnknown: () => void = () => {},
   ) {}
 
   /**
@@ -61,6 +63,7 @@ export class Session {
       this.#answerMs.delete(kind);
       return answer;
     } catch (error) {
+      if (hasCode(error, "not_found") && error.field === "session_id") this.onUnknown();
       // If the node has answered heartbeats all the while, then it is the link that is too slow.
       const lastedMs = Number(this.heartbeatNs() - sentNs) / 1e6;
       const wasIdle = performance.nodeTiming.idleTime - idleMs >= TOO_SLOW_IDLE_MS;
@@ -166,7 +169,8 @@ export class Registration {
     if (message.kind === "opened") {
       this.#graceNs = BigInt(message.graceMs) * 1_000_000n;
       const heartbeatNs = () => this.#shared.heardNs;
-      this.#replace(new Session(this.#connection, message.number, message.url, message.path, heartbeatNs));
+      const onUnknown = () => this.#thread.postMessage(message.number);
+      this.#replace(new Session(this.#connection, message.number, message.url, message.path, heartbeatNs, onUnknown));
       this.#listener.onOpened(message.kept);
     } else if (message.kind === "left") this.#replace(undefined);
     else if (message.kind === "cancel") this.#listener.onCancel(message.attempts);

@@ -1,5 +1,6 @@
 // Opens a worker's session, sends its heartbeats, and moves it to another node after a failure. This runs on a thread
 // of its own, so that a task that blocks the event loop does not cost the worker its tasks.
+import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { type HiveError, hasCode } from "../base/errors.js";
@@ -8,6 +9,7 @@ import { backoffMs, Connection, NotReachedError } from "../http/connection.js";
 import { nodeSender } from "../http/send.js";
 import { Raw } from "../base/json.js";
 import { Offer } from "./offer.js";
+import { Routing } from "./routing.js";
 import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
 
 const ANSWER_MS = 5000;
@@ -24,14 +26,21 @@ const connection = new Connection(
   nodeSender(settings.tls),
 );
 const offer = new Offer(spec, (text) => connection.logger.warn(text));
+const routing = new Routing((text) => connection.logger.warn(text));
 const canMove = settings.urls.length > 1;
 
 /** How long a node may take to answer before the worker moves. */
 let patienceMs = 500;
+let { incarnation } = spec;
 let endPause = () => {};
+/** The number of the last session that a node did not have when the worker asked. */
+let unknownSession: number | undefined;
 
 // The worker sends a message when one of its own requests has failed.
-worker.on("message", () => endPause());
+worker.on("message", (unknown: number | null) => {
+  unknownSession = unknown ?? unknownSession;
+  endPause();
+});
 
 /** A live worker of another token has the name. After a crash and a new token, that ends with its grace. */
 function isNameInUse(error: unknown): error is HiveError {
@@ -59,6 +68,7 @@ async function openAt(url: string, probeTimeoutMs: number, offered: Api.OpenSess
   const probeMs = canMove ? await probe(url, probeTimeoutMs) : 0;
   const body = {
     ...offered,
+    incarnation,
     lifetime_ms: retiresAt && Math.max(retiresAt - Date.now(), 1),
     running: new Raw(shared.held),
   };
@@ -95,6 +105,20 @@ async function open(): Promise<Api.Session> {
   }
 }
 
+/** Opens sessions until the worker's requests reach one. */
+async function openChecked(): Promise<Api.Session> {
+  for (;;) {
+    const holdsTasks = shared.held !== "[]";
+    const pauseMs = routing.pauseMs(holdsTasks);
+    if (pauseMs > 0) await sleep(pauseMs);
+    if (routing.needsNewIncarnation(holdsTasks)) incarnation = randomInt(1, 2 ** 48);
+    const session = await open();
+    const { url } = connection;
+    const request = { method: "POST", path: `/sessions/${session.session_id}/heartbeat`, body: {} };
+    if (await routing.check(url, () => connection.once(url, request, patienceMs))) return session;
+  }
+}
+
 /**
  * Sends heartbeats until the session is lost, or its node is silent or cut off from the leader.
  *
@@ -104,12 +128,18 @@ async function open(): Promise<Api.Session> {
  * Returns the session that replaces this one, if the cluster has been upgraded and now takes the worker's workflows.
  */
 async function keep(url: string, path: string, graceMs: number): Promise<Api.Session | undefined> {
-  let upgradesAt = performance.now() + UPGRADE_CHECK_MS;
+  const openedAt = performance.now();
+  let upgradesAt = openedAt + UPGRADE_CHECK_MS;
   for (let answeredAt = performance.now(); ; ) {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, Math.min(graceMs / 8, 1000));
       endPause = () => resolve(clearTimeout(timer));
     });
+    // Behind a load balancer, heartbeats can reach the session although the worker's requests do not.
+    if (unknownSession === shared.session) {
+      routing.noteLeft(url, performance.now() - openedAt, true);
+      return undefined;
+    }
     try {
       const request = { method: "POST", path: `${path}/heartbeat`, body: {} };
       const sentNs = clockNs();
@@ -123,11 +153,15 @@ async function keep(url: string, path: string, graceMs: number): Promise<Api.Ses
       const upgraded = await offer.upgrade((offered) => openAt(url, patienceMs, offered));
       if (upgraded) return upgraded;
     } catch (error) {
-      if (hasCode(error, "not_found")) return undefined;
+      if (hasCode(error, "not_found")) {
+        routing.noteLeft(url, performance.now() - openedAt, error.field === "session_id");
+        return undefined;
+      }
       const isNodeGone = canMove ? hasCode(error, "unavailable") : error instanceof NotReachedError;
       if (isNodeGone || performance.now() - answeredAt > graceMs) break;
     }
   }
+  routing.noteLeft(url, performance.now() - openedAt, false);
   connection.leave(url);
   return undefined;
 }
@@ -135,7 +169,7 @@ async function keep(url: string, path: string, graceMs: number): Promise<Api.Ses
 async function keepRegistered(): Promise<never> {
   let next: Api.Session | undefined;
   for (let number = 1; ; number++) {
-    const session = next ?? (await open());
+    const session = next ?? (await openChecked());
     const { url } = connection;
     const path = `/sessions/${session.session_id}`;
     shared.session = number;

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import math
+import secrets
 import time
 from collections.abc import Mapping
 from typing import Any
@@ -54,6 +55,10 @@ class Offer:
     def add_feature(self, name: str) -> None:
         """Declares one more feature. Call it before the first registration."""
         self._whole["features"] = [*self._whole.get("features", ()), name]
+
+    def renew_incarnation(self) -> None:
+        """Makes the node take the next registration for that of a restarted worker."""
+        self._whole["incarnation"] = secrets.randbits(62)
 
     def restore(self) -> None:
         """Offers everything again, because the cluster may have been upgraded."""

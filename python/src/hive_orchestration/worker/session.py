@@ -8,6 +8,7 @@ import math
 import threading
 import time
 from contextlib import suppress
+from functools import partial
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set
 
 from ..context import Context
@@ -28,6 +29,7 @@ from ..transport.blocking import BlockingConnections, Opened
 from ..transport.retries import Nodes, NotReachedError
 from ..transport.settings import Settings
 from .offer import Offer
+from .routing import Routing
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -150,6 +152,7 @@ class Registration:
         self._connections = BlockingConnections(settings, self._nodes, allows_slow_link=True)
         self._timeouts: Dict[str, float] = {}
         self.offer = Offer(spec)
+        self._routing = Routing()
         self._lifetime_ms: int = spec.get("lifetime_ms", 0)
         self._began_at = time.monotonic()
         encode(spec)  # a value that is not JSON raises here, in the caller's thread
@@ -171,7 +174,7 @@ class Registration:
         """
         session = self._session
         if session is None:
-            session = self._open()
+            session = self._open_checked()
         elif (upgraded := self._upgrade(session)) is None:
             return session
         else:
@@ -262,6 +265,7 @@ class Registration:
             if self._session is not session or self.is_closed:
                 return
             self._session = None
+            self._routing.note_left(session.url, time.monotonic() - session.opened_at, failure)
             if not isinstance(failure, NotFoundError):
                 self._nodes.leave(session.url)
             self._changed.notify_all()
@@ -355,6 +359,19 @@ class Registration:
             return None
         self._leave(session, NotFoundError("the cluster has been upgraded"))
         return upgraded
+
+    def _open_checked(self) -> Session:
+        """Opens sessions until the worker's requests reach one."""
+        while True:
+            holds_tasks = bool(self._held())
+            with self._changed:
+                self._changed.wait_for(lambda: self.is_closed, self._routing.pause(holds_tasks=holds_tasks))
+            if self._routing.needs_new_incarnation(holds_tasks=holds_tasks):
+                self.offer.renew_incarnation()
+            session = self._open()
+            if self._routing.check(session.url, partial(session.heartbeat, self._patience_now())):
+                return session
+            session.abandon()
 
     def _open(self) -> Session:
         self.offer.restore()
