@@ -87,7 +87,7 @@ std::optional<error> check_report_scope(const context& on, const v1::Command& co
   scoped_files readable{on.tables, *on.caller};
   for (const std::string& tree : is_text ? files_named_in(report.journal()) : files_named_in(command)) {
     if (!readable.has_tree(tree) && !is_named_by_task(on.tables, report.task_id(), *status, tree))
-      return file_outside_scope(tree, {});
+      return file_outside_scope(tree, report.completed().files().empty() ? "" : "completed.files");
   }
   return std::nullopt;
 }

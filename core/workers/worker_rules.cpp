@@ -214,7 +214,8 @@ v1::Outcome register_worker(context& on, const v1::RegisterWorker& command) {
     if (failure) return refuse(*failure);
   }
   auto known = find_worker(on, command.spec().name());
-  if (const auto taken = known && on.scope != nullptr ? check_worker_name(*on.caller, *known) : std::nullopt)
+  if (const auto taken =
+          known && on.scope != nullptr ? check_worker_name(*on.caller, command.spec(), *known) : std::nullopt)
     return refuse(*taken);
   const bool is_full = !known && on.tables.size(table::worker) >= on.state.limits.workers_max;
   // Workers that are started on demand have ever new names.
@@ -271,7 +272,9 @@ v1::Outcome register_worker(context& on, const v1::RegisterWorker& command) {
   for (const task_id task : leases) {
     const auto status = load_status(on, task);
     const auto claim = running.find(task.value);
-    if (is_same_process && status && claim != running.end() && claim->second == status->attempt()) {
+    const bool is_kept = is_same_process && status && claim != running.end() && claim->second == status->attempt() &&
+                         is_in_scope_of(record, on.state.signatures.at(status->signature_id()).record);
+    if (is_kept) {
       auto& kept = *outcome.add_kept();
       kept.set_task_id(task.value);
       kept.set_attempt(status->attempt());

@@ -36,8 +36,10 @@ result<v1::WorkerSpec> spec_within_scope(const v1::WorkerSpec& offered, const v1
   return spec;
 }
 
-std::optional<error> check_worker_name(const v1::Caller& caller, const v1::Worker& known) {
+std::optional<error> check_worker_name(const v1::Caller& caller, const v1::WorkerSpec& spec, const v1::Worker& known) {
   if (is_own_worker(caller, known) || known.state() == v1::WORKER_STATE_GONE) return std::nullopt;
+  // The same process with new credentials. No other caller with a scope can read this random number.
+  if (spec.incarnation() != 0 && spec.incarnation() == known.spec().incarnation()) return std::nullopt;
   // A lost worker may come back. One without a scope can then take its name again, but one with a scope cannot.
   const bool is_successor = !known.has_scope() || includes(caller.scope(), known.scope());
   if (known.state() == v1::WORKER_STATE_LOST && is_successor) return std::nullopt;

@@ -12,7 +12,7 @@ namespace hive::core {
 /// What the worker offers within the scope. permission_denied if none of its types, or none of its queues, is left.
 result<v1::WorkerSpec> spec_within_scope(const v1::WorkerSpec& offered, const v1::TaskScope& scope);
 
-/// permission_denied if registering under the name of `known` would displace somebody else's worker.
-std::optional<error> check_worker_name(const v1::Caller& caller, const v1::Worker& known);
+/// permission_denied if registering `spec` under the name of `known` would displace somebody else's worker.
+std::optional<error> check_worker_name(const v1::Caller& caller, const v1::WorkerSpec& spec, const v1::Worker& known);
 
 }  // namespace hive::core
