@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "base/task_scope.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/records/definition_rows.hpp"
@@ -45,12 +46,13 @@ std::optional<error> check_set(const context& on, const v1::SetSchedule& command
   return std::nullopt;
 }
 
-/// The scope of the schedule's runs from now on; null: none. A caller without one may only have changed the times, so
-/// the stored scope stays as long as the work fits into it.
+/// The scope of the schedule's runs from now on; null: none. A caller with more rights may only have changed the
+/// times, so the stored scope stays as long as the work fits into it.
 const v1::TaskScope* next_scope(const context& on, const v1::SetSchedule& command,
                                 const std::optional<v1::Schedule>& known) {
-  if (on.scope != nullptr || !known || !known->status().has_scope()) return on.scope;
-  return check_schedule_scope(on.tables, known->status().scope(), command) ? nullptr : &known->status().scope();
+  if (!known || !known->status().has_scope()) return on.scope;
+  if (on.scope != nullptr && !includes(*on.scope, known->status().scope())) return on.scope;
+  return check_schedule_scope(on.tables, known->status().scope(), command) ? on.scope : &known->status().scope();
 }
 
 bool has_same_scope(const v1::Schedule& known, const v1::TaskScope* scope) {
