@@ -428,6 +428,7 @@ expectation task_model::apply(const v1::Command& command) {
     case body::kNoteGap:      // machine_timer_test
     case body::kCreateToken:  // machine_token_test
     case body::kRevokeToken:
+    case body::kSetSigningKey:
     case body::kStartBulkChange:  // bulk_changes_test
     case body::kStopBulkChange:
     case body::kSetWebhook:  // webhooks_test
