@@ -13,6 +13,7 @@
 #include "core/queries/file_queries.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/records/uploader_rows.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {
@@ -327,13 +328,20 @@ result<v1::DropCacheResponse> file_operations::serve(v1::DropCacheRequest& reque
   return done->files().dropped();
 }
 
+void file_operations::try_store() {
+  if (store_) store_->try_at_start();
+}
+
 bool file_operations::tidy(bool is_look_due) {
-  const v1::FileStoreStatus totals = core::read_file_ledger(*context_->store->read()).totals();
+  const v1::FileLedger ledger = core::read_file_ledger(*context_->store->read());
+  const v1::FileStoreStatus& totals = ledger.totals();
   const bool has_trouble = !context_->file_store_trouble.get().empty();
   if (!store_ || (totals.pieces() + totals.pieces_to_remove() == 0 && !has_trouble)) return false;
+  if (ledger.mark().empty() && context_->rules_level < core::level_20) return false;  // the rules would refuse a mark
   const bool is_leader = prepare_change().has_value();
   const bool must_remove = is_leader && totals.pieces_to_remove() != 0;
   if (!must_remove && !is_look_due && !has_trouble) return false;
+  store_->repeat_failed_read();
   const auto is_own = store_->check_mark();
   if (!is_leader || !is_own) return false;
   if (is_look_due) keeper_->look_for_lost();

@@ -23,6 +23,8 @@ class file_operations {
   /// read. not_found means that it is gone because the tables no longer name it.
   result<v1::ReadBackupResponse> serve(const v1::ReadBackupRequest& request);
 
+  /// Call once, before tidy().
+  void try_store();
   /// Looks at the store if `is_look_due` or if something waits. The leader also removes a batch of unused pieces, and
   /// looks for lost ones. True: more can be removed at once.
   bool tidy(bool is_look_due);

@@ -3,13 +3,9 @@
 #include <condition_variable>
 #include <utility>
 
-#include <spdlog/logger.h>
-
 #include "actors/front/basp_bridge.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
-#include "base/store_names.hpp"
-#include "config/logging.hpp"
 
 namespace hive {
 namespace {
@@ -25,14 +21,6 @@ constexpr unsigned pauses_between_looks = 30;
 /// These need only the tables. They have their own threads, so that a store which does not answer cannot hold them up.
 using table_requests = caf::detail::type_list<v1::AddTreeRequest, v1::GetTreeRequest, v1::GetTaskTreeRequest,
                                               v1::ListCacheRequest, v1::DropCacheRequest>;
-
-/// Shows wrong keys to the operator before the first upload does.
-void try_remote_store(const service_context& context) {
-  if (!context.pieces->is_remote()) return;
-  const auto mark = context.pieces->get(store_mark_name);
-  if (!mark && mark.failure().code != errc::not_found && !context.is_stopping)
-    config::logger("files")->warn("cannot read the file store at the start: {}", mark.failure().message);
-}
 
 }  // namespace
 
@@ -84,7 +72,7 @@ void file_service_state::keep_tidy(const std::stop_token& stop) {
   std::mutex mutex;
   std::condition_variable_any never;
   std::unique_lock lock(mutex);
-  attempt_to(name, [&] { try_remote_store(*context); });
+  attempt_to(name, [&] { operations->try_store(); });
   for (unsigned turn = 0; !stop.stop_requested() && !context->is_stopping; ++turn) {
     bool has_more = false;
     attempt_to(name, [&] { has_more = operations->tidy(turn % pauses_between_looks == 0); });

@@ -7,6 +7,7 @@
 
 #include "base/file_tree.hpp"
 #include "base/store_names.hpp"
+#include "base/text.hpp"
 #include "config/logging.hpp"
 #include "core/records/file_rows.hpp"
 
@@ -36,7 +37,13 @@ void marked_store::set_trouble(const std::string& text) {
 std::string marked_store::lasting_trouble() const {
   if (store_.room_bytes() < piece_bytes_max)
     return std::string{"the file store is full: its disk has no room for uploads; "} + disk_advice;
+  if (const std::lock_guard lock(failed_read_mutex_); failed_read_) return failed_read_->trouble;
   return is_foreign_ ? foreign_text : "";
+}
+
+std::string marked_store::location() const {
+  const std::string& setting = context_.config.files.store;
+  return setting.empty() ? context_.config.node.data_dir + "/files" : setting;
 }
 
 error marked_store::note_failure(const error& failure) {
@@ -61,7 +68,7 @@ result<bool> marked_store::check_mark() {
     // Unused objects matter only in a store that may be unmounted: they would stay in it for ever.
     if (ledger.totals().pieces() != 0 || (!setting.empty() && ledger.totals().pieces_to_remove() != 0)) {
       return note_failure({errc::unavailable,
-                           (setting.empty() ? context_.config.node.data_dir + "/files" : setting) +
+                           location() +
                                " lacks this cluster's mark: check that it is mounted and that all members share it, or "
                                "copy the store there; if the store is lost, run hivectl file adopt",
                            {}});
@@ -71,6 +78,12 @@ result<bool> marked_store::check_mark() {
     found = ledger.mark();
   }
   if (!found) return note_failure(found.failure());
+  if (!is_sha256_hex(trim(*found))) {
+    return note_failure({errc::unavailable,
+                         location() + "/" + store_mark_name +
+                             " does not hold a mark: copy it from a copy of the store, or run hivectl file adopt",
+                         {}});
+  }
   was_reachable_ = true;
   is_foreign_ = *found != ledger.mark();
   const auto failed_at = write_failed_at_.load();
@@ -84,6 +97,28 @@ result<void> marked_store::check_reachable() {
   if (store_.is_remote() && was_reachable_) return {};
   const auto checked = check_mark();
   return checked ? result<void>{} : checked.failure();
+}
+
+void marked_store::try_at_start() {
+  if (!store_.is_remote()) return;
+  const auto mark = store_.get(store_mark_name);
+  if (mark || mark.failure().code == errc::not_found || context_.is_stopping) return;
+  config::logger("files")->warn("cannot read the file store at the start: {}", mark.failure().message);
+  note_failure(mark.failure());
+}
+
+void marked_store::repeat_failed_read() {
+  std::unique_lock lock(failed_read_mutex_);
+  if (!failed_read_) return;
+  const v1::ChangeFiles::Object object = failed_read_->object;
+  lock.unlock();
+  const auto piece = core::read_piece(*context_.store->read(), object.hash());
+  if (piece && piece->generation() == object.generation()) {
+    const auto got = store_.get(object_name(object));
+    if (!got && got.failure().code != errc::not_found) return;
+  }
+  lock.lock();
+  if (failed_read_ && object_name(failed_read_->object) == object_name(object)) failed_read_.reset();
 }
 
 result<void> marked_store::adopt() {
@@ -106,8 +141,15 @@ result<void> marked_store::check_room(std::uint64_t bytes) {
 result<void> marked_store::put(const v1::ChangeFiles::Object& object, std::string_view bytes) {
   if (auto reachable = check_reachable(); !reachable) return reachable;
   if (auto room = check_room(bytes.size()); !room) return room;
-  if (const auto written = store_.put(object_name(object), bytes); !written)
-    return note_write_failure(written.failure());
+  const auto write = [&] {
+    const auto written = store_.put(object_name(object), bytes);
+    return written ? written : note_write_failure(written.failure());
+  };
+  const auto check = [this] {
+    const auto checked = check_mark();
+    return checked ? result<void>{} : checked.failure();
+  };
+  if (auto done = store_.is_remote() ? check_after_write_.run(write, check) : write(); !done) return done;
   if (write_failed_at_.exchange({}) != std::chrono::steady_clock::time_point{}) set_trouble(lasting_trouble());
   return {};
 }
@@ -117,7 +159,12 @@ result<std::string> marked_store::get(const v1::ChangeFiles::Object& object) {
   for (bool is_second_look = false;; is_second_look = true) {
     auto got = store_.get(object_name(object));
     if (is_whole(got)) return got;
-    if (!got && got.failure().code != errc::not_found) return note_failure(got.failure());
+    if (!got && got.failure().code != errc::not_found) {
+      const error failure = note_failure(got.failure());
+      const std::lock_guard lock(failed_read_mutex_);
+      failed_read_ = failed_read{object, failure.message};
+      return failure;
+    }
     // The mark is read after each look: the store may have come back, or gone away, in between.
     if (const auto marked = check_mark(); !marked) return marked.failure();
     if (is_second_look) return error{errc::data_loss, got ? "it has other bytes" : "it is gone", {}};

@@ -4,11 +4,13 @@
 #include <chrono>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "actors/context/piece_store.hpp"
 #include "actors/context/service_context.hpp"
+#include "actors/files/shared_check.hpp"
 #include "hive/v1/files.pb.h"
 
 namespace hive {
@@ -31,12 +33,17 @@ class marked_store {
   result<bool> check_mark();
   /// Like check_mark(), but trusts an earlier answer of a remote store until a call fails.
   result<void> check_reachable();
+  /// Shows wrong keys to the operator before the first upload does. Writes nothing.
+  void try_at_start();
+  /// A failed read counts as trouble even while the mark can be read, until this finds that it no longer fails.
+  void repeat_failed_read();
   result<void> adopt();
   /// Whether the mark was another cluster's when it was last read.
   [[nodiscard]] bool is_foreign() const { return is_foreign_; }
   /// resource_exhausted if the store's disk cannot take this many more bytes.
   result<void> check_room(std::uint64_t bytes);
 
+  /// A remote store must still have a mark after the write: its address may lead to another bucket for a while.
   result<void> put(const v1::ChangeFiles::Object& object, std::string_view bytes);
   /// data_loss if the store works, but the object is gone or has other bytes.
   result<std::string> get(const v1::ChangeFiles::Object& object);
@@ -53,6 +60,14 @@ class marked_store {
   error note_write_failure(const error& failure);
 
  private:
+  struct failed_read {
+    v1::ChangeFiles::Object object;
+    std::string trouble;
+  };
+
+  static constexpr std::chrono::milliseconds mark_check_patience{500};
+
+  [[nodiscard]] std::string location() const;
   error note_failure(const error& failure);
   /// What is wrong with a store that can be reached; empty: nothing.
   [[nodiscard]] std::string lasting_trouble() const;
@@ -64,6 +79,9 @@ class marked_store {
   std::atomic<bool> is_foreign_{false};
   std::atomic<std::chrono::steady_clock::time_point> write_failed_at_{};
   std::mutex trouble_mutex_;
+  mutable std::mutex failed_read_mutex_;
+  std::optional<failed_read> failed_read_;  // the latest
+  shared_check check_after_write_{mark_check_patience};
 };
 
 }  // namespace hive

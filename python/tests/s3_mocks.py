@@ -18,7 +18,10 @@ def refusal(status, code, message=""):
 
 
 class Mock:
-    """A server whose ``answer(request, body)`` returns a status and a body. ``requests`` has each method and path."""
+    """A server whose ``answer(request, body)`` returns a status, a body and perhaps headers.
+
+    ``requests`` has each method and path.
+    """
 
     def __init__(self, tls=None):
         self.requests = []
@@ -34,6 +37,8 @@ class Mock:
                 if answer := mock.answer(self, body):
                     self.send_response(answer[0])
                     self.send_header("Content-Length", str(len(answer[1])))
+                    for name, value in (answer[2] if answer[2:] else {}).items():
+                        self.send_header(name, value)
                     self.end_headers()
                     self.wfile.write(b"" if self.command == "HEAD" else answer[1])
 
@@ -70,6 +75,8 @@ class Bucket(Mock):
         self.keys = {"first": ("secret", None)}  # by access key: the secret key and the session token
         self.expired = set()
         self.rights = {"GetObject", "PutObject", "DeleteObject", "ListBucket"}
+        self.headers = {"ETag": '"tag"', "x-amz-request-id": "1"}  # of a success
+        self.absent = refusal(404, "NoSuchKey")
         self.interfere = lambda _method, _path: None  # may return another answer
 
     def pieces(self):
@@ -86,12 +93,17 @@ class Bucket(Mock):
         if right not in self.rights or (is_absent and "ListBucket" not in self.rights):
             return refusal(403, "AccessDenied")
         if is_absent:
-            return refusal(404, "NoSuchKey")
+            return self.absent
+        if right == "ListBucket":
+            prefix = "/hive/" + dict(parse_qsl(url.query))["prefix"]
+            keys = [path.removeprefix("/hive/") for path in list(self.objects) if path.startswith(prefix)]
+            contents = "".join(f"<Contents><Key>{key}</Key></Contents>" for key in keys)
+            return 200, f"<ListBucketResult>{contents}</ListBucketResult>".encode()
         if right == "PutObject":
             self.objects[url.path] = body
         elif right == "DeleteObject":
             self.objects.pop(url.path, None)
-        return 200, self.objects[url.path] if right == "GetObject" else b""
+        return 200, self.objects[url.path] if right == "GetObject" else b"", self.headers
 
     def _authenticate(self, request, url, body):
         headers = request.headers

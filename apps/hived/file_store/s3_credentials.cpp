@@ -42,6 +42,8 @@ std::optional<s3_keys> parse_keys(std::string_view text) {
   const std::size_t colon = pair.find(':');
   if (colon == 0 || colon == std::string_view::npos || colon + 1 == pair.size()) return std::nullopt;
   s3_keys keys{std::string{pair.substr(0, colon)}, std::string{pair.substr(colon + 1)}, {}};
+  const auto first_line = split_words(split_words(text, "\r\n").front(), " \t");
+  keys.is_cut_at_space = first_line.size() > 1 && !first_line[1].starts_with(session_token_prefix);
   for (const std::string_view word : words) {
     if (word.starts_with(session_token_prefix)) keys.session_token = word.substr(session_token_prefix.size());
   }

@@ -48,6 +48,12 @@ curl_headers headers_of(const s3_request& request) {
   return {list, curl_slist_free_all};
 }
 
+/// Of the response; empty if it has no such header.
+std::string header_of(CURL* easy, const char* name) {
+  curl_header* header = nullptr;
+  return curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : "";
+}
+
 }  // namespace
 
 std::string s3_answer::describe() const {
@@ -144,6 +150,9 @@ result<s3_answer> s3_http::send_once(const s3_request& request) {
   curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &answer.status);
   curl_easy_getinfo(easy.get(), CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &content_length);
   answer.content_length = content_length;
+  answer.content_type = to_lower(header_of(easy.get(), "Content-Type"));
+  answer.has_etag = !header_of(easy.get(), "ETag").empty();
+  answer.has_request_id = !header_of(easy.get(), "x-amz-request-id").empty();
   curl_easy_reset(easy.get());
   if (code != CURLE_OK)
     return error{errc::unavailable, why.front() != '\0' ? why.data() : curl_easy_strerror(code), {}};

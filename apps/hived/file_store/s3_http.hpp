@@ -17,7 +17,8 @@ namespace hive::apps {
 struct s3_keys {
   std::string access_key;
   std::string secret_key;
-  std::string session_token;  // empty, unless the keys are temporary
+  std::string session_token;     // empty, unless the keys are temporary
+  bool is_cut_at_space = false;  // more text followed the secret key on its line
 
   bool operator==(const s3_keys&) const = default;
 };
@@ -41,6 +42,9 @@ struct s3_answer {
   long status = 0;
   std::string body;  // at most one byte more than a piece has
   std::int64_t content_length = -1;
+  std::string content_type;
+  bool has_etag = false;
+  bool has_request_id = false;  // x-amz-request-id
 
   [[nodiscard]] bool is_success() const { return status / 100 == 2; }
   /// "status 403 AccessDenied"

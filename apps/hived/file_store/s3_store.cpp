@@ -1,7 +1,11 @@
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "apps/hived/file_store/file_store.hpp"
+#include "base/file_tree.hpp"
+#include "base/store_names.hpp"
+#include "base/text.hpp"
 
 namespace hive::apps {
 namespace {
@@ -35,11 +39,27 @@ std::vector<std::string> keys_in(std::string_view body) {
   return keys;
 }
 
-/// A 403 never counts, because the object may exist.
-bool says_absent(const s3_answer& answer) {
-  return answer.status == http_not_found && xml_text_of(answer.body, "Code") != "NoSuchBucket";
+bool is_error_document(std::string_view body) {
+  return body.find("<Error") != std::string_view::npos && !xml_text_of(body, "Code").empty();
 }
 
+/// S3 confirms a write or a removal without a body. The content type says nothing: some servers call that text/html.
+bool is_confirmation(const s3_answer& answer) { return answer.is_success() && trim(answer.body).empty(); }
+
+/// Tells an object from the page of a proxy, which may have an ETag too. Not every server sends a request id.
+bool looks_like_object(const s3_answer& answer) {
+  if (is_error_document(answer.body)) return false;
+  return answer.has_request_id || (answer.has_etag && answer.content_type.ends_with("/octet-stream"));
+}
+
+/// Bytes that are right for their name are the object, whatever the headers say.
+bool fits_name(const std::string& name, std::string_view bytes) {
+  if (name == store_mark_name) return is_sha256_hex(trim(bytes));
+  return name.starts_with(store_object_prefix(sha256_hex(bytes)));
+}
+
+/// A proxy may answer in the server's place, so a status alone never proves that an object is stored, damaged or gone.
+///
 /// Uses path-style URLs. libcurl 7.88 signs a query as it stands, so a query must be in canonical form already: sorted
 /// by name, and with slashes escaped.
 class s3_store final : public piece_store {
@@ -50,22 +70,29 @@ class s3_store final : public piece_store {
   result<void> put(const std::string& name, std::string_view bytes) override {
     const auto answer = call({put_object.method, url_of(name), "application/octet-stream", bytes});
     if (!answer) return answer.failure();
-    return answer->is_success() ? result<void>{} : refusal(put_object, *answer);
+    if (is_confirmation(*answer) && answer->has_etag) return {};
+    if (!answer->is_success() || is_error_document(answer->body)) return refusal(put_object, *answer);
+    // Some servers send no ETag.
+    const auto stored = get(name);
+    return stored && *stored == bytes ? result<void>{} : refusal(put_object, *answer);
   }
 
   result<std::string> get(const std::string& name) override {
     auto answer = call({get_object.method, url_of(name)});
     if (!answer) return answer.failure();
-    if (says_absent(*answer)) return error{errc::not_found, "there is no object " + name, {}};
-    if (!answer->is_success()) return refusal(get_object, *answer);
+    if (is_absent(name, *answer)) return error{errc::not_found, "there is no object " + name, {}};
+    if (!answer->is_success() || (!looks_like_object(*answer) && !fits_name(name, answer->body)))
+      return refusal(get_object, *answer);
     return std::move(answer->body);
   }
 
   result<std::uint64_t> size_of(const std::string& name) override {
     const auto answer = call({head_object.method, url_of(name)});
     if (!answer) return answer.failure();
-    if (says_absent(*answer)) return error{errc::not_found, "there is no object " + name, {}};
-    if (!answer->is_success() || answer->content_length < 0) return refusal(head_object, *answer);
+    // This answer has no body to say more. Callers then write or read the object.
+    if (answer->status == http_not_found) return error{errc::not_found, "there is no object " + name, {}};
+    if (!answer->is_success() || !looks_like_object(*answer) || answer->content_length < 0)
+      return refusal(head_object, *answer);
     return static_cast<std::uint64_t>(answer->content_length);
   }
 
@@ -74,7 +101,8 @@ class s3_store final : public piece_store {
     for (const char letter : address_.prefix + prefix) url += letter == '/' ? "%2F" : std::string(1, letter);
     const auto answer = call({list_objects.method, url});
     if (!answer) return answer.failure();
-    if (!answer->is_success()) return refusal(list_objects, *answer);
+    if (!answer->is_success() || answer->body.find("<ListBucketResult") == std::string::npos)
+      return refusal(list_objects, *answer);
     std::vector<std::string> names;
     for (const std::string& key : keys_in(answer->body)) {
       if (key.starts_with(address_.prefix + prefix)) names.push_back(key.substr(address_.prefix.size()));
@@ -85,7 +113,8 @@ class s3_store final : public piece_store {
   result<void> remove(const std::string& name) override {
     const auto answer = call({delete_object.method, url_of(name)});
     if (!answer) return answer.failure();
-    return answer->is_success() || says_absent(*answer) ? result<void>{} : refusal(delete_object, *answer);
+    if (is_confirmation(*answer) || is_absent(name, *answer) || (answer->is_success() && is_unlisted(name))) return {};
+    return refusal(delete_object, *answer);
   }
 
   [[nodiscard]] bool is_remote() const override { return true; }
@@ -96,7 +125,19 @@ class s3_store final : public piece_store {
     return address_.bucket_url + "/" + address_.prefix + name;
   }
 
-  [[nodiscard]] error refusal(const s3_action& action, const s3_answer& answer) const {
+  bool is_unlisted(const std::string& name) {
+    const auto names = list(name);
+    return names && std::ranges::find(*names, name) == names->end();
+  }
+
+  /// A 403 never counts, because the object may exist. A 404 without S3's code needs a listing that agrees.
+  bool is_absent(const std::string& name, const s3_answer& answer) {
+    if (answer.status != http_not_found) return false;
+    const std::string_view code = xml_text_of(answer.body, "Code");
+    return code == "NoSuchKey" || (code != "NoSuchBucket" && is_unlisted(name));
+  }
+
+  [[nodiscard]] error refusal(const s3_action& action, const s3_answer& answer) {
     std::string text = address_.bucket_url + " answered a " + action.method + " with " + answer.describe();
     const std::string_view code = xml_text_of(answer.body, "Code");
     if (answer.status == http_forbidden && (code.empty() || code == "AccessDenied")) {
@@ -105,8 +146,14 @@ class s3_store final : public piece_store {
       text += "; check files.s3_endpoint, and files.s3_region, which is " + address_.region;
     } else if (code == "RequestTimeTooSkewed") {
       text += "; check this machine's clock";
+    } else if (code == "InvalidObjectState") {
+      text += "; restore the object from its archive storage class";
     } else if (answer.status == http_forbidden || code.ends_with("Token")) {
       text += "; check the keys from " + credentials_->origin();
+      if (const auto keys = credentials_->current(http_); keys && keys->is_cut_at_space)
+        text += ", where the text after the space is ignored: a secret key must have no spaces";
+    } else if (code.empty() && (answer.is_success() || answer.status == http_not_found)) {
+      text += ", but not as an S3 server does; check files.s3_endpoint, and any proxy in front of the server";
     }
     return {answer.status == http_insufficient_storage ? errc::resource_exhausted : errc::unavailable, text, {}};
   }

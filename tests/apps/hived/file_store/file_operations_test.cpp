@@ -338,7 +338,11 @@ TEST_CASE("no piece counts as lost until an empty or foreign store is adopted") 
   CHECK(node.announce({"new"}).failure().code == errc::unavailable);
   CHECK(node.store->objects.empty());
 
-  node.store->objects[store_mark_name] = "of the cluster before the restore";
+  node.store->objects[store_mark_name] = "<html>";
+  CHECK(node.announce({"new"}).failure().code == errc::unavailable);
+  CHECK_THAT(node.context->file_store_trouble.get(), Catch::Contains("does not hold a mark"));
+
+  node.store->objects[store_mark_name] = sha256_hex("of the cluster before the restore");
   CHECK(node.read() == "unavailable");
   v1::CheckFilesRequest check;
   CHECK(node.files->serve(check)->missing_size() == 1);
