@@ -53,6 +53,12 @@ def test_an_installation_that_never_ran_can_be_corrected(release):
     release.wait_for_founding_job()
 
 
+def test_an_upgrade_says_that_it_cannot_turn_the_founding_on(release):
+    assert "Warning" not in succeeds(release.helm("install", "hive", str(CHART), "--set", "founding=false"))
+    assert "does not create a cluster" in succeeds(release.upgrade("--set", "founding=true"))
+    assert not release.get("configmaps", "hive-founders")
+
+
 def test_the_first_pod_rejoins_after_losing_its_volume(release):
     release.install()
     release.wait_for_founding_job()

@@ -16,7 +16,8 @@ POOL = {
     "max": 1,
     "offers": {"cpus": "500m", "memory": "32Gi", "disk": "2G"},
     "taskSecret": "task-secrets",
-    "args": ["--name=pooled", f"--role={QUEUE}"],
+    "labels": {"rack": "a&b"},
+    "args": ["--name=pooled", f"--role={QUEUE}", "--label", "zone=eu", "--capability=fast", "--lifetime=2h"],
     "env": [{"name": "PLAIN", "value": "text"}],
     "envFrom": [{"secretRef": {"name": "task-secrets"}}],
     "volumes": [{"name": "scratch", "persistentVolumeClaim": {"claimName": "scratch"}}],
@@ -61,6 +62,9 @@ def test_a_worker_pod_runs_a_plan_with_files_secrets_and_volumes(release):
     identity = ["--cacert", "authority.crt", "--cert", "scaler.crt", "--key", "scaler.key"]
     url = scaled["triggers"][0]["metadata"]["url"]
     eventually(lambda: json.loads(fetch(release, url, *identity)[1])["workers"] == 1)
+    selection = ["--worker-label", "zone=eu", "--worker-label", "rack=a&b", "--require", "fast"]
+    succeeds(release.hivectl("task", "create", *selection, "--", "true"))
+    eventually(lambda: json.loads(fetch(release, url, *identity)[1])["startable"] == 2)
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "worker"}, "spec": scaled["jobTargetRef"]}
     succeeds(release.kubectl("create", "--warnings-as-errors", "-f", "-", text=json.dumps(job)))
 
@@ -68,6 +72,13 @@ def test_a_worker_pod_runs_a_plan_with_files_secrets_and_volumes(release):
     assert (release.kubelet.claim("scratch") / "words").read_text() == "text secret secret\n"
     assert (release.kubelet.claim("shared") / "hive-mark").exists()
     assert json.dumps(QUEUE) in succeeds(release.hivectl("worker", "get", "pooled", "-o", "json"))
+
+
+def test_the_notes_name_the_resources_that_a_pool_does_not_start_for(release):
+    pools = {"whole": POOL, "gpu": {**POOL, "offers": {"gpus": 1, "cpus": 1}}}
+    output = succeeds(release.helm("install", "hive", str(CHART), "--dry-run=server", values={"workers": pools}))
+    assert "The pool gpu does not start for tasks that ask for memory." in output
+    assert "The pool whole" not in output
 
 
 def test_workers_are_restricted_only_where_that_is_needed(release):
@@ -90,9 +101,10 @@ def test_workers_are_restricted_only_where_that_is_needed(release):
 
 
 def test_a_node_gets_its_variables_volumes_and_service_account(release):
-    release.create_secret("more", {"HIVE_LOG_FILE": "/logs/node.log"})
+    release.create_secret("more", {"FOLDER": "/logs"})
     values = {
-        "env": [{"name": "HIVE_LOG_FORMAT", "value": "text"}],
+        "env": [{"name": "HIVE_LOG_FORMAT", "value": "text"}, {"name": "FILE", "value": "node.log"}],
+        "settings": {"HIVE_LOG_FILE": "$(FOLDER)/$(FILE)"},
         "envFrom": [{"secretRef": {"name": "more"}}],
         "volumes": [{"name": "logs", "persistentVolumeClaim": {"claimName": "logs"}}],
         "volumeMounts": [{"name": "logs", "mountPath": "/logs"}],
@@ -129,12 +141,13 @@ def test_a_node_signs_its_s3_requests_with_the_keys_from_the_secret(release):
 
 def test_plain_http_needs_a_token_under_each_of_its_names(release):
     http = {"withoutTls": True, "publicUrl": "https://hive.example.org"}
-    release.install(values={"http": http, "workers": {"pool": POOL}})
+    settings = {"HIVE_HTTP_ALLOWED_HOSTS": "second.example.org"}
+    release.install(values={"http": http, "settings": settings, "workers": {"pool": POOL}})
     token = json.loads(succeeds(release.hivectl("token", "create", "--role", "reader", "-o", "json")))["secret"]
     trigger = release.get("scaledjobs", "hive-pool")["spec"]["triggers"][0]["metadata"]
     assert trigger["authMode"] == "bearer"
     assert release.get("services", "hive-http")
-    hosts = ["hive-http", f"hive-http.{release.namespace}.svc.cluster.local"]
+    hosts = ["second.example.org", "hive-http", f"hive-http.{release.namespace}.svc.cluster.local"]
     requests = [[trigger["url"]], *([f"http://{host}:7119/api/v1/status"] for host in hosts)]
     requests += [["http://hive-http:7119/api/v1/status", "--header", "Host: hive.example.org"]]
     for request in requests:

@@ -43,6 +43,8 @@ def test_no_node_restarts_while_another_is_down_unless_that_is_overridden_once(r
     succeeds(release.upgrade("--set", "image.tag=next,override.quorum=repair"))
     release.wait_for_status(updatedReplicas=3, readyReplicas=2)
     is_refused(release.upgrade("--reuse-values", "--set", "image.tag=later"), "give a new reason")
+    succeeds(release.upgrade("--set", "image.tag=next,override.quorum=another"))
+    is_refused(release.upgrade("--set", "image.tag=later,override.quorum=repair"), "give a new reason")
 
 
 def test_a_rollout_that_is_stuck_at_its_first_pod_needs_no_override(release):
@@ -78,8 +80,22 @@ def test_a_cluster_grows_without_a_restart_and_shrinks_only_on_purpose(release):
 def test_a_reinstallation_does_not_shrink_the_cluster(release):
     release.install("--set", "replicas=5", nodes=5)
     succeeds(release.helm("uninstall", "hive", "--wait", "--cascade=foreground"))
-    is_refused(release.helm("install", "hive", str(CHART)), "data-hive-5 is from a cluster of 5 nodes")
+    for options in ([], ["--set", "override.shrink=left in a values file"]):
+        is_refused(release.helm("install", "hive", str(CHART), *options), "data-hive-5 is from a cluster of 5 nodes")
     release.install("--set", "replicas=5", nodes=5)
+
+
+def test_the_volumes_change_only_with_a_new_stateful_set_which_restarts_and_founds_nothing(release):
+    release.install("--set", "storage.size=1024Mi,foundingJob.enabled=false")
+    before = release.node_uids()
+    succeeds(release.upgrade("--reuse-values"))
+    for change in ("storage.className=fast", "storage.size=50Gi"):
+        is_refused(release.upgrade("--reuse-values", "--set", change), "Changing the volumes")
+    succeeds(release.kubectl("delete", "statefulset", "hive", "--cascade=orphan"))
+    succeeds(release.upgrade("--reuse-values", "--set", "storage.size=50Gi"))
+    release.wait_for_rollout()
+    assert release.node_uids() == before
+    assert not release.get("configmaps", "hive-founders")
 
 
 def test_the_admission_policy_checks_what_helm_cannot(release):

@@ -3,6 +3,7 @@ override: {quorum: "a: b", shrink: true}
 files:
   s3: {url: s3://bucket/$(POD), endpoint: "https://s3.example.org", region: "no", secret: "123"}
 http: {withoutTls: true, publicUrl: "https://hive.example.org"}
+settings: {HIVE_HTTP_ALLOWED_HOSTS: second.example.org}
 env: [{name: HIVE_LOG_FORMAT, value: text}]
 envFrom: [{secretRef: {name: more}}]
 volumes: [{name: issuers, configMap: {name: issuers}}]
@@ -19,7 +20,9 @@ workers:
     queues: ["$(POD): #"]
     offers: {cpus: 500m, memory: 32Gi, disk: 2G, fpgas: "[0-3]"}
     taskSecret: "456"
-    args: [--keep-failed=1h]
+    labels: {rack: "a&b"}
+    args: [--label, zone=eu, --cuda-indexes, --queue=more, --capability=c, --resource=fpgas=0, "--resource=gpus=[0]",
+           --grants-max, "4", --lifetime=1h30m, --drain-timeout=10m, --kill-grace=1.5m]
     env: [{name: TMPDIR, value: /scratch}]
     envFrom: [{configMapRef: {name: more}}]
     volumes: [{name: scratch, emptyDir: {}}]

@@ -1,6 +1,6 @@
 # Number of nodes: 3 or 5.
 replicas: 3
-# Create a new cluster once all nodes are up. It has no effect after that; see docs/operate/kubernetes-upgrades.md.
+# Create a new cluster once all nodes are up. An upgrade cannot turn this on; see docs/operate/kubernetes-upgrades.md.
 founding: true
 # Records that the cluster exists, so that pods with empty volumes never create another. It runs the nodes' image,
 # and needs a Role.
@@ -37,6 +37,7 @@ clusterDomain: cluster.local
 # Settings (docs/reference/configuration.md) as environment variables, such as HIVE_WORKERS_GRACE_MS: "5000".
 settings: {}
 
+# To change these later, see docs/operate/kubernetes-upgrades.md.
 storage:
   size: 20Gi
   className: ""                         # default: the cluster's default storage class
@@ -94,12 +95,13 @@ workerPodSecurity: auto
 workers: {}
 #  training:
 #    image: hive-worker:1.2.0           # its entry point is hive-worker
-#    secret: hive-worker                # authority.crt, worker.crt, worker.key, and a client's scaler.crt and scaler.key
+#    secret: hive-worker                # authority.crt, worker.crt, worker.key, and an unscoped client's scaler.crt and scaler.key
 #    max: 10
 #    slots: 4
 #    queues: [training]
-#    offers: {cpus: 8, memory: 32Gi, gpus: 1}   # its pools; the worker detects which GPUs it has
+#    offers: {cpus: 8, memory: 32Gi, gpus: 1}   # every resource that its tasks ask for
 #    capabilities: []
+#    labels: {zone: eu}                 # for tasks that select workers
 #    idleExit: 1m
 #    resources: {limits: {cpu: 8, memory: 32Gi, nvidia.com/gpu: 1}}
 #    nodeSelector: {}

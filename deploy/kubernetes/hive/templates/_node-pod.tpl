@@ -45,7 +45,7 @@ spec:
         - configMapRef: {name: {{ .Release.Name }}-founders, optional: true}
         - configMapRef: {name: {{ .Release.Name }}-founded}
         {{- with .Values.envFrom }}{{ toYaml . | nindent 8 }}{{ end }}
-      env: {{- include "hive.env" (list (include "hive.nodeEnv" .) .Values.env) | nindent 8 }}
+      env: {{- include "hive.nodeVariables" . | nindent 8 }}
       ports:
         - {name: hive, containerPort: 7117}
         - {name: pages, containerPort: 7118}
@@ -89,6 +89,46 @@ spec:
     {{- with .Values.volumes }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}
 
+{{/*
+The chart's variables, `settings` and `env`. Kubernetes expands $(NAME) only if NAME comes earlier, so settings that
+refer to a variable go last.
+*/}}
+{{- define "hive.nodeVariables" -}}
+{{- $early := include "hive.nodeEnv" . | fromYamlArray -}}
+{{- $late := list -}}
+{{- $added := deepCopy (.Values.env | default list) -}}
+{{- $addedNames := list -}}
+{{- range $added }}{{ $addedNames = append $addedNames .name }}{{ end -}}
+{{- /* A setting may repeat a name from the fixed list. Dropping the first entry would make a client-side patch delete both. */ -}}
+{{- range $name, $value := .Values.settings -}}
+{{- if has $name $addedNames -}}
+{{- else if contains "$(" $value }}{{ $late = append $late (dict "name" $name "value" $value) -}}
+{{- else }}{{ $early = append $early (dict "name" $name "value" $value) -}}
+{{- end -}}
+{{- end -}}
+{{- $variables := concat (include "hive.env" (list (toYaml $early) $added) | fromYamlArray) $late -}}
+{{- range $variables }}{{ include "hive.keepDemandReachable" (list $ .) }}{{ end -}}
+{{ toYaml $variables }}
+{{- end }}
+
+{{/* Takes the root and a variable. Adds the chart's host names to the user's, because KEDA asks the nodes by name. */}}
+{{- define "hive.keepDemandReachable" -}}
+{{- $root := index . 0 -}}
+{{- $variable := index . 1 -}}
+{{- $isPlain := ($root.Values.http).withoutTls -}}
+{{- $hosts := include "hive.httpHosts" $root -}}
+{{- if and $isPlain (eq $variable.name "HIVE_HTTP_ALLOWED_HOSTS") -}}
+{{- if $variable.valueFrom -}}
+{{- fail "env: with http.withoutTls, HIVE_HTTP_ALLOWED_HOSTS needs a value. Read the names into another variable, and write $(THAT_NAME)." -}}
+{{- end -}}
+{{- $_ := set $variable "value" (list $hosts $variable.value | compact | uniq | join ",") -}}
+{{- else if and $root.Values.workers (eq $variable.name "HIVE_HTTP_WITHOUT_TLS") -}}
+{{- if ne (toString $variable.value) (toString ($isPlain | default false)) -}}
+{{- fail "set http.withoutTls instead of HIVE_HTTP_WITHOUT_TLS, so that KEDA uses the right protocol" -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{- define "hive.nodeEnv" -}}
 - name: POD
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -109,10 +149,6 @@ spec:
 {{- if not (hasKey ($.Values.settings | default dict) $name) }}
 - {name: {{ $name }}, value: {{ include "hive.literal" $value }}}
 {{- end }}
-{{- end }}
-{{- /* A setting may repeat a name from the fixed list. Dropping the first entry would make a client-side patch delete both. */}}
-{{- range $name, $value := .Values.settings }}
-- {name: {{ $name }}, value: {{ $value | quote }}}
 {{- end }}
 {{- end }}
 

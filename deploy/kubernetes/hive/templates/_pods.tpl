@@ -90,22 +90,3 @@ metadata:
 {{- fail (printf "serviceAccount.annotations of %s needs serviceAccount.create: true" (index . 2)) }}
 {{- end }}
 {{- end }}
-
-{{/*
-A Kubernetes quantity as an amount that every release of hive reads the same way. Other text stays as it is.
-Takes the pool's name, the resource's name and the quantity.
-*/}}
-{{- define "hive.amount" -}}
-{{- $quantity := index . 2 -}}
-{{- if not (kindIs "string" $quantity) -}}
-{{ toJson $quantity }}
-{{- else if regexMatch "^[0-9.]+([KMGT]i|[kMGT])$" $quantity -}}
-{{ $quantity }}B
-{{- else if not (regexMatch "^[0-9]+m$" $quantity) -}}
-{{ $quantity }}
-{{- else if eq (index . 1) "memory" -}}
-{{ fail (printf "workers.%s.offers.memory: m means thousandths of a byte; write %sMi" (index . 0) (trimSuffix "m" $quantity)) }}
-{{- else -}}
-{{ divf (trimSuffix "m" $quantity) 1000 | toJson }}
-{{- end -}}
-{{- end }}

@@ -5,16 +5,12 @@ that entry, so neither a rollback nor a sync by Argo CD removes it.
 */}}
 {{- $founders := print .Release.Name "-founders" }}
 {{- $founded := print .Release.Name "-founded" }}
-{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- $isRecorded := lookup "v1" "ConfigMap" .Release.Namespace $founded | dig "data" dict }}
-{{- $wasClosed := and $live (not (lookup "v1" "ConfigMap" .Release.Namespace $founders)) }}
-{{- $isFounded := or $isRecorded $wasClosed (dig "status" "readyReplicas" 0 $live) }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $founded }}
   labels: {{- include "hive.labels" . | nindent 4 }}
-{{- if and .Values.founding (not $isFounded) }}
+{{- if and .Values.founding (not (include "hive.foundedBy" .)) }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -25,7 +21,8 @@ data:
   HIVE_CLUSTER_PEERS: {{ include "hive.peers" . | quote }}
 {{- /* Releases before 1.2.0 lack the job's option. */}}
 {{- if and (.Values.foundingJob).enabled (not (regexMatch "^v?1[.][01]([^0-9]|$)" (toString .Values.image.tag))) }}
-{{- $name := print .Release.Name "-founding" }}
+{{- /* With a dot, so that no pool's account can have this name. */}}
+{{- $name := print .Release.Name ".founding" }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -57,12 +54,23 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ trunc 54 $name | trimSuffix "-" }}-{{ sha256sum $pod | trunc 8 }}
+  name: {{ print .Release.Name "-founding" | trunc 54 | trimSuffix "-" }}-{{ sha256sum $pod | trunc 8 }}
   labels: {{- include "hive.labels" . | nindent 4 }}
 spec:
   backoffLimit: 1000
   template: {{- $pod | nindent 4 }}
 {{- end }}
+{{- end }}
+
+{{- /* Why the cluster counts as founded: "evidence", "assumption", or nothing if it does not. */}}
+{{- define "hive.foundedBy" -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name -}}
+{{- $record := lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-founded") -}}
+{{- if or $record.data (dig "status" "readyReplicas" 0 $live) -}}
+evidence
+{{- else if and (or $live $record) (not (lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-founders"))) -}}
+assumption
+{{- end -}}
 {{- end }}
 
 {{- /* It lacks the nodes' labels, which the services, the disruption budget and the anti-affinity select. */}}
@@ -75,7 +83,7 @@ metadata:
   {{- end }}
 spec:
   restartPolicy: OnFailure
-  serviceAccountName: {{ .Release.Name }}-founding
+  serviceAccountName: {{ .Release.Name }}.founding
   enableServiceLinks: false
   securityContext: {{- include "hive.restrictedPod" . | nindent 4 }}
   {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}

@@ -1,12 +1,19 @@
 {{- $pod := include "hive.nodePod" . }}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $annotations := dict "hive/pod-checksum" (sha256sum $pod) }}
+{{- $before := dig "metadata" "annotations" dict $live }}
+{{- $earlier := get $before "hive/earlier-overrides" | splitList "," }}
+{{- range $check := list "quorum" "shrink" }}
+{{- with get $before (print "hive/override-" $check) }}{{ $earlier = append $earlier (include "hive.overrideId" (list $check .)) }}{{ end }}
+{{- end }}
+{{- with compact $earlier }}{{ $_ := set $annotations "hive/earlier-overrides" (uniq . | join ",") }}{{ end }}
 {{- range $check, $reason := .Values.override }}
 {{- if $reason }}{{ $_ := set $annotations (print "hive/override-" $check) (toString $reason) }}{{ end }}
 {{- end }}
-{{- $change := dict "root" . "live" $live "before" (dig "metadata" "annotations" dict $live) "after" $annotations }}
+{{- $change := dict "root" . "live" $live "before" $before "after" $annotations }}
 {{- include "hive.checkShrink" $change }}
 {{- include "hive.checkQuorum" $change }}
+{{- include "hive.checkStorage" $change }}
 {{- include "hive.serviceAccount" (list . .Values .Release.Name) }}
 ---
 apiVersion: apps/v1

@@ -1,15 +1,9 @@
 {{- range $name, $pool := .Values.workers }}
 {{- $full := printf "%s-%s" $.Release.Name $name }}
-{{- $slots := $pool.slots | default 1 | int }}
-{{- $query := printf "task_types=process&slots=%d&grants_max=256&labels=pool%%3D%s" $slots $full }}
-{{- range $pool.queues }}{{ $query = printf "%s&queues=%s" $query (urlquery .) }}{{ end }}
-{{- range $pool.capabilities }}{{ $query = printf "%s&capabilities=%s" $query (urlquery .) }}{{ end }}
-{{- $offers := dict }}
-{{- range $resource, $quantity := $pool.offers }}
-{{- $offer := printf "%s=%s" $resource (include "hive.amount" (list $name $resource $quantity)) }}
-{{- $_ := set $offers $resource $offer }}
-{{- $query = printf "%s&resources=%s" $query (urlquery $offer) }}
-{{- end }}
+{{- $arguments := include "hive.workerOptions" (list $ $name) | fromJsonArray }}
+{{- $worker := dict "name" $name "pool" $pool "options" (include "hive.optionValues" $arguments | fromJson) }}
+{{- include "hive.checkWorkerOptions" $worker }}
+{{- $query := include "hive.demandQuery" $worker }}
 {{- $endpoints := list }}
 {{- $triggers := list }}
 {{- range $number := untilStep 1 (add1 (int $.Values.replicas) | int) 1 }}
@@ -67,7 +61,7 @@ spec:
         labels: {{- toYaml . | nindent 10 }}
         {{- end }}
       spec:
-        terminationGracePeriodSeconds: 60
+        terminationGracePeriodSeconds: {{ include "hive.workerGracePeriod" $worker }}
         restartPolicy: Never
         {{- include "hive.podAccount" (list $pool $full) | nindent 8 }}
         enableServiceLinks: false
@@ -104,22 +98,7 @@ spec:
             image: {{ $pool.image | quote }}
             args:
               - {{ print "--endpoint=" (join "," $endpoints) | quote }}
-              - --slots={{ $slots }}
-              - --label=pool={{ $full }}
-              - {{ include "hive.literal" (print "--idle-exit=" ($pool.idleExit | default "1m")) }}
-              {{- range $pool.queues }}
-              - {{ include "hive.literal" (print "--queue=" .) }}
-              {{- end }}
-              {{- range $pool.capabilities }}
-              - {{ include "hive.literal" (print "--capability=" .) }}
-              {{- end }}
-              {{- range omit $offers "gpus" }}
-              - {{ include "hive.literal" (print "--resource=" .) }}
-              {{- end }}
-              {{- if $pool.taskSecret }}
-              - --secrets-dir=/task-secrets
-              {{- end }}
-              {{- range $pool.args }}
+              {{- range $arguments }}
               - {{ include "hive.literal" . }}
               {{- end }}
             env: {{- include "hive.env" (list (include "hive.workerEnv" .) $pool.env) | nindent 14 }}
