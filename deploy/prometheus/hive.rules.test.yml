@@ -190,6 +190,7 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'hive_tasks{state="queued",type="t",instance="n1"}', values: '5x30'}
+      - {series: 'hive_tasks_held_up{type="t",instance="n1"}', values: '4x30'}
       - {series: 'hive_workers{state="active",instance="n1"}', values: '2x10 0x20'}
     alert_rule_test:
       - {eval_time: 9m, alertname: HiveNoWorkers}
@@ -208,6 +209,32 @@ tests:
     alert_rule_test:
       - {eval_time: 10m, alertname: HiveTasksFitNoWorker}
       - eval_time: 30m
+        alertname: HiveTasksFitNoWorker
+        exp_alerts:
+          - exp_labels: {severity: warning, type: t}
+            exp_annotations:
+              summary: "tasks of type t are queued although workers have free slots"
+              runbook: docs/operate/monitoring.md#hivetasksfitnoworker
+  - name: a paused queue whose pool has scaled to zero
+    interval: 1m
+    input_series:
+      - {series: 'hive_tasks{state="queued",type="t",instance="n1"}', values: '5x30'}
+      - {series: 'hive_tasks_held_up{type="t",instance="n1"}', values: '5x30'}
+      - {series: 'hive_workers{state="active",instance="n1"}', values: '0x30'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: HiveNoWorkers}
+  - name: a backlog for busy GPUs, and later a task for a resource that nobody offers
+    interval: 1m
+    input_series:
+      - {series: 'hive_tasks{state="queued",type="t",instance="n1"}', values: '5x60'}
+      - {series: 'hive_tasks_held_up{type="t",instance="n1"}', values: '0x60'}
+      - {series: 'hive_slots{state="free",instance="n1"}', values: '2x60'}
+      - {series: 'hive_resources{resource="gpus",state="used",instance="n1"}', values: '1x60'}
+      - {series: 'hive_demand_tasks{needs="gpus",queue="default",instance="n1"}', values: '5x60'}
+      - {series: 'hive_demand_tasks{needs="fpgas",queue="default",instance="n1"}', values: '0x25 1x35'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: HiveTasksFitNoWorker}
+      - eval_time: 40m
         alertname: HiveTasksFitNoWorker
         exp_alerts:
           - exp_labels: {severity: warning, type: t}

@@ -157,20 +157,30 @@ groups:
                 and ignoring (type) up offset 15m == 1)
           ) unless increase(hive_tasks_completed_total[15m]) > hive_tasks_completed_total
           or increase(hive_tasks_completed_total[15m])
+      - record: type:hive_tasks:startable
+        expr: >-
+          max by (job, cluster, namespace, service, type) (hive_tasks{state="queued"})
+          - max by (job, cluster, namespace, service, type) (hive_tasks_held_up)
       - alert: HiveNoWorkers
         expr: >-
-          max by (job, cluster, namespace, service) (hive_tasks{state="queued"}) > 0
+          max by (job, cluster, namespace, service) (type:hive_tasks:startable) > 0
           unless on (job, cluster, namespace, service) hive_workers{state="active"} > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "tasks are queued, but no worker is active"
           runbook: docs/operate/monitoring.md#hivenoworkers
+      # Tasks with a resource request leave the slots free. While resources are in use, free slots therefore prove
+      # nothing, and only the demand for a resource that no worker offers counts.
       - alert: HiveTasksFitNoWorker
         expr: >-
-          max by (job, cluster, namespace, service, type)
-            (hive_tasks{state="queued"} - ignoring (state) hive_tasks_held_up) > 0
+          type:hive_tasks:startable > 0
           and on (job, cluster, namespace, service) hive_slots{state="free"} > 0
+          unless on (job, cluster, namespace, service) (
+            hive_resources{state="used"} > 0
+            unless on (job, cluster, namespace, service) (
+              label_replace(hive_demand_tasks{needs=~"[^,]+", needs!="other"} > 0, "resource", "$1", "needs", "(.+)")
+              unless on (job, cluster, namespace, service, resource) hive_resources))
         for: 10m
         labels: {severity: warning}
         annotations:
