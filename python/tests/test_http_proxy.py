@@ -21,6 +21,7 @@ daemon off; pid nginx.pid; events {{}}
 http {{
     access_log off;
     client_body_temp_path t1; proxy_temp_path t2; fastcgi_temp_path t3; uwsgi_temp_path t4; scgi_temp_path t5;
+    upstream hive {{ server 127.0.0.1:{node_port}; }}
     server {{ listen 127.0.0.1:{port}; location {prefix}/ {{ {directives} }} }}
 }}
 """
@@ -30,6 +31,7 @@ SETUPS = {
     "host forwarded": ("", "proxy_pass {node}; proxy_set_header Host hive.example;"),
     "path removed": ("/hive", "proxy_pass {node}/;"),
     "path kept": ("/hive", "proxy_pass {node};"),
+    "upstream": ("/hive", "proxy_pass http://hive; proxy_set_header Host $host;"),
 }
 
 
@@ -51,7 +53,8 @@ def proxy(request, tmp_path):
     settings = ["--set", f"http.public_url=https://Hive.Example:443{prefix}/", "--set", "workers.grace_ms=120000"]
     with Server(settings) as node, socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
-        text = CONFIGURATION.format(port=port, prefix=prefix, directives=directives.format(node=node.url))
+        directives = directives.format(node=node.url)
+        text = CONFIGURATION.format(port=port, node_port=port_of(node.url), prefix=prefix, directives=directives)
         (tmp_path / "nginx.conf").write_text(text)
         # nginx inherits the listening socket, so there is no race for the port and no need to wait.
         listener.setblocking(False)
