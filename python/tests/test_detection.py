@@ -151,6 +151,24 @@ def test_the_kfd_topology_lists_amd_gpus(detect, variables, gpus):
     assert detect(AMD, **variables)["gpus"] == gpus
 
 
+@pytest.mark.parametrize(
+    ("files", "rocr", "others", "gpus"),
+    [
+        (AMD, "0,1", {"CUDA_VISIBLE_DEVICES": "1"}, ["amd:1"]),
+        (AMD, "0,1", {"CUDA_VISIBLE_DEVICES": ""}, []),
+        (AMD, "0,1", {"HIP_VISIBLE_DEVICES": "", "CUDA_VISIBLE_DEVICES": "0"}, []),
+        (AMD, "1,0", {"HIP_VISIBLE_DEVICES": "1", "CUDA_VISIBLE_DEVICES": "0"}, ["amd:0"]),
+        (AMD, "1", {"HIP_VISIBLE_DEVICES": "0", "CUDA_VISIBLE_DEVICES": "0"}, ["amd:1"]),  # as a task gets them
+        (AMD, "0", {"HIP_VISIBLE_DEVICES": "1"}, []),
+        (AMD, "", {"HIP_VISIBLE_DEVICES": "0"}, []),
+        (AMD, "1", {"CUDA_VISIBLE_DEVICES": "1"}, ["amd:1"]),  # as Slurm sets them
+        ({**NVIDIA, **AMD}, "1", {"CUDA_VISIBLE_DEVICES": ""}, ["amd:1"]),
+    ],
+)
+def test_the_list_for_hip_selects_from_the_list_for_rocr(detect, files, rocr, others, gpus):
+    assert detect(files, ROCR_VISIBLE_DEVICES=rocr, **others).get("gpus", "[]") == listed(*gpus)
+
+
 def test_amd_gpus_need_the_compute_device(detect):
     assert "gpus" not in detect({name: text for name, text in AMD.items() if name != "dev/kfd"})
 

@@ -172,6 +172,8 @@ def test_a_worker_does_not_start_with_indexes_that_could_name_other_gpus(node, c
     for listing, item, why in [
         (SLICES_FIRST, FIRST, "a GPU is in MIG mode"),
         (LOST + CARDS, THIRD, "a GPU does not respond"),
+        (SLICES_FIRST, "0", "a GPU is in MIG mode"),
+        (LOST + CARDS, "1", "a GPU does not respond"),
         (CARDS, "GPU-4", "it does not name one of the GPUs"),
     ]:
         make_machine(tmp_path, monkeypatch, NVIDIA, listing)
@@ -181,6 +183,12 @@ def test_a_worker_does_not_start_with_indexes_that_could_name_other_gpus(node, c
         )
         assert ended.returncode in (2, 11)
         assert f"{item} has no reliable index, because {why}" in ended.stderr
+
+
+@pytest.mark.parametrize(("listing", "item"), [(CARDS, "2"), (ONE_SLICE, "0")], ids=["cards", "only slice"])
+def test_a_listed_number_is_its_own_index(node, worker_on, listing, item):
+    with worker_on(NVIDIA, listing, "--cuda-indexes", "--resource", f"gpus=[{item}]"):
+        assert variables_of(node, start(node, 1))["CUDA_VISIBLE_DEVICES"] == item
 
 
 def test_combining_slices_does_not_give_them_indexes(node, tmp_path, monkeypatch):

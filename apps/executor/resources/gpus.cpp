@@ -137,10 +137,12 @@ const char* default_gpu_list(const std::optional<slurm_allocation>& job, bool ha
 item_list offered_gpus(const gpu_list& nvidia, const gpu_list& amd) {
   const auto job = find_slurm_allocation();
   const char* for_cuda = std::getenv("CUDA_VISIBLE_DEVICES");
-  // Batch systems give all these variables the same value, so only the first that is set applies.
   const char* for_amd = std::getenv("ROCR_VISIBLE_DEVICES");
-  if (for_amd == nullptr) for_amd = std::getenv("HIP_VISIBLE_DEVICES");
-  if (for_amd == nullptr && nvidia.empty()) for_amd = for_cuda;
+  const char* for_hip = std::getenv("HIP_VISIBLE_DEVICES");
+  if (for_hip == nullptr && nvidia.empty()) for_hip = for_cuda;
+  if (for_amd == nullptr) for_amd = for_hip;
+  // HIP's list selects from the GPUs that ROCR's has left. But batch systems give both the same list, meant once.
+  if (for_hip != nullptr && std::string_view{for_hip} == for_amd) for_hip = nullptr;
   const bool has_variable = for_cuda != nullptr || for_amd != nullptr;
   if (for_cuda == nullptr) for_cuda = default_gpu_list(job, has_variable, nvidia);
   if (for_amd == nullptr) for_amd = default_gpu_list(job, has_variable, amd);
@@ -151,7 +153,8 @@ item_list offered_gpus(const gpu_list& nvidia, const gpu_list& amd) {
   // The node assigns the first free items, and only whole cards work together.
   std::stable_partition(items.begin(), items.end(), [](const std::string& item) { return !is_mig_slice(item); });
   if (job && !items.empty()) return items;  // Slurm's list for AMD names the same GPUs again
-  for (const item_list& gpu : narrowed(amd, for_amd)) items.push_back(std::string{amd_prefix} + gpu[0]);
+  for (const item_list& gpu : narrowed(narrowed(amd, for_amd), for_hip))
+    items.push_back(std::string{amd_prefix} + gpu[0]);
   return items;
 }
 

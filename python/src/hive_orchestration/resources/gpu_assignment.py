@@ -13,6 +13,7 @@ from ..errors import InvalidArgumentError
 from . import shares_of
 from .gpus import AMD_PREFIX, LOST, MachineGpus, is_mig_slice
 
+_CUDA_NAME = re.compile(r"\d+|(GPU|MIG)-.*")
 _ROCM_NAME = re.compile(r"\d+|GPU-[0-9a-fA-F]{16}")
 
 
@@ -21,12 +22,12 @@ class GpuAssignment:
 
     def __init__(self, machine: MachineGpus, pool: str, *, cuda_indexes: bool, combine_mig_slices: bool) -> None:
         """``pool``: as the worker offers it. Raises InvalidArgumentError if a GPU needs an index and has none."""
-        items = re.findall(r"[^][, ]+", pool)
+        items = re.findall(r"[^][, ]+", pool) if "[" in pool else []  # an amount has no items
         self._has_nvidia = machine.has_nvidia
         self._is_amd_implied = machine.has_amd and not machine.has_nvidia and AMD_PREFIX not in pool
         self._lone_slices = set() if combine_mig_slices else set(filter(is_mig_slice, items))
-        uuids = [item for item in items if item.startswith(("GPU-", "MIG-")) and not self._is_amd(item)]
-        self._indexes = {uuid: _cuda_index_of(machine.nvidia, uuid) for uuid in uuids if cuda_indexes}
+        nvidia = [item for item in items if _CUDA_NAME.fullmatch(item) and not self._is_amd(item)]
+        self._indexes = {item: _cuda_index_of(machine.nvidia, item) for item in nvidia if cuda_indexes}
 
     @property
     def features(self) -> list[str]:
@@ -71,20 +72,23 @@ def _asks_for_all_gpus(spec: Mapping[str, Any]) -> bool:
     return any(one.get("resources", {}).get("gpus") == "all" for one in (spec, *spec.get("resource_variants", ())))
 
 
-def _cuda_index_of(gpus: list[list[str]], uuid: str) -> str:
+def _cuda_index_of(gpus: list[list[str]], item: str) -> str:
     """With CUDA_DEVICE_ORDER=PCI_BUS_ID, CUDA numbers the GPUs that a process can open in the order of ``gpus``.
 
     That does not hold beside MIG slices, which each driver version counts differently, or beside a lost GPU.
     """
-    if len(gpus) == 1 and [name.startswith(uuid) for name in gpus[0][1:]] == [True]:
+    if len(gpus) == 1 and [item == "0" or name.startswith(item) for name in gpus[0][1:]] == [True]:
         return "0"
-    matches = [index for index, gpu in enumerate(gpus) if gpu[0].startswith(uuid)]
+    matches = [index for index, gpu in enumerate(gpus) if gpu[0].startswith(item)]
     if any(gpu[1:] for gpu in gpus):
         why = "a GPU is in MIG mode; omit this option"
     elif [LOST] in gpus:
         why = "a GPU does not respond; reset it, or omit this option"
+    elif item.isdecimal():
+        return item
     elif len(matches) != 1:
         why = "it does not name one of the GPUs that nvidia-smi -L lists"
     else:
         return str(matches[0])
-    raise InvalidArgumentError(f"{uuid} has no reliable index, because {why}", field="cuda_indexes")
+    named = f"GPU {item}" if item.isdecimal() else item
+    raise InvalidArgumentError(f"{named} has no reliable index, because {why}", field="cuda_indexes")

@@ -129,10 +129,11 @@ def _default_list(job: SlurmAllocation | None, gpus: list[list[str]], *, has_var
 def _offered(nvidia: list[list[str]], amd: list[list[str]]) -> list[str]:
     job = find_slurm_allocation()
     for_cuda = os.environ.get("CUDA_VISIBLE_DEVICES")
-    # Batch systems give all these variables the same value, so only the first that is set applies.
-    for_amd = os.environ.get(
-        "ROCR_VISIBLE_DEVICES", os.environ.get("HIP_VISIBLE_DEVICES", None if nvidia else for_cuda)
-    )
+    for_hip = os.environ.get("HIP_VISIBLE_DEVICES", None if nvidia else for_cuda)
+    for_amd = os.environ.get("ROCR_VISIBLE_DEVICES", for_hip)
+    # HIP's list selects from the GPUs that ROCR's has left. But batch systems give both the same list, meant once.
+    if for_hip == for_amd:
+        for_hip = None
     has_variable = for_cuda is not None or for_amd is not None
     if for_cuda is None:
         for_cuda = _default_list(job, nvidia, has_variable=has_variable)
@@ -142,4 +143,4 @@ def _offered(nvidia: list[list[str]], amd: list[list[str]]) -> list[str]:
     items.sort(key=is_mig_slice)  # the node assigns the first free items, and only whole cards work together
     if job is not None and items:  # Slurm's list for AMD names the same GPUs again
         return items
-    return items + [AMD_PREFIX + gpu[0] for gpu in _narrowed(amd, for_amd)]
+    return items + [AMD_PREFIX + gpu[0] for gpu in _narrowed(_narrowed(amd, for_amd), for_hip)]
