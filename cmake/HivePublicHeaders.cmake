@@ -8,7 +8,7 @@ set(hive_public_headers
     base/nearest_name.hpp base/utf8.hpp config/json_text.hpp config/logging.hpp config/repeated_line.hpp
     config/settings_loader.hpp config/settings_table.hpp)
 # Of proto/hive/v1.
-set(hive_public_messages status call common resource run task journal messages files worker plan token event api event_api node_api
+set(hive_public_messages status access call common resource run task journal messages files worker plan token event api event_api node_api
     plan_api cluster limit bulk schedule definition webhook)
 
 set(hive_public_include_folder ${PROJECT_BINARY_DIR}/public_include)
