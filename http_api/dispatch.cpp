@@ -10,6 +10,7 @@
 #include "http_api/requests/problem.hpp"
 #include "http_api/task_token_routes.hpp"
 #include "wire/gate/access/task_token.hpp"
+#include "wire/schema/owner_name.hpp"
 
 namespace hive::gateway {
 namespace {
@@ -105,7 +106,7 @@ void gateway::await_keys(http::request request, const http::exchange_ptr& exchan
 
 void gateway::serve(http::request request, const http::exchange_ptr& exchange, admitted_caller who) {
   const bool is_of_this_machine = !who.is_token && !who.is_jwt && who.cluster.empty();
-  if (!is_of_this_machine && !rate_.admit(who.subject(), std::chrono::steady_clock::now()))
+  if (!is_of_this_machine && !rate_.admit(schema::owner_name(who), std::chrono::steady_clock::now()))
     return exchange->answer(too_fast(who.subject(), options_.requests_per_second_max));
   if (options_.pages && !request.path.starts_with("/api/")) {
     if (who.has_scope()) return refuse(exchange, closed_to_scopes("a page outside the API"));

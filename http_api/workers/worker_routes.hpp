@@ -11,6 +11,7 @@
 
 #include "http_api/requests/api.hpp"
 #include "http_api/workers/remote_worker.hpp"
+#include "wire/schema/owner_name.hpp"
 
 namespace hive::gateway {
 
@@ -34,7 +35,7 @@ class worker_routes {
     std::vector<std::string> queues;
 
     explicit session_owner(const gate::identity& who)
-        : subject(who.subject()), task_types(who.task_types), queues(who.queues) {}
+        : subject(schema::owner_name(who)), task_types(who.task_types), queues(who.queues) {}
     bool operator==(const session_owner&) const = default;
     /// A caller with a scope may use only its own sessions.
     [[nodiscard]] bool may_use(const session_owner& opener) const {

@@ -221,7 +221,8 @@ def test_an_outside_identity_matches_only_an_approver_that_names_it(node: Server
     for subject in ("ci", "token ci", " ci"):
         assert answer(others, provider.token(sub=subject, email=None)) == 403
         assert answer(others, provider.token(sub=subject, email=subject)) == 403
-    for approver in ("oidc company:00u1ab (alice@example.org)", "company:00u1ab (alice@example.org)"):
+    whole = "oidc company:00u1ab (alice@example.org)"
+    for approver in (whole, whole.removeprefix("oidc "), "oidc company:00u1ab", "company:00u1ab"):
         assert answer([approver], provider.token()) == 200
         assert answer([approver], provider.token(sub="another")) == 403
 
@@ -280,3 +281,16 @@ def test_a_wrong_jwt_is_refused_even_from_a_trusted_user(provider: Provider, tmp
         assert "has expired" in refusal(trusting, provider.token(exp=1))
         assert "CreateToken" not in operations(trusting, provider.token(groups="support"))
         assert "set http.trust_local_users = false" in trusting.log()
+
+
+@pytest.mark.parametrize("subject", ["00u1ab", "x" * 100, "x" * 200])
+def test_the_shown_name_is_no_part_of_who_a_caller_is(provider: Provider, tmp_path: Path, subject: str) -> None:
+    rules = '[[issuers.rules]]\nclaims = { groups = "%s" }\nrole = "%s"\ntask_types = ["shop.*"]\n'
+    head = provider.issuers().partition("[[issuers.rules]]")[0]
+    with node_with(head + rules % ("work", "worker") + rules % ("submit", "submitter"), tmp_path) as node:
+        old, new = (provider.token(sub=subject, groups=["work"], email=f"{one}@example.org") for one in ("a", "b" * 50))
+        opened = call(node, old, "POST", "/sessions", {"name": "w"}).json()
+        assert call(node, new, "POST", f"/sessions/{opened['session_id']}/heartbeat", {}).status == 200
+        assert call(node, new, "GET", f"/workers/{opened['worker']['id']}").status == 200
+        stranger = provider.token(sub=subject + "2", groups=["work"], email="a@example.org")
+        assert call(node, stranger, "GET", f"/workers/{opened['worker']['id']}").status == 403

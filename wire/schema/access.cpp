@@ -1,5 +1,7 @@
 #include "wire/schema/access.hpp"
 
+#include "wire/schema/owner_name.hpp"
+
 namespace hive::schema {
 namespace {
 
@@ -52,7 +54,7 @@ result<void> authorize(const gate::identity& who, const operation& what) {
 v1::Caller caller_of(const gate::identity& who) {
   v1::Caller caller;
   if (!who.has_scope() && who.claims.empty()) return caller;
-  caller.set_name(who.subject());
+  caller.set_name(owner_name(who));
   caller.mutable_claims()->Assign(who.claims.begin(), who.claims.end());
   if (!who.has_scope()) return caller;
   caller.mutable_scope()->mutable_task_types()->Assign(who.task_types.begin(), who.task_types.end());

@@ -38,15 +38,22 @@ std::string escaped(std::string_view text) {
   return plain;
 }
 
-/// "company:00u1ab (alice@example.org)". Two subjects never share a name. An approver may leave out the "oidc " before
-/// it, so its first word has a ':', which the name of no token, certificate or user has.
-std::string caller_name(const issuer& from, const std::string& subject, const std::string& shown_name) {
+/// "company:00u1ab". Two subjects never share a name. An approver may leave out the "oidc " before it, so it has a ':',
+/// which the name of no token, certificate or user has.
+std::string subject_name(const issuer& from, const std::string& subject) {
   std::string name = from.name + ":" + escaped(subject);
-  if (!shown_name.empty()) name += " (" + escaped(shown_name) + ")";
   if (name.size() <= caller_name_bytes_max) return name;
   gate::sha256 hash;
   hash.add(name);
   return name.substr(0, caller_name_bytes_max - 1 - name_hash_digits) + "#" + hash.finish().substr(0, name_hash_digits);
+}
+
+/// "company:00u1ab (alice@example.org)". The shown name gets only the room that is left, so it never changes the first
+/// word, which is all that schema::owner_name() keeps.
+std::string with_shown_name(const std::string& name, const std::string& shown_name) {
+  const std::size_t used = name.size() + std::string_view{" ()"}.size();
+  if (shown_name.empty() || used >= caller_name_bytes_max) return name;
+  return name + " (" + escaped(shown_name).substr(0, caller_name_bytes_max - used) + ")";
 }
 
 /// A claim in seconds since 1970, as milliseconds. Nothing if it is missing or not a number.
@@ -142,7 +149,8 @@ result<gateway::jwt_grant> grant_for(const issuer& from, const json& claims, std
   gateway::jwt_grant grant;
   grant.expires_unix_ms = *expires;
   grant.who.is_jwt = true;
-  grant.who.name = caller_name(from, subject, from.name_claim.empty() ? "" : text_member(claims, from.name_claim));
+  const std::string holder = subject_name(from, subject);
+  grant.who.name = with_shown_name(holder, from.name_claim.empty() ? "" : text_member(claims, from.name_claim));
   const auto found =
       std::find_if(from.rules.begin(), from.rules.end(), [&claims](const rule& one) { return applies(one, claims); });
   if (found == from.rules.end())
@@ -155,6 +163,7 @@ result<gateway::jwt_grant> grant_for(const issuer& from, const json& claims, std
     return jwt_refusal("has more than " + std::to_string(approver_values_max) +
                        " values in the approver_claims of the issuer " + from.name + "; have the provider send fewer");
   grant.who.claims.assign(approvers.begin(), approvers.end());
+  grant.who.claims.insert(grant.who.claims.end(), {holder, "oidc " + holder});
   return grant;
 }
 
