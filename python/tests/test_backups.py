@@ -57,6 +57,16 @@ def test_a_backup_with_files_restores_a_node_that_owns_them(rig, tmp_path):
         again.check_tables()
 
 
+def test_a_restore_warns_that_revoked_tokens_work_again(rig):
+    rig.ctl("backup", "without")
+    assert "token list" not in rig.ctl("restore", "without", "--data-dir", "first")
+    rig.ctl("token", "create", "ci", "--role", "reader", "--type", "ci.*")
+    rig.ctl("backup", "with")
+    warning = "The backup has 1 API token. Tokens that were revoked after the backup work again"
+    assert warning in rig.ctl("restore", "with", "--data-dir", "second")
+    assert rig.json("restore", "with", "--data-dir", "third")["tokens"] == 1
+
+
 def test_a_backup_of_a_cluster_restores_its_files_into_a_named_store(tmp_path):
     (tmp_path / "old").mkdir()
     with Cluster({"HIVE_FILES_STORE": str(tmp_path / "old")}) as cluster:

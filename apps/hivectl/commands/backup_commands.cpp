@@ -137,6 +137,7 @@ int restore(const session& context, const backup_arguments& told) {
                                 {"tasks", restored->tasks},
                                 {"plans", restored->plans},
                                 {"unfinished_runs", restored->unfinished_runs},
+                                {"tokens", restored->tokens},
                                 {"has_checksum", restored->has_checksum},
                                 {"time_unix_ms", restored->time_unix_ms},
                                 {"rules_level", restored->rules_level},
@@ -174,6 +175,10 @@ int restore(const session& context, const backup_arguments& told) {
         "The backup has " + plural(restored->unfinished_runs, "unfinished durable function") +
         ". Steps that ran after the backup run again, and steps of one\n"
         "name can get each other's keys if their order differs. Check such runs before you start their workers.");
+  if (restored->tokens != 0)
+    context.out.print_line("The backup has " + plural(restored->tokens, "API token") +
+                           ". Tokens that were revoked after the backup work again, with their task tokens,\n"
+                           "and newer tokens are gone. Check hivectl token list before others can reach the node.");
   if (restored->is_paused)
     context.out.print_line(
         "The node will start no task, fire no schedule and send no webhook until you run hivectl hold release restore");

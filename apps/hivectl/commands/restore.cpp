@@ -215,6 +215,7 @@ result<restored_store> check_tables(const core::table_reader& tables) {
   restored_store facts;
   facts.tasks = checked.tasks();
   facts.plans = checked.plans();
+  facts.tokens = tables.size(core::table::token);
   facts.unfinished_runs = count_unfinished_runs(tables);
   facts.log_entries = tables.size(core::table::log);
   facts.was_member = tables.size(core::table::log_meta) > 0;

@@ -20,6 +20,7 @@ struct restored_store {
   bool has_checksum = false;  // the backup has one, which is right
   std::uint64_t tasks = 0;
   std::uint64_t plans = 0;
+  std::uint64_t tokens = 0;
   std::uint64_t unfinished_runs = 0;  // durable functions that have begun
   std::uint64_t log_entries = 0;      // of the cluster that it was a member of; taken out
   bool was_member = false;
