@@ -1,5 +1,5 @@
 // A complete worker over the HTTP API. docs/clients/writing-a-worker.md explains the protocol.
-import { randomBytes } from "node:crypto";
+import { randomBytes, randomInt } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,7 +9,7 @@ const nodes = HIVE_URL.split(","); // the first one is in use
 // Containers can share a host name and a process id. Outside of one, the PID namespace has this inode number.
 const isContained = (statSync("/proc/self/ns/pid", { throwIfNoEntry: false })?.ino ?? 0xeffffffc) !== 0xeffffffc;
 const name = `${hostname()}-${process.pid}${isContained ? `-${randomBytes(3).toString("hex")}` : ""}`;
-const spec = { name, slots: 4, task_types: ["greet"], incarnation: Date.now() };
+const spec = { name, slots: 4, task_types: ["greet"], incarnation: randomInt(1, 2 ** 48) };
 const held = new Map(); // every attempt whose outcome has not been acknowledged
 const keyOf = (task) => `${task.task_id}/${task.attempt}`;
 const running = () => [...held.values()].map((one) => one.id);

@@ -5,12 +5,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 from certificate_rig import holding, make_authority, tls
-from file_rig import Rig
+from file_rig import Rig, port_of
+from lossy_proxy import LossyProxy
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client, PermissionDeniedError
@@ -209,3 +210,30 @@ def test_hivectl_makes_tokens_with_a_scope_and_for_one_task(
         with pytest.raises(PermissionDeniedError):
             browser.get_published(sent)
     assert "--expires" in shop.try_ctl("task", "token", packing, "--expires", "2h").stderr
+
+
+def test_a_worker_keeps_its_task_with_a_certificate_of_another_name(tmp_path: Path) -> None:
+    def owner() -> str:
+        return str(admin.json("worker", "list")["workers"][0].get("owner"))
+
+    settings = make_authority(tmp_path)
+    tls(tmp_path, "issue", "worker", "old")
+    tls(tmp_path, "issue", "worker", "new", "--type", "process")
+    runs, go = tmp_path / "runs", tmp_path / "go"
+    with ExitStack() as stack:
+        node = stack.enter_context(Server(environment=settings))
+        proxy = stack.enter_context(LossyProxy(f"127.0.0.1:{port_of(node, 'clients')}"))
+        rig = stack.enter_context(Rig([node], tmp_path))
+        admin, machine = holding(rig, tmp_path, "admin"), holding(rig, tmp_path, "old")
+        machine.environment["HIVE_ENDPOINT"] = proxy.url.removeprefix("http://")
+        machine.start_worker()
+        script = f"echo run >> {runs}; for _ in $(seq 1200); do [ -e {go} ] && exit; sleep 0.05; done"
+        task = admin.ctl("task", "create", "--", "sh", "-c", script).split()[0]
+        eventually(runs.exists, "the task runs")
+        for ending in ("crt", "key"):
+            (tmp_path / f"new.{ending}").replace(tmp_path / f"old.{ending}")
+        proxy.cut()  # the worker reads the files when it connects again
+        eventually(lambda: owner() == "certificate new", "the worker has registered again")
+        go.touch()
+        admin.ctl("task", "wait", task)
+    assert runs.read_text() == "run\n"

@@ -85,3 +85,47 @@ test("a client and a worker go on with the renewed JWT of their file", async () 
   for await (const { id } of client.listTasks()) await client.handle(id).move({ delay: 0 });
   expect(await waiting).toBe(2);
 });
+
+test.for([
+  { oldScope: ["shop.*"], revokes: false },
+  { oldScope: [], revokes: true },
+])("running tasks go on once with a token of another name: %o", async ({ oldScope, revokes }) => {
+  const create = (name: string, task_types: string[]) =>
+    admin.request<Api.CreateTokenResponse>("POST", "/tokens", { body: { name, role: "worker", task_types } });
+  const [oldName, tokenFile] = [randomUUID(), join(temporaryFolder(), "token")];
+  const [old, next] = [await create(oldName, oldScope), await create(randomUUID(), ["shop.*"])];
+  writeFileSync(tokenFile, old.secret);
+  let runs = 0;
+  let go = () => {};
+  const gate = new Promise<void>((resolve) => {
+    go = resolve;
+  });
+  const pause = () => {
+    runs++;
+    return gate;
+  };
+  const read = task("shop.read", async (source: FileRef, ctx) => {
+    await pause();
+    return (await ctx.files.read(source)).toString();
+  });
+  const content = Buffer.from(`made by ${oldName}`);
+  const write = task("shop.write", async (_: null, ctx) => {
+    const made = await ctx.files.put(content);
+    await pause();
+    return made;
+  });
+  const flow = workflow("shop.flow", async (number: number, ctx) => {
+    await ctx.step("pause", pause);
+    return ctx.call(double, number);
+  });
+  await work([read, write, flow, double], { slots: 4, client: new Client({ url: server.url, tokenFile }) });
+  const reading = await admin.submit(read, await admin.files.put(Buffer.from(oldName)));
+  const [flowing, writing] = [await admin.submit(flow, 2), await admin.submit(write, null)];
+  await expect.poll(() => runs, { timeout: 20_000, interval: 5 }).toBe(3);
+  writeFileSync(tokenFile, next.secret);
+  if (revokes) await admin.request("DELETE", `/tokens/${oldName}`);
+  go();
+  expect([await reading.result(), await flowing.result()]).toEqual([oldName, 4]);
+  expect(await admin.files.read(await writing.result())).toEqual(content);
+  expect(runs).toBe(3);
+});

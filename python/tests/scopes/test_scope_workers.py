@@ -74,7 +74,8 @@ def test_a_worker_cannot_touch_one_of_another_token(team: Team, owner: str) -> N
     task = team.create()
     victim.claim()
     before = team.admin.ask("GetWorker", worker_id=victim.id)["worker"]["revision"]
-    refused(team.worker.send("OpenSession", victim.spec))
+    for guess in ({"incarnation": 8}, {"incarnation": 0}, {}):
+        refused(team.worker.send("OpenSession", {"name": victim.spec["name"], **guess}))
     refused(team.worker.send("RegisterWorker", {"name": victim.spec["name"]}))
     for operation in ("GetWorker", "Heartbeat", "DrainWorker", "DeregisterWorker"):
         for name in (victim.id, victim.spec["name"]):
@@ -115,6 +116,37 @@ def test_the_name_of_a_worker_that_has_gone_opens_none_of_its_tasks(team: Team, 
 def test_a_worker_replaces_one_of_its_own_token(team: Team) -> None:
     first = team.start_worker(incarnation=1)
     assert team.start_worker(name=first.spec["name"], incarnation=2).id == first.id
+
+
+@pytest.mark.parametrize("had_scope", [True, False])
+def test_a_process_keeps_the_tasks_in_the_scope_of_its_new_token(team: Team, had_scope: bool) -> None:
+    old = team.worker if had_scope else team.node.token("worker")
+    first = team.start_worker(old, incarnation=7, queues=[team.queue, team.second_queue])
+    running = []
+    for queue in (team.queue, team.second_queue):
+        team.create(queue=queue)
+        first.claim()
+        running.append(first.held)
+    new = team.node.token("worker", [team.type], [team.queue])
+    opened = new.ask("OpenSession", {**first.spec, "running": running})
+    assert opened["worker"]["id"] == first.id
+    assert [one["task_id"] for one in opened["kept"]] == [running[0]["task_id"]]
+    new.ask("CloseSession", session_id=opened["session_id"])
+
+
+def test_the_incarnation_of_a_worker_is_not_shown_or_shared(team: Team) -> None:
+    incarnation = 4_815_162_342_108
+    victim = team.start_worker(incarnation=incarnation)
+    task = team.create()
+    victim.claim()
+    for caller in (team.reader, team.submitter, team.worker, team.admin):
+        answers = [caller.send(name, task_id=task) for name in ("GetTasks", "ExplainTask", "GetJournal")]
+        answers += [caller.send("GetWorker", worker_id=victim.id), caller.send("ListWorkers")]
+        answers += [caller.send("ReadEvents", limit=10_000), caller.send("RegisterWorker", {"name": new_name("w")})]
+        assert not any(str(incarnation).encode() in answer.content for answer in answers)
+    without = {"name": new_name("machine")}
+    team.worker.ask("RegisterWorker", without)
+    refused(team.node.token("worker", **team.scope).send("RegisterWorker", without))
 
 
 def test_a_worker_without_a_scope_that_takes_over_a_name_is_not_the_former_owners(team: Team) -> None:

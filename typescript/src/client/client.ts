@@ -107,7 +107,7 @@ export class Client {
     this.files = new Files(this.#connection);
     for (const connection of [direct, this.#connection]) {
       connection.prepare = (body) => {
-        const due = dueIn(body, connection.settings);
+        const due = dueIn(body, connection);
         return due.length > 0 ? Files.renew(this.files, due) : undefined;
       };
     }

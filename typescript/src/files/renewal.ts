@@ -50,12 +50,12 @@ export function isDue({ renewedAt, renewedBy }: Upload, { token, tokenFile, tls 
 }
 
 /** The uploads that a JSON text names, or none if they have all just been renewed. */
-export function dueIn(text: string | undefined, settings: Settings): Upload[] {
+export function dueIn(text: string | undefined, connection: { readonly caller: Settings }): Upload[] {
   if (!text || !hasUploads()) return [];
   const named = new Set<Upload>();
   for (const [, tree] of text.matchAll(NAMED)) {
     const upload = byTree.get(tree as string)?.deref();
     if (upload) named.add(upload);
   }
-  return [...named].some((upload) => isDue(upload, settings)) ? [...named] : [];
+  return [...named].some((upload) => isDue(upload, connection.caller)) ? [...named] : [];
 }

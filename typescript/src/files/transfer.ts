@@ -123,8 +123,8 @@ export class Files {
         entry.pieces.push(hashOf(await readPiece(piece)));
       }
     }
+    const settings = this.#connection.caller;
     const file = await this.#sendTree(source, entries);
-    const { settings } = this.#connection;
     const kept = typeof source === "string" ? resolve(source) : new WeakRef(source);
     const renewal = { renewedAt: performance.now(), renewedBy: settings };
     remember(file, { tree: file.$file, entries, urls: settings.urls, source: kept, ...renewal });
@@ -139,7 +139,8 @@ export class Files {
     // While one upload waits for room, the others may expire.
     for (let round = 0, hasUploaded = true; hasUploaded && round < RENEWAL_ROUNDS_MAX; round++) {
       hasUploaded = false;
-      const due = own.filter((upload) => isDue(upload, settings));
+      const { caller } = files.#connection;
+      const due = own.filter((upload) => isDue(upload, caller));
       await inParallel(due, async (upload) => {
         const beganAt = performance.now();
         if (!(await files.#holdAgain(upload))) {
@@ -147,7 +148,7 @@ export class Files {
           hasUploaded = true;
         }
         upload.renewedAt = beganAt;
-        upload.renewedBy = settings;
+        upload.renewedBy = caller;
       });
     }
   }

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { startTimer } from "../base/duration.js";
 import { errorOf, HiveError, hasCode, invalid, type Refusal } from "../base/errors.js";
 import { isRecord, parse, stringify } from "../base/json.js";
+import { awaitsRegistration } from "./rotation.js";
 import type { Incoming, Send } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
 import { SlowLink } from "./slow_link.js";
@@ -196,6 +197,11 @@ export class Connection {
     return this.settings.urls[this.#current] as string;
   }
 
+  /** The settings, with the token that its file has now. */
+  get caller(): Settings {
+    return this.settings.tokenFile ? { ...this.settings, token: this.#token() } : this.settings;
+  }
+
   /** Moves on to the next node, unless another request has left this one already. */
   leave(url: string): void {
     if (this.url === url) this.#current = (this.#current + 1) % this.settings.urls.length;
@@ -323,7 +329,11 @@ export class Connection {
       headers["content-type"] = `application/${typeof body === "string" ? "json" : "octet-stream"}`;
     const address = `${url}/api/v1${request.path}${queryText(request.query)}`;
     const response = await this.#send(address, { method: request.method, headers, body, signal });
-    if (response.status < 200 || response.status >= 300) throw await refusalOf(response);
-    return response;
+    if (response.status >= 200 && response.status < 300) return response;
+    const refusal = await refusalOf(response);
+    const isPassing =
+      refusal.code === "permission_denied" &&
+      (this.#token() !== token || awaitsRegistration(refusal, request.path, this.settings));
+    throw isPassing ? new HiveError("unavailable", `the credentials have just changed: ${refusal.message}`) : refusal;
   }
 }

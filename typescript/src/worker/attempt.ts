@@ -331,7 +331,7 @@ export class Attempt implements Link {
 
   renewFiles(value: unknown): Promise<void> | undefined {
     if (value === undefined || !hasUploads()) return undefined;
-    const due = dueIn(stringify(value, "result"), this.services.connection.settings);
+    const due = dueIn(stringify(value, "result"), this.services.connection);
     if (due.length === 0) return undefined;
     return Files.renew(this.files, due).catch((cause: Error) => {
       throw new TaskError(cause.message, { cause }); // a retry can store the files anew

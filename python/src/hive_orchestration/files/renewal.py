@@ -73,8 +73,9 @@ def watch(tree: str, upload: Upload | None, check: _Check = _UNCHECKED) -> None:
 def upload_and_watch(transfer: Transfer, root: Path, entries: list[Entry] | None = None) -> tuple[Reference, Upload]:
     """Uploads a file or folder, or only its ``entries``. It can be renewed while the caller keeps the Upload."""
     upload = Upload(transfer.urls, root, list_local(root) if entries is None else entries)
+    token = transfer.token
     reference = transfer.put(root, upload.entries)
-    watch(reference["$file"], upload, _Check(time.monotonic(), transfer.token))
+    watch(reference["$file"], upload, _Check(time.monotonic(), token))
     return reference, upload
 
 
@@ -105,7 +106,7 @@ def renew(transfer: Transfer, trees: list[str]) -> None:
 def _renew_one(transfer: Transfer, tree: str) -> bool:
     """Whether pieces had to be uploaded."""
     has_uploaded = False
-    began_at, upload = time.monotonic(), _uploads.get(tree)
+    check, upload = _Check(time.monotonic(), transfer.token), _uploads.get(tree)
     try:
         if upload is not None and set(upload.urls) & set(transfer.urls):
             has_uploaded = transfer.put_again(upload.root, upload.entries)
@@ -120,7 +121,7 @@ def _renew_one(transfer: Transfer, tree: str) -> bool:
         raise FileGoneError(
             f"file {tree} is no longer stored{why}", next_step="upload it again with a new File(path)"
         ) from failure
-    watch(tree, None, _Check(began_at, transfer.token))
+    watch(tree, None, check)
     return has_uploaded
 
 

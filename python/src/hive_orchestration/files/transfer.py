@@ -78,7 +78,7 @@ class Transfer:
         progress: Progress | None = None,
     ) -> None:
         self.urls = settings.urls
-        self.token = settings.token
+        self._settings = settings
         self._seconds = settings.timeout
         self._deadline = current_deadline()
         self._waits_forever = task is not None and self._deadline is None
@@ -90,6 +90,11 @@ class Transfer:
         self._cache = cache
         self._progress = progress
         self._told = ""
+
+    @property
+    def token(self) -> str:
+        """The token of the next request."""
+        return self._settings.token
 
     def __enter__(self) -> Transfer:
         return self

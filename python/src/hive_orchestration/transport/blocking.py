@@ -121,7 +121,7 @@ class BlockingConnections:
             self.close()
         outcome = reply_or_error(status, headers, body)
         if isinstance(outcome, HiveError):
-            raise self._settings.credentials.after_refusal(outcome, credentials)
+            raise self._settings.credentials.after_refusal(outcome, credentials, request.path)
         return outcome
 
     def open_events(self, url: str, path: str) -> EventConnection:

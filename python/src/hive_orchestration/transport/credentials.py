@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import codecs
 import os
+import re
 import ssl
 import time
 from contextlib import suppress
@@ -15,6 +16,8 @@ from typing import Any, Dict, List, Optional, Tuple
 from ..errors import HiveError, InvalidArgumentError, PermissionDeniedError, UnavailableError
 
 _CHECK_SECONDS = 1.0
+_HANDOVER_SECONDS = 60.0  # a worker notices new credentials within a quarter of its grace
+_PART_OF_TASK = re.compile(r"/tasks/[^/?]+/")
 
 
 @dataclass(frozen=True, eq=False)
@@ -53,6 +56,7 @@ class CredentialSource:
         self._server_name = os.environ.get("HIVE_CLIENT_TLS_SERVER_NAME", "")
         self._files = [path for path in (self._token_file, self._authority, self._certificate, self._key) if path]
         self._latest = self._stamps(), self._read()
+        self._seen_stamps = self._latest[0]
         self._check_at = 0.0
 
     @property
@@ -61,26 +65,34 @@ class CredentialSource:
         return None if self._token_file else self._token
 
     def current(self) -> Credentials:
-        """The credentials for a request. A renewal is noticed within a second."""
-        if self._files and time.monotonic() >= self._check_at:
+        """The credentials for a request. A renewal is noticed at once, because all processes of a worker must agree:
+        one uploads a file, and another reports it. Files that could not be read are tried again every second."""
+        if self._files and (self._stamps() != self._seen_stamps or time.monotonic() >= self._check_at):
             return self.reread()
         return self._latest[1]
 
     def reread(self) -> Credentials:
         """Check the files now. The previous credentials stay in use while a file is missing or half written."""
         self._check_at = time.monotonic() + _CHECK_SECONDS
+        stamps = self._stamps()
         with suppress(InvalidArgumentError):
-            stamps = self._stamps()
             if stamps != self._latest[0]:
                 renewed = self._read()
                 if renewed.token or not self._token_file:
                     self._latest = stamps, renewed
+        self._seen_stamps = stamps
         return self._latest[1]
 
-    def after_refusal(self, failure: HiveError, used: Credentials) -> HiveError:
-        """The error to raise for ``failure``: a temporary one, if the refused credentials have been replaced since."""
-        if isinstance(failure, PermissionDeniedError) and self.reread() is not used:
+    def after_refusal(self, failure: HiveError, used: Credentials, path: str = "") -> HiveError:
+        """The error to raise for ``failure`` of a request for ``path``. It is a temporary one if the refused
+        credentials have been replaced since, or are so new that the worker may not have registered with them."""
+        if not isinstance(failure, PermissionDeniedError):
+            return failure
+        if self.reread() is not used:
             return UnavailableError(f"the credentials were renewed during the request: {failure.message}")
+        is_not_held = failure.message.startswith("no worker of ") and _PART_OF_TASK.search(path)
+        if is_not_held and any(map(_is_new, self._files)):
+            return UnavailableError(f"the worker has yet to register with its new credentials: {failure.message}")
         return failure
 
     def _stamps(self) -> List[Tuple[int, ...]]:
@@ -134,6 +146,13 @@ def _stamp(path: str) -> Tuple[int, ...]:
     except OSError:
         return ()
     return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
+
+def _is_new(path: str) -> bool:
+    try:
+        return time.time() - max(os.stat(path).st_ctime, os.lstat(path).st_ctime) < _HANDOVER_SECONDS
+    except OSError:
+        return False
 
 
 class _BriefObject(ssl.SSLObject):
