@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "persistence/folder.hpp"
+#include "persistence/lmdb/lmdb_failure.hpp"
 
 namespace hive::persistence {
 
@@ -26,6 +27,8 @@ constexpr std::uint32_t file_version = 1;
 constexpr std::size_t page_header_bytes = 16;
 constexpr std::size_t node_header_bytes = 8;
 constexpr std::size_t tree_record_bytes = 48;
+constexpr std::size_t page_size_offset = page_header_bytes + 24;  // in a meta page
+constexpr std::size_t meta_bytes = page_size_offset + 2 * tree_record_bytes + 16;
 constexpr std::uint64_t no_page = ~0ULL;
 constexpr std::uint64_t meta_page_count = 2;
 constexpr std::uint32_t depth_max = 32;
@@ -133,7 +136,7 @@ bool file_walker::read_bytes(std::uint64_t offset, char* target, std::size_t cou
 }
 
 result<meta> file_walker::read_meta(std::uint64_t number) const {
-  std::array<char, page_header_bytes + 24 + 2 * tree_record_bytes + 16> bytes{};
+  std::array<char, meta_bytes> bytes{};
   const std::string name = "meta page " + std::to_string(number);
   if (!read_bytes(number * page_bytes_, bytes.data(), bytes.size())) return damage(name + " is missing");
   const char* body = bytes.data() + page_header_bytes;
@@ -366,6 +369,26 @@ result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pa
 
 result<std::uint64_t> end_of_pages(const std::filesystem::path& file) {
   return walk_file<std::uint64_t>(file, [](file_walker walker) { return walker.end_of_pages(); });
+}
+
+result<void> set_page_size(const std::filesystem::path& file, std::uint32_t page_bytes) {
+  const auto end = end_of_pages(file);
+  if (!end) return end.failure();
+  if (*end == meta_page_count * page_bytes) return {};
+  const auto failure = [&file](int code) { return to_failure(code, "cannot create the storage", file); };
+  const unique_fd opened{::open(file.c_str(), O_RDWR | O_CLOEXEC)};
+  if (!opened.is_open()) return failure(errno);
+  // The file has only its two meta pages, which differ in nothing but their numbers.
+  std::vector<char> page(page_bytes);
+  if (::pread(opened.get(), page.data(), meta_bytes, 0) != static_cast<ssize_t>(meta_bytes)) return failure(EIO);
+  std::memcpy(page.data() + page_size_offset, &page_bytes, sizeof page_bytes);
+  if (::ftruncate(opened.get(), 0) != 0) return failure(errno);
+  for (std::uint64_t number = 0; number < meta_page_count; ++number) {
+    std::memcpy(page.data(), &number, sizeof number);
+    const int code = write_all(opened.get(), {iovec{page.data(), page.size()}, iovec{}}, number * page_bytes);
+    if (code != 0) return failure(code);
+  }
+  return {};
 }
 
 }  // namespace hive::persistence

@@ -28,6 +28,9 @@ constexpr const char* data_file_name = "data.mdb";
 constexpr const char* lmdb_lock_file_name = "lock.mdb";
 constexpr const char* staging_folder_name = "creating";
 constexpr const char* former_folder_name = "format-1";
+/// Also on ARM kernels with larger pages: the estimates of a row's size assume it (file_bytes_of), and a snapshot
+/// brings the page size of its file to every other member.
+constexpr std::uint32_t new_page_bytes = 4096;
 /// Of a copy, so much goes to the disk at a time.
 constexpr std::size_t synced_bytes = 4UL << 20;
 /// The store's own: the pages' counter, and what a writer reads.
@@ -131,6 +134,11 @@ result<void> create_file(const store_options& options) {
     return to_failure(ENOSPC, "cannot create the storage", file);
   if (auto made = create_folder(staging); !made) return made;
   try {
+    open_env(staging, options.map_bytes_max, options.readers_max).reset();
+    if (auto sized = set_page_size(staging / data_file_name, new_page_bytes); !sized) {
+      std::filesystem::remove_all(staging, ignored);
+      return sized;
+    }
     const env_handle env = open_env(staging, options.map_bytes_max, options.readers_max);
     scoped_transaction transaction{env.get(), 0};
     MDB_dbi handle = 0;

@@ -64,6 +64,22 @@ void check_kept(const std::filesystem::path& folder, std::uint64_t acknowledged)
 
 }  // namespace
 
+TEST_CASE("a store has pages of 4 KiB also on a kernel with larger ones") {
+  const std::string kernel_page_bytes = GENERATE("16384", "65536");
+  CAPTURE(kernel_page_bytes);
+  const temporary_folder folder;
+  const std::vector<std::string> kernel{"LD_PRELOAD=" HIVE_TEST_PAGE_SIZE, "HIVE_TEST_PAGE_BYTES=" + kernel_page_bytes,
+                                        "ASAN_OPTIONS=verify_asan_link_order=0"};
+  std::uint64_t acknowledged = 0;
+  REQUIRE(commit_up_to(20, folder.path(), kernel, acknowledged) == 0);
+  REQUIRE(commit_up_to(40, folder.path(), kernel, acknowledged) == 0);
+  REQUIRE(acknowledged == 40);
+  check_kept(folder.path(), acknowledged);
+  const auto opened = store::open(testing::options_for(folder.path()));
+  REQUIRE(opened);
+  CHECK((*opened)->figures().page_bytes == 4096);
+}
+
 TEST_CASE("a process that ends at any write or sync of its storage loses nothing, also without power") {
   const bool is_power_cut = GENERATE(false, true);
   std::mt19937 random{1799};
