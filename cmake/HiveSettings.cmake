@@ -34,6 +34,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=inline-unit-growth=80>)
 endif()
 
+# Members of a cluster must compute the same rows on every processor, so the others follow x86-64: char is signed, and
+# a * b + c is rounded twice.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
+
 if(HIVE_SANITIZE)
   # -O2 costs half as much again to compile instrumented code, and hides no less.
   set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
@@ -55,4 +61,9 @@ endif()
 find_program(LLD_PROGRAM ld.lld)
 if(LLD_PROGRAM)
   add_link_options(-fuse-ld=lld)
+  if(CMAKE_CROSSCOMPILING)  # a cross-compiler does not look for ld.lld on the PATH
+    file(REAL_PATH ${LLD_PROGRAM} lld_file)
+    cmake_path(GET lld_file PARENT_PATH lld_folder)
+    add_link_options(-B${lld_folder})
+  endif()
 endif()

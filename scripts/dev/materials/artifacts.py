@@ -8,7 +8,7 @@ import zipfile
 from pathlib import Path
 from typing import IO
 
-from .debian import MaterialsError, installed, parse_status, run
+from .debian import MaterialsError, installed, parse_status, root_of, run
 from .spdx import DOCUMENT, Bill
 
 OWN_BILL = re.compile(r"usr/share/hive/sbom/[^/]+\.spdx\.json|[^/]+/(sboms/)?hive\.spdx\.json")
@@ -28,9 +28,12 @@ def _records(stream: IO[bytes]) -> dict[str, bytes]:
 
 
 def _add_deb(bill: Bill, path: Path, **fields: object) -> list[bytes]:
-    name, version, depends = run("dpkg-deb", "-W", "--showformat=${Package}\t${Version}\t${Depends}", path).split("\t")
+    shown = run("dpkg-deb", "-W", "--showformat=${Package}\t${Version}\t${Architecture}\t${Depends}", path)
+    name, version, architecture, depends = shown.split("\t")
     key = bill.add_own("hive", name, version, **fields)
-    for package in installed(re.findall(r"(?:^|, )([a-z0-9+.-]+)", depends)):
+    names = re.findall(r"(?:^|, )([a-z0-9+.-]+)", depends)
+    # The root folder of a cross build has only libraries, and lacks packages such as tzdata.
+    for package in {*installed(names, root_of(architecture)), *installed(f"{name}:all" for name in names)}:
         bill.relate(key, "DEPENDS_ON", bill.add_debian(package))
     with subprocess.Popen(["dpkg-deb", "--fsys-tarfile", path], stdout=subprocess.PIPE) as unpacking:
         assert unpacking.stdout

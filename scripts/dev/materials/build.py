@@ -3,13 +3,14 @@
 import functools
 import json
 import os
+import platform
 import re
 import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from .debian import DebianPackage, MaterialsError, owners, run
+from .debian import THIS_MACHINE, DebianPackage, MaterialsError, owners, run
 
 # The headers of the kernel and of the compiler only declare what those provide.
 WITHOUT_CODE = ("linux-libc-dev", "libclang-common-")
@@ -41,6 +42,10 @@ class Build:
         cache = (self.folder / "CMakeCache.txt").read_text(encoding="utf-8")
         (source,) = re.findall(r"^CMAKE_HOME_DIRECTORY:INTERNAL=(.*)", cache, re.MULTILINE)
         self._own = (f"{self.folder}/", f"{os.path.realpath(source)}/")
+        # A cross build takes its libraries from a root folder, and only the compiler's own from this machine.
+        sysroot = re.search(r"^CMAKE_SYSROOT:\w+=(.+)", cache, re.MULTILINE)
+        self.root = Path(sysroot[1]) if sysroot else THIS_MACHINE
+        self.machine = "aarch64" if sysroot else platform.machine()
 
     def contents(self, targets: Iterable[str], libraries: Iterable[str] = ()) -> Contents:
         """Describes CMake targets, and the shared libraries with these file names that are shipped with them."""
@@ -51,12 +56,14 @@ class Build:
                 raise MaterialsError(f"{name} has not been compiled in {self.folder}; build first")
             files.update(self._headers.get(name, ()))
         # Only the project's own files have relative paths.
-        paths = (os.path.realpath(name) for name in files if name.startswith("/"))
-        used = owners(path for path in paths if not path.startswith(self._own))
+        paths = {os.path.realpath(name) for name in files if name.startswith("/")}
+        paths = {path for path in paths if not path.startswith(self._own)}
+        in_root = {path for path in paths if Path(path).is_relative_to(self.root)}
+        used = sorted(owners(in_root, self.root) + owners(paths - in_root))
         return Contents(
             compiled=[package for package in used if not package.name.startswith(WITHOUT_CODE)],
             scripts=self._npm_packages() if "dashboard/libhive_dashboard.a" in inputs else [],
-            bundled=owners(f"*/{name}" for name in libraries),
+            bundled=owners((f"*/{name}" for name in libraries), self.root),
         )
 
     def _ninja(self, *tool: str) -> str:

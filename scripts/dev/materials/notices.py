@@ -49,7 +49,7 @@ def _lines(packages: list[DebianPackage]) -> str:
 def write_notices(folder: Path, contents: Contents) -> None:
     folder.mkdir(parents=True)
     for package in contents.compiled + contents.bundled:
-        text = Path("/usr/share/doc", package.name, "copyright").read_text(encoding="utf-8")
+        text = (package.root / "usr/share/doc" / package.name / "copyright").read_text(encoding="utf-8")
         (folder / f"{package.name}.txt").write_text(text, encoding="utf-8")
         for name in _common_licenses(text):
             shutil.copyfile(COMMON_LICENSES / name, folder / name)
