@@ -27,7 +27,6 @@ using replication::member_row;
 constexpr std::string_view folder_row = "folder";
 /// Row of log_meta: entry | lineage of the log in which the others have another state behind it.
 constexpr std::string_view wrong_state_row = "wrong_state";
-constexpr std::uint64_t staged_map_bytes_max = 1ULL << 40;
 
 std::string identity_of(const config::node_config& settings) {
   return std::string{core::key{}.u64(settings.cluster.node_id).view()} + settings.cluster.name;
@@ -238,7 +237,10 @@ result<void> install_copy(persistence::store& store, const std::filesystem::path
   {
     persistence::store_options options;
     options.folder = folder;
-    options.map_bytes_max = std::max(settings.storage.map_bytes_max, staged_map_bytes_max);
+    // The copy may be larger than this node's map. Some ARM kernels have only 512 GiB of address space.
+    std::error_code unknown;
+    const std::uint64_t bytes = std::filesystem::file_size(folder / "data.mdb", unknown);
+    options.map_bytes_max = std::max(settings.storage.map_bytes_max, unknown ? 0 : 4 * bytes);
     const auto staged = persistence::store::open(options);
     if (!staged) return staged.failure();
     auto prepared = in_transaction(**staged, [&](core::table_transaction& tables) -> result<void> {
