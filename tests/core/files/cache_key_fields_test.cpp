@@ -85,7 +85,7 @@ const std::vector<declared_fields>& key_declarations() {
        "must_confirm_start trace_parent journal journal_level step_key_prefix is_structured"},
       {"StepInput", inside, "step_name is_array"},
       {"StepInput", by_field, "result"},
-      {"StepInput", outside, "task_id is_truncated"},
+      {"StepInput", outside, "task_id is_truncated completed_type"},
       {"TaskResult", inside, "payload content_type files"},
       {"TaskResult", outside, "attempt worker_id"},
   };
