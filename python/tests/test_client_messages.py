@@ -186,6 +186,12 @@ def test_submit_timeout_limits_the_sending_but_not_the_wait_for_the_reply():
         assert counter.with_options(client=client, submit_timeout=1).keyed("k").request("add") == 7
 
 
+def test_the_404_of_a_proxy_is_an_outage_and_not_a_missing_task():
+    proxy = FakeNode(lambda *_: (404, {"message": "no route"}))
+    with proxy, closing(Client(proxy.url, timeout=1)) as client, pytest.raises(UnavailableError, match="status 404"):
+        client.get_task(TASK_ID)
+
+
 def test_a_node_of_the_previous_release_gives_a_clear_error():
     def answer_as_released(method, place, body):
         if method == "GET":

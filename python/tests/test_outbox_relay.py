@@ -113,7 +113,7 @@ def answering(status, answer):
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         try:
-            yield Client(f"http://127.0.0.1:{server.server_port}")
+            yield Client(f"http://127.0.0.1:{server.server_port}", timeout=1)
         finally:
             server.shutdown()
 

@@ -265,6 +265,14 @@ describe("a keyed handle", () => {
     expect(await collect(client.listTasks({ type: "typed" }))).toEqual([]);
   });
 
+  test("does not take a proxy's 404 for a missing task", async () => {
+    const proxy = createServer((_, response) => void response.writeHead(404).end("404 page not found"));
+    await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+    onTestFinished(() => void proxy.close().closeAllConnections());
+    const behind = new Client({ url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, timeout: "200ms" });
+    await expect(behind.getTask("1")).rejects.toMatchObject({ code: "unavailable" });
+  });
+
   test("says that a node of release 1.1.0 is too old", async () => {
     const old = createServer((request, response) => {
       const field = request.url?.includes("wait=") ? "is_request" : "start";

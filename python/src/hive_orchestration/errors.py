@@ -169,7 +169,6 @@ _CODE_BY_STATUS = {
     400: "invalid_argument",
     401: "permission_denied",
     403: "permission_denied",
-    404: "not_found",
     409: "already_exists",
     412: "failed_precondition",
     413: "invalid_argument",
@@ -180,6 +179,8 @@ _CODE_BY_STATUS = {
     504: "deadline_exceeded",
 }
 
+
+_NOT_FOUND = 404  # a proxy's says nothing about the task or the file that was asked for
 
 _NEWER_FIELD = re.compile(
     r"(^|\.)(cache\.(vary|source_hash)|fan_out\.(name_by|items_of)|outputs\[\d+\]\.(is_glob|path_template)"
@@ -205,6 +206,11 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
     kind = _BY_CODE.get(str(code), InternalError)
     field = str(problem.get("field") or "")
     message: Optional[str] = problem.get("detail") or problem.get("message") or problem.get("title")
+    if http_status == _NOT_FOUND and not problem.get("code"):
+        return UnavailableError(
+            "the answer with HTTP status 404 did not come from a node",
+            next_step="check that the URL points to a node's HTTP API, and that no proxy replaces its error responses",
+        )
     failure = kind(
         message or f"the node answered with HTTP status {http_status}",
         field=field[len("spec.") :]

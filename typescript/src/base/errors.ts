@@ -166,7 +166,6 @@ const CODE_OF_STATUS: Record<number, ErrorCode> = {
   400: "invalid_argument",
   401: "permission_denied",
   403: "permission_denied",
-  404: "not_found",
   413: "invalid_argument",
   429: "resource_exhausted",
   502: "unavailable",
@@ -198,6 +197,11 @@ export function isNewerField({ field = "", message }: { field?: string; message:
 
 /** The error that a refusal stands for. */
 export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError {
+  // A proxy's 404 says nothing about the task or the file that was asked for.
+  if (status === 404 && !refusal.code) {
+    const nextStep = "check that the URL points to a node's HTTP API, and that no proxy replaces its error responses";
+    return new HiveError("unavailable", "the answer with HTTP status 404 did not come from a node", { nextStep });
+  }
   const code = (refusal.code as ErrorCode | undefined) ?? CODE_OF_STATUS[status] ?? "internal";
   const message = refusal.detail ?? refusal.message ?? `the node answered with HTTP status ${status}`;
   const field = refusal.field?.replace(/^(\[0\]\.|spec\.)/, "");
