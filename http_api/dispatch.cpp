@@ -9,13 +9,14 @@
 #include "http_api/requests/added_headers.hpp"
 #include "http_api/requests/problem.hpp"
 #include "http_api/task_token_routes.hpp"
+#include "wire/gate/access/access_token.hpp"
 #include "wire/gate/access/task_token.hpp"
 #include "wire/schema/owner_name.hpp"
 
 namespace hive::gateway {
 namespace {
 
-/// The largest body that is read while its sender is still unknown, because its JWT waits for keys.
+/// The largest body that is read while its sender is still unknown, because its token is new or waits for keys.
 constexpr std::uint64_t waiting_body_bytes_max = 64U << 10U;
 
 http::answer too_fast(const std::string& who, std::uint32_t per_second_max) {
@@ -47,12 +48,14 @@ bool gateway::may_send_body(const http::request& head, const http::exchange_ptr&
   }
   const auto who = callers_->admit(head, exchange);
   if (who) return true;
-  if (who.failure().code != errc::not_found) {
+  const bool lacks_key = who.failure().code == errc::not_found;
+  const auto bytes = parse_number<std::uint64_t>(head.header("Content-Length"));
+  const bool is_small = bytes && *bytes <= waiting_body_bytes_max && head.count_headers("Transfer-Encoding") == 0;
+  if (is_small && (lacks_key || may_have_new_token(head))) return true;
+  if (!lacks_key) {
     refuse_caller(exchange, who.failure());
     return false;
   }
-  const auto bytes = parse_number<std::uint64_t>(head.header("Content-Length"));
-  if (bytes && *bytes <= waiting_body_bytes_max && head.count_headers("Transfer-Encoding") == 0) return true;
   options_.jwts->refresh_keys(*bearer_token(head), {});
   refuse(exchange, {errc::unavailable, who.failure().message + "; the node is reading the keys again", {}});
   return false;
@@ -60,10 +63,14 @@ bool gateway::may_send_body(const http::request& head, const http::exchange_ptr&
 
 void gateway::handle(http::request request, const http::exchange_ptr& exchange) {
   site_.strip_prefix(request.path);
+  admit(std::move(request), exchange, true);
+}
+
+void gateway::admit(http::request request, const http::exchange_ptr& exchange, bool may_wait) {
   const auto task_token = find_task_token(request);
   if (task_token || is_preflight(request)) {
     if (const auto task = find_followed_task(request))
-      return serve_task_token(std::move(request), exchange, task_token.value_or(""), *task);
+      return serve_task_token(std::move(request), exchange, task_token.value_or(""), *task, may_wait);
   }
   if (auto checked = site_.check(request); !checked) return refuse(exchange, checked.failure());
   if (auto page = answer_dashboard(request, site_.prefix())) return exchange->answer(std::move(*page));
@@ -71,17 +78,33 @@ void gateway::handle(http::request request, const http::exchange_ptr& exchange) 
   auto who = callers_->admit(request, exchange);
   if (who) return serve(std::move(request), exchange, std::move(*who));
   if (who.failure().code == errc::not_found) return await_keys(std::move(request), exchange);
+  if (may_wait && may_have_new_token(request)) return await_tokens(std::move(request), exchange);
   refuse_caller(exchange, who.failure());
 }
 
+bool gateway::may_have_new_token(const http::request& request) const {
+  const auto bearer = bearer_token(request);
+  return (find_task_token(request) || (bearer && gate::is_access_token(*bearer))) && options_.tokens.lag().count() != 0;
+}
+
+void gateway::await_tokens(http::request request, const http::exchange_ptr& exchange) {
+  const auto resume = [this, exchange, kept = std::make_shared<http::request>(std::move(request))] {
+    if (!is_closed_ && !exchange->is_gone()) admit(std::move(*kept), exchange, false);
+  };
+  runtime_->timers().after(options_.tokens.lag(), [post = poster(), exchange, resume] {
+    post([exchange, resume] { http::serve([&](const auto&, const auto&) { resume(); }, {}, exchange); });
+  });
+}
+
 void gateway::serve_task_token(http::request request, const http::exchange_ptr& plain, const std::string& token,
-                               task_id task) {
+                               task_id task, bool may_wait) {
   const std::string_view origin = request.header("Origin");
   const auto exchange = with_headers(plain, task_token_headers(site_.is_task_token_origin(origin) ? origin : ""));
   if (auto checked = site_.check_for_task_token(request); !checked) return refuse(exchange, checked.failure());
   if (is_preflight(request)) return exchange->answer(preflight_answer());
   if (!gate::is_task_token(token) || !request.body.empty()) return exchange->answer(misused_task_token(token));
   const auto granted = callers_->admit_task_token(token, exchange);
+  if (!granted && may_wait && may_have_new_token(request)) return await_tokens(std::move(request), plain);
   if (!granted) return refuse_caller(exchange, granted.failure());
   if (*granted != task) return exchange->answer(misused_task_token(token));
   if (!rate_.admit(token, std::chrono::steady_clock::now()))

@@ -46,11 +46,18 @@ class gateway {
 
   // In dispatch.cpp.
   void handle(http::request request, const http::exchange_ptr& exchange);
+  /// `may_wait`: a token that is refused may be one that has not reached this node yet.
+  void admit(http::request request, const http::exchange_ptr& exchange, bool may_wait);
+  /// Whether the request has a token of the cluster, and this node may not know all of those.
+  [[nodiscard]] bool may_have_new_token(const http::request& request) const;
+  /// Admits the request a second time, once this node has had the time to catch up with the leader.
+  void await_tokens(http::request request, const http::exchange_ptr& exchange);
   /// Handles the request once the keys of its JWT's issuer have been read again.
   void await_keys(http::request request, const http::exchange_ptr& exchange);
   void serve(http::request request, const http::exchange_ptr& exchange, admitted_caller who);
   /// Answers a request that follows `task` with a task token, or the preflight of such a request.
-  void serve_task_token(http::request request, const http::exchange_ptr& plain, const std::string& token, task_id task);
+  void serve_task_token(http::request request, const http::exchange_ptr& plain, const std::string& token, task_id task,
+                        bool may_wait);
   /// False: the exchange has its answer.
   [[nodiscard]] bool may_send_body(const http::request& head, const http::exchange_ptr& exchange) const;
 

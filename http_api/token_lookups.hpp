@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -20,6 +21,8 @@ struct token_lookups {
   std::function<result<std::string>()> signing_key;
   /// When the task was created. Nothing if it was purged, or this node does not have it yet.
   std::function<result<std::optional<std::int64_t>>(task_id task)> task_created_unix_ms;
+  /// How long a change that the leader has confirmed usually takes to reach the tables. Zero on the leader.
+  std::function<std::chrono::milliseconds()> lag = [] { return std::chrono::milliseconds{0}; };
 };
 
 /// The task that a task token is for. permission_denied if the token is not valid, any more; other failures if that

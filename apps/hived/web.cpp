@@ -106,6 +106,12 @@ gateway::token_lookups find_tokens_of(const service_context_ptr& context) {
       return status ? std::optional<std::int64_t>{status->created_unix_ms()} : std::nullopt;
     });
   };
+  lookups.lag = [context] {
+    constexpr std::uint32_t heartbeats = 3;  // a follower learns of a commit with the next one
+    constexpr std::uint32_t lag_ms_max = 1'000;
+    const std::uint32_t lag_ms = std::min(heartbeats * context->config.cluster.heartbeat_ms, lag_ms_max);
+    return std::chrono::milliseconds{leadership_of(*context).is_leader() ? 0 : lag_ms};
+  };
   return lookups;
 }
 

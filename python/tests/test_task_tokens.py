@@ -265,6 +265,18 @@ def test_every_member_accepts_a_token_also_after_a_failover(node: Server) -> Non
         assert follow(followers[1], token_for(followers[0], task), task).status == 200
 
 
+def test_a_follower_accepts_tokens_that_have_just_been_created() -> None:
+    with Cluster() as cluster:
+        leader = cluster.leader()
+        follower = next(one for one in cluster.nodes if one is not leader)
+        task = create(leader)
+        assert follow(follower, token_for(leader, task), task).status == 200
+        for _ in range(5):
+            assert ask(follower, "POST", "/tasks", {"type": "idle"}, Caller(leader, "submitter").headers).status == 201
+            assert follow(follower, token_for(leader, task, Caller(leader, "reader").headers), task).status == 200
+        assert ask(follower, "GET", "/whoami", None, {"Authorization": "Bearer hive_" + "0" * 64}).status == 401
+
+
 def test_a_token_is_not_for_another_task_with_the_same_id(tmp_path: Path) -> None:
     data = tmp_path / "data"
     with Server(data_dir=data) as node:
