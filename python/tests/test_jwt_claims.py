@@ -268,6 +268,29 @@ def test_a_worker_goes_on_with_the_renewed_token_of_its_file(
         set_client(None)
 
 
+def test_a_worker_waits_for_the_renewal_of_a_token_that_has_expired(
+    node: Server, provider: Provider, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    @task
+    def triple(number: int) -> int:
+        return 3 * number
+
+    path = tmp_path / "token"
+    path.write_text(provider.token())
+    monkeypatch.setenv("HIVE_URL", node.url)
+    monkeypatch.setenv("HIVE_CLIENT_TOKEN_FILE", str(path))
+    set_client(None)
+    try:
+        with Worker(tasks=[triple], grace=2):
+            path.write_text(provider.token(exp=1))
+            eventually(lambda: "cannot register" in caplog.text, "the worker has lost its session")
+            assert f"the JWT in {path} has expired" in caplog.text
+            path.write_text(provider.token())
+            assert triple.submit(1).result(timeout=30) == 3
+    finally:
+        set_client(None)
+
+
 def test_each_subject_has_its_own_rate_limit(provider: Provider, tmp_path: Path) -> None:
     with node_with(provider.issuers(), tmp_path, "http.requests_per_second_max=1") as limited:
         eventually(lambda: call(limited, provider.token(jti=time.time())).status == 429, "the limit is reached")

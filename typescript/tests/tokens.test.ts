@@ -86,6 +86,19 @@ test("a client and a worker go on with the renewed JWT of their file", async () 
   expect(await waiting).toBe(2);
 });
 
+test("a worker waits for the renewal of a JWT that has expired", async () => {
+  const folder = temporaryFolder();
+  const { url, jwtFor } = await nodeWithIssuer(folder);
+  const tokenFile = join(folder, "token");
+  writeFileSync(tokenFile, jwtFor(-10));
+  const impatient = new Client({ url, tokenFile, timeout: "1s" });
+  const started = work([double], { client: new Client({ url, tokenFile }) });
+  await expect(impatient.request("GET", "/whoami")).rejects.toMatchObject({ code: "unavailable" });
+  writeFileSync(tokenFile, jwtFor(600));
+  await started;
+  expect(await (await new Client({ url, tokenFile }).submit(double, 1)).result()).toBe(2);
+});
+
 test.for([
   { oldScope: ["shop.*"], revokes: false },
   { oldScope: [], revokes: true },

@@ -331,6 +331,9 @@ export class Connection {
     const response = await this.#send(address, { method: request.method, headers, body, signal });
     if (response.status >= 200 && response.status < 300) return response;
     const refusal = await refusalOf(response);
+    const { tokenFile } = this.settings;
+    if (tokenFile && !this.settings.token && refusal.message === "the JWT has expired")
+      throw new HiveError("unavailable", `the JWT in ${tokenFile} has expired`, { nextStep: "renew the file" });
     const isPassing =
       refusal.code === "permission_denied" &&
       (this.#token() !== token || awaitsRegistration(refusal, request.path, this.settings));

@@ -85,11 +85,14 @@ class CredentialSource:
 
     def after_refusal(self, failure: HiveError, used: Credentials, path: str = "") -> HiveError:
         """The error to raise for ``failure`` of a request for ``path``. It is a temporary one if the refused
-        credentials have been replaced since, or are so new that the worker may not have registered with them."""
+        credentials have been replaced since, are due to be, or are so new that the worker may not have registered
+        with them."""
         if not isinstance(failure, PermissionDeniedError):
             return failure
         if self.reread() is not used:
             return UnavailableError(f"the credentials were renewed during the request: {failure.message}")
+        if self._token_file and failure.message == "the JWT has expired":
+            return UnavailableError(f"the JWT in {self._token_file} has expired", next_step="renew the file")
         is_not_held = failure.message.startswith("no worker of ") and _PART_OF_TASK.search(path)
         if is_not_held and any(map(_is_new, self._files)):
             return UnavailableError(f"the worker has yet to register with its new credentials: {failure.message}")
