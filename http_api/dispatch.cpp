@@ -53,7 +53,7 @@ bool gateway::may_send_body(const http::request& head, const http::exchange_ptr&
   const bool is_small = bytes && *bytes <= waiting_body_bytes_max && head.count_headers("Transfer-Encoding") == 0;
   if (is_small && (lacks_key || may_have_new_token(head))) return true;
   if (!lacks_key) {
-    refuse_caller(exchange, who.failure());
+    refuse_token(head, exchange, who.failure());
     return false;
   }
   options_.jwts->refresh_keys(*bearer_token(head), {});
@@ -79,12 +79,19 @@ void gateway::admit(http::request request, const http::exchange_ptr& exchange, b
   if (who) return serve(std::move(request), exchange, std::move(*who));
   if (who.failure().code == errc::not_found) return await_keys(std::move(request), exchange);
   if (may_wait && may_have_new_token(request)) return await_tokens(std::move(request), exchange);
-  refuse_caller(exchange, who.failure());
+  refuse_token(request, exchange, who.failure());
 }
 
 bool gateway::may_have_new_token(const http::request& request) const {
   const auto bearer = bearer_token(request);
   return (find_task_token(request) || (bearer && gate::is_access_token(*bearer))) && options_.tokens.lag().count() != 0;
+}
+
+void gateway::refuse_token(const http::request& request, const http::exchange_ptr& exchange,
+                           const error& failure) const {
+  const auto doubt = may_have_new_token(request) ? options_.tokens.doubt() : std::nullopt;
+  refuse_caller(exchange,
+                doubt ? error{errc::unavailable, "this node cannot check the token: " + *doubt, {}} : failure);
 }
 
 void gateway::await_tokens(http::request request, const http::exchange_ptr& exchange) {
@@ -105,7 +112,7 @@ void gateway::serve_task_token(http::request request, const http::exchange_ptr& 
   if (!gate::is_task_token(token) || !request.body.empty()) return exchange->answer(misused_task_token(token));
   const auto granted = callers_->admit_task_token(token, exchange);
   if (!granted && may_wait && may_have_new_token(request)) return await_tokens(std::move(request), plain);
-  if (!granted) return refuse_caller(exchange, granted.failure());
+  if (!granted) return refuse_token(request, exchange, granted.failure());
   if (*granted != task) return exchange->answer(misused_task_token(token));
   if (!rate_.admit(token, std::chrono::steady_clock::now()))
     return exchange->answer(too_fast("this task token", options_.requests_per_second_max));

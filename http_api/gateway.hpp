@@ -50,6 +50,8 @@ class gateway {
   void admit(http::request request, const http::exchange_ptr& exchange, bool may_wait);
   /// Whether the request has a token of the cluster, and this node may not know all of those.
   [[nodiscard]] bool may_have_new_token(const http::request& request) const;
+  /// Answers 401, or 503 if another node may know the request's token, so that the client asks there.
+  void refuse_token(const http::request& request, const http::exchange_ptr& exchange, const error& failure) const;
   /// Admits the request a second time, once this node has had the time to catch up with the leader.
   void await_tokens(http::request request, const http::exchange_ptr& exchange);
   /// Handles the request once the keys of its JWT's issuer have been read again.

@@ -23,6 +23,8 @@ struct token_lookups {
   std::function<result<std::optional<std::int64_t>>(task_id task)> task_created_unix_ms;
   /// How long a change that the leader has confirmed usually takes to reach the tables. Zero on the leader.
   std::function<std::chrono::milliseconds()> lag = [] { return std::chrono::milliseconds{0}; };
+  /// Why the tables may lack tokens for longer than that, as on a member that has lost its data.
+  std::function<std::optional<std::string>()> doubt = [] { return std::nullopt; };
 };
 
 /// The task that a task token is for. permission_denied if the token is not valid, any more; other failures if that

@@ -9,6 +9,7 @@
 #include "base/file_io.hpp"
 #include "base/file_limit.hpp"
 #include "config/logging.hpp"
+#include "core/queries/health.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signing_key_row.hpp"
@@ -111,6 +112,13 @@ gateway::token_lookups find_tokens_of(const service_context_ptr& context) {
     constexpr std::uint32_t lag_ms_max = 1'000;
     const std::uint32_t lag_ms = std::min(heartbeats * context->config.cluster.heartbeat_ms, lag_ms_max);
     return std::chrono::milliseconds{leadership_of(*context).is_leader() ? 0 : lag_ms};
+  };
+  lookups.doubt = [context]() -> std::optional<std::string> {
+    constexpr std::uint64_t entries_behind_max = 1'000;
+    if (!context->cluster) return std::nullopt;
+    const v1::ClusterStatusResponse status = context->cluster->status();
+    if (status.applied_index() + entries_behind_max < status.commit_index()) return "the node is catching up";
+    return core::health_problem(core::health_question::ready, status);
   };
   return lookups;
 }

@@ -30,6 +30,7 @@ from raw_http import ask, port_of, request
 from token_calls import Caller
 from waiting_for import eventually
 
+from hive_orchestration import Client
 from hive_orchestration.testing import Server
 
 PAGE = "https://app.example.org"
@@ -275,6 +276,19 @@ def test_a_follower_accepts_tokens_that_have_just_been_created() -> None:
             assert ask(follower, "POST", "/tasks", {"type": "idle"}, Caller(leader, "submitter").headers).status == 201
             assert follow(follower, token_for(leader, task, Caller(leader, "reader").headers), task).status == 200
         assert ask(follower, "GET", "/whoami", None, {"Authorization": "Bearer hive_" + "0" * 64}).status == 401
+
+
+def test_a_member_that_lost_its_data_does_not_call_a_token_invalid() -> None:
+    with Cluster() as cluster:
+        leader = cluster.leader()
+        emptied = next(one for one in cluster.nodes if one is not leader)
+        secret = leader.client.create_token("app", "submitter").secret
+        emptied.kill()
+        shutil.rmtree(emptied.folder / "data")
+        emptied.start()
+        assert call(emptied, secret).status == 503
+        with closing(Client(f"{emptied.url},{leader.url}", token=secret)) as client:
+            assert client.get_task(client.create_task("idle")) is not None
 
 
 def test_a_token_is_not_for_another_task_with_the_same_id(tmp_path: Path) -> None:
