@@ -192,6 +192,17 @@ def test_the_404_of_a_proxy_is_an_outage_and_not_a_missing_task():
         client.get_task(TASK_ID)
 
 
+@pytest.mark.parametrize("status", [401, 403, 500])
+def test_a_proxys_error_is_outlasted_once_a_request_has_succeeded(status):
+    statuses = [200, status, status, 200, 403]
+    with FakeNode(lambda *_: (statuses.pop(0), {})) as proxy, closing(Client(proxy.url)) as client:
+        client.get_cluster()
+        client.get_cluster()
+        assert statuses == [403]
+        with closing(Client(proxy.url)) as stranger, pytest.raises(PermissionError, match="did not come from a node"):
+            stranger.get_cluster()
+
+
 def test_a_node_of_the_previous_release_gives_a_clear_error():
     def answer_as_released(method, place, body):
         if method == "GET":

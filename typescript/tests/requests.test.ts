@@ -273,6 +273,20 @@ describe("a keyed handle", () => {
     await expect(behind.getTask("1")).rejects.toMatchObject({ code: "unavailable" });
   });
 
+  test.for([401, 403, 500])("outlasts a proxy's status %i once a request has succeeded", async (status) => {
+    const statuses = [200, status, status];
+    const proxy = createServer((_, response) => void response.writeHead(statuses.shift() ?? 200).end("{}"));
+    await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+    onTestFinished(() => void proxy.close().closeAllConnections());
+    const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    const behind = new Client({ url });
+    await behind.request("GET", "/whoami");
+    await behind.request("GET", "/whoami");
+    expect(statuses).toEqual([]);
+    statuses.push(403);
+    await expect(new Client({ url }).request("GET", "/whoami")).rejects.toMatchObject({ code: "permission_denied" });
+  });
+
   test("says that a node of release 1.1.0 is too old", async () => {
     const old = createServer((request, response) => {
       const field = request.url?.includes("wait=") ? "is_request" : "start";

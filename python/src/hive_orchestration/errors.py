@@ -167,8 +167,6 @@ _BY_CODE: Dict[str, Type[HiveError]] = {
 # For answers that did not come from hive itself, such as those of a proxy between.
 _CODE_BY_STATUS = {
     400: "invalid_argument",
-    401: "permission_denied",
-    403: "permission_denied",
     409: "already_exists",
     412: "failed_precondition",
     413: "invalid_argument",
@@ -180,7 +178,9 @@ _CODE_BY_STATUS = {
 }
 
 
-_NOT_FOUND = 404  # a proxy's says nothing about the task or the file that was asked for
+NOT_FROM_A_NODE = "did not come from a node"
+# A proxy's 404 or 500 says nothing about the task or the file that was asked for.
+_PROXY_ERRORS = {401: PermissionDeniedError, 403: PermissionDeniedError, 404: UnavailableError, 500: UnavailableError}
 
 _NEWER_FIELD = re.compile(
     r"(^|\.)(cache\.(vary|source_hash)|fan_out\.(name_by|items_of)|outputs\[\d+\]\.(is_glob|path_template)"
@@ -206,10 +206,10 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
     kind = _BY_CODE.get(str(code), InternalError)
     field = str(problem.get("field") or "")
     message: Optional[str] = problem.get("detail") or problem.get("message") or problem.get("title")
-    if http_status == _NOT_FOUND and not problem.get("code"):
-        return UnavailableError(
-            "the answer with HTTP status 404 did not come from a node",
-            next_step="check that the URL points to a node's HTTP API, and that no proxy replaces its error responses",
+    if http_status in _PROXY_ERRORS and not problem.get("code"):
+        return _PROXY_ERRORS[http_status](
+            f"the answer with HTTP status {http_status} {NOT_FROM_A_NODE}" + (f": {message}" if message else ""),
+            next_step="check that the URL points to a node's HTTP API, and check any proxy in front of it",
         )
     failure = kind(
         message or f"the node answered with HTTP status {http_status}",

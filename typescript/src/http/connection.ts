@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { startTimer } from "../base/duration.js";
-import { errorOf, HiveError, hasCode, invalid, type Refusal } from "../base/errors.js";
+import { errorOf, HiveError, hasCode, invalid, NOT_FROM_A_NODE, type Refusal } from "../base/errors.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { awaitsRegistration } from "./rotation.js";
 import type { Incoming, Send } from "./send.js";
@@ -179,6 +179,8 @@ export class Connection {
   readonly #send: Send;
   readonly #tokenOfFile: () => string | undefined;
   #current = 0;
+  /** Once a request has succeeded, a proxy's refusal counts as an outage. */
+  #wasAccepted = false;
   /** Gets each JSON body before its first try, which waits for the promise, if there is one. */
   prepare: ((body: string) => Promise<void> | undefined) | undefined;
 
@@ -329,8 +331,13 @@ export class Connection {
       headers["content-type"] = `application/${typeof body === "string" ? "json" : "octet-stream"}`;
     const address = `${url}/api/v1${request.path}${queryText(request.query)}`;
     const response = await this.#send(address, { method: request.method, headers, body, signal });
-    if (response.status >= 200 && response.status < 300) return response;
+    if (response.status >= 200 && response.status < 300) {
+      this.#wasAccepted = true;
+      return response;
+    }
     const refusal = await refusalOf(response);
+    if (this.#wasAccepted && refusal.message.includes(NOT_FROM_A_NODE))
+      throw new HiveError("unavailable", refusal.message);
     const { tokenFile } = this.settings;
     if (tokenFile && !this.settings.token && refusal.message === "the JWT has expired")
       throw new HiveError("unavailable", `the JWT in ${tokenFile} has expired`, { nextStep: "renew the file" });

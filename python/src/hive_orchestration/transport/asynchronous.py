@@ -117,6 +117,7 @@ class AsyncConnections:
             raise UnavailableError(f"no answer from {url} within {timeout:.1f} s") from None
         if isinstance(outcome, HiveError):
             raise self._settings.credentials.after_refusal(outcome, credentials)
+        self._settings.credentials.was_accepted = True
         return outcome
 
     async def events(self, url: str, path: str, opened: Callable[[Callable[[], object]], None]) -> AsyncIterator[Event]:

@@ -122,6 +122,7 @@ class BlockingConnections:
         outcome = reply_or_error(status, headers, body)
         if isinstance(outcome, HiveError):
             raise self._settings.credentials.after_refusal(outcome, credentials, request.path)
+        self._settings.credentials.was_accepted = True
         return outcome
 
     def open_events(self, url: str, path: str) -> EventConnection:

@@ -13,7 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Dict, List, Optional, Tuple
 
-from ..errors import HiveError, InvalidArgumentError, PermissionDeniedError, UnavailableError
+from ..errors import NOT_FROM_A_NODE, HiveError, InvalidArgumentError, PermissionDeniedError, UnavailableError
 
 _CHECK_SECONDS = 1.0
 _HANDOVER_SECONDS = 60.0  # a worker notices new credentials within a quarter of its grace
@@ -58,6 +58,8 @@ class CredentialSource:
         self._latest = self._stamps(), self._read()
         self._seen_stamps = self._latest[0]
         self._check_at = 0.0
+        self.was_accepted = False
+        """Set by whoever gets a successful answer. From then on, a proxy's refusal counts as an outage."""
 
     @property
     def fixed_token(self) -> Optional[str]:
@@ -91,6 +93,8 @@ class CredentialSource:
             return failure
         if self.reread() is not used:
             return UnavailableError(f"the credentials were renewed during the request: {failure.message}")
+        if self.was_accepted and NOT_FROM_A_NODE in failure.message:
+            return UnavailableError(failure.message, next_step=failure.next_step)
         if self._token_file and failure.message == "the JWT has expired":
             return UnavailableError(f"the JWT in {self._token_file} has expired", next_step="renew the file")
         is_not_held = failure.message.startswith("no worker of ") and _PART_OF_TASK.search(path)
