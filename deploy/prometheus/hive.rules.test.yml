@@ -328,6 +328,19 @@ tests:
             exp_annotations:
               summary: "n1 has trouble with its file store"
               runbook: docs/operate/monitoring.md#hivefilestorefails
+  - interval: 1m
+    input_series:
+      - {series: 'hive_file_pieces_damaged_total{instance="n1"}', values: '3x9 4x70'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: HiveFilesDamaged}
+      - eval_time: 11m
+        alertname: HiveFilesDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "pieces of files are missing from the file store, or damaged"
+              runbook: docs/operate/monitoring.md#hivefilesdamaged
+      - {eval_time: 75m, alertname: HiveFilesDamaged}
   # The node answers scrapes, but without its gauges.
   - interval: 1m
     input_series:

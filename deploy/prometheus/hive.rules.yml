@@ -224,6 +224,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has trouble with its file store"
           runbook: docs/operate/monitoring.md#hivefilestorefails
+      - alert: HiveFilesDamaged
+        expr: max by (job, cluster, namespace, service) (increase(hive_file_pieces_damaged_total[1h])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "pieces of files are missing from the file store, or damaged"
+          runbook: docs/operate/monitoring.md#hivefilesdamaged
       - alert: HiveWebhookFails
         expr: max by (job, cluster, namespace, service, webhook) (hive_webhook_state{state=~"failing|paused"}) == 1
         for: 15m
