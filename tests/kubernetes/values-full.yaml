@@ -10,6 +10,8 @@ volumes: [{name: issuers, configMap: {name: issuers}}]
 volumeMounts: [{name: issuers, mountPath: /etc/hive}]
 podAnnotations: {note: "a: b"}
 podLabels: {team: "no"}
+priorityClassName: "no"
+topologySpreadConstraints: [{maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}]
 serviceAccount: {create: true, annotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::1:role/hive"}, mountToken: true}
 foundingJob: {podAnnotations: {sidecar.istio.io/inject: "false"}}
 workers:
@@ -30,5 +32,6 @@ workers:
     podAnnotations: {note: "a: b"}
     podLabels: {team: "no"}
     serviceAccount: {name: existing}
+    priorityClassName: "no"
     podSecurityContext: {runAsUser: 0}
     securityContext: {}

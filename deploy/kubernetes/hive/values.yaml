@@ -72,6 +72,8 @@ serviceMonitor:
 
 nodeSelector: {}
 tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
 
 # Additions to the nodes' pods, in Kubernetes' own format.
 env: []
@@ -106,6 +108,7 @@ workers: {}
 #    resources: {limits: {cpu: 8, memory: 32Gi, nvidia.com/gpu: 1}}
 #    nodeSelector: {}
 #    tolerations: []
+#    priorityClassName: ""
 #    taskSecret: training-secrets       # each entry becomes a secret file:NAME
 #    args: [--keep-failed=1h]           # more options for hive-worker
 #    env: []                            # also envFrom, volumes, volumeMounts, podAnnotations, podLabels and serviceAccount

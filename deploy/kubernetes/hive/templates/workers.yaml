@@ -81,6 +81,9 @@ spec:
         {{- with $pool.tolerations }}
         tolerations: {{- toYaml . | nindent 10 }}
         {{- end }}
+        {{- with $pool.priorityClassName }}
+        priorityClassName: {{ quote . }}
+        {{- end }}
         {{- if $pool.taskSecret }}
         # The worker refuses a secret file that its group can read, and Kubernetes mounts no other kind for a user.
         initContainers:
