@@ -17,7 +17,7 @@ namespace hive::gateway {
 struct token_lookups {
   /// The API token whose secret has this hash. permission_denied: there is none, any more.
   std::function<result<v1::Token>(std::string_view secret_hash)> api_token;
-  /// The key that signs task tokens. unavailable: this node has none yet.
+  /// The key that signs task tokens. permission_denied: this node has none yet.
   std::function<result<std::string>()> signing_key;
   /// When the task was created. Nothing if it was purged, or this node does not have it yet.
   std::function<result<std::optional<std::int64_t>>(task_id task)> task_created_unix_ms;

@@ -98,7 +98,7 @@ gateway::token_lookups find_tokens_of(const service_context_ptr& context) {
   lookups.signing_key = [context] {
     return look_up<std::string>(*context, [](const core::table_reader& tables) -> result<std::string> {
       if (const auto key = core::read_signing_key(tables)) return std::string{*key};
-      return error{errc::unavailable, "this node does not have the key for task tokens yet", {}};
+      return error{errc::permission_denied, "the task token was not signed by this cluster", {}};
     });
   };
   lookups.task_created_unix_ms = [context](task_id task) {

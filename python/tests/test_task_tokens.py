@@ -250,7 +250,7 @@ def test_every_member_accepts_a_token_also_after_a_failover(node: Server) -> Non
         leader = cluster.leader()
         followers = [one for one in cluster.nodes if one is not leader]
         task, creator = create(leader), Caller(followers[0], "reader")
-        assert follow(followers[0], foreign, task).status == 503  # there is no key yet
+        assert follow(followers[0], foreign, task).status == 401  # there is no key yet
         with ThreadPoolExecutor(6) as threads:  # the first requests race to store the key
             tokens = list(threads.map(lambda one: token_for(one, task), cluster.nodes * 2))
         revocable = token_for(followers[0], task, creator.headers)
