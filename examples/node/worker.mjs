@@ -48,7 +48,8 @@ async function send(one) {
     const ms = 30_000 + Buffer.byteLength(JSON.stringify(one)) / 10; // enough for a link of 10 kB/s
     return (await post("/reports", { reports: [one] }, ms)).items[0];
   } catch (error) {
-    const isInvalid = error.status === 400 || error.status === 413;
+    // A 400 without the node's error code comes from a proxy.
+    const isInvalid = (error.status === 400 && error.message.includes('"invalid_argument"')) || error.status === 413;
     return { status: { code: isInvalid ? "invalid_argument" : "unavailable", message: error.message } };
   }
 }

@@ -192,7 +192,7 @@ def test_the_404_of_a_proxy_is_an_outage_and_not_a_missing_task():
         client.get_task(TASK_ID)
 
 
-@pytest.mark.parametrize("status", [401, 403, 500])
+@pytest.mark.parametrize("status", [302, 400, 401, 403, 405, 500])
 def test_a_proxys_error_is_outlasted_once_a_request_has_succeeded(status):
     statuses = [200, status, status, 200, 403]
     with FakeNode(lambda *_: (statuses.pop(0), {})) as proxy, closing(Client(proxy.url)) as client:

@@ -273,7 +273,7 @@ describe("a keyed handle", () => {
     await expect(behind.getTask("1")).rejects.toMatchObject({ code: "unavailable" });
   });
 
-  test.for([401, 403, 500])("outlasts a proxy's status %i once a request has succeeded", async (status) => {
+  test.for([400, 401, 403, 405, 500])("outlasts a proxy's status %i once a request has succeeded", async (status) => {
     const statuses = [200, status, status];
     const proxy = createServer((_, response) => void response.writeHead(statuses.shift() ?? 200).end("{}"));
     await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));

@@ -166,9 +166,6 @@ _BY_CODE: Dict[str, Type[HiveError]] = {
 
 # For answers that did not come from hive itself, such as those of a proxy between.
 _CODE_BY_STATUS = {
-    400: "invalid_argument",
-    409: "already_exists",
-    412: "failed_precondition",
     413: "invalid_argument",
     421: "not_leader",
     429: "resource_exhausted",
@@ -179,8 +176,8 @@ _CODE_BY_STATUS = {
 
 
 NOT_FROM_A_NODE = "did not come from a node"
-# A proxy's 404 or 500 says nothing about the task or the file that was asked for.
-_PROXY_ERRORS = {401: PermissionDeniedError, 403: PermissionDeniedError, 404: UnavailableError, 500: UnavailableError}
+# Any other status of a proxy, such as 404, says nothing about the request, and counts as an outage.
+_PROXY_REFUSALS = {400: InvalidArgumentError, 401: PermissionDeniedError, 403: PermissionDeniedError}
 
 _NEWER_FIELD = re.compile(
     r"(^|\.)(cache\.(vary|source_hash)|fan_out\.(name_by|items_of)|outputs\[\d+\]\.(is_glob|path_template)"
@@ -206,8 +203,8 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
     kind = _BY_CODE.get(str(code), InternalError)
     field = str(problem.get("field") or "")
     message: Optional[str] = problem.get("detail") or problem.get("message") or problem.get("title")
-    if http_status in _PROXY_ERRORS and not problem.get("code"):
-        return _PROXY_ERRORS[http_status](
+    if http_status and http_status not in _CODE_BY_STATUS and not isinstance(problem.get("code"), str):
+        return _PROXY_REFUSALS.get(http_status, UnavailableError)(
             f"the answer with HTTP status {http_status} {NOT_FROM_A_NODE}" + (f": {message}" if message else ""),
             next_step="check that the URL points to a node's HTTP API, and check any proxy in front of it",
         )

@@ -163,15 +163,14 @@ export function hasCode(error: unknown, ...codes: ErrorCode[]): error is HiveErr
 
 export const NOT_FROM_A_NODE = "did not come from a node";
 
-// For responses that do not come from a node, such as those of a proxy.
+// For responses that do not come from a node, such as those of a proxy. Any other status, such as 404, says nothing
+// about the request, and counts as an outage.
 const CODE_OF_STATUS: Record<number, ErrorCode> = {
   400: "invalid_argument",
   401: "permission_denied",
   403: "permission_denied",
-  404: "unavailable", // says nothing about the task or the file that was asked for
   413: "invalid_argument",
   429: "resource_exhausted",
-  500: "unavailable",
   502: "unavailable",
   503: "unavailable",
   504: "deadline_exceeded",
@@ -202,9 +201,10 @@ export function isNewerField({ field = "", message }: { field?: string; message:
 /** The error that a refusal stands for. */
 export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError {
   const code = (refusal.code as ErrorCode | undefined) ?? CODE_OF_STATUS[status] ?? "internal";
-  if (!refusal.code && [401, 403, 404, 500].includes(status)) {
+  if (status && !refusal.code && ![413, 429, 502, 503, 504].includes(status)) {
     const nextStep = "check that the URL points to a node's HTTP API, and check any proxy in front of it";
-    return new HiveError(code, `the answer with HTTP status ${status} ${NOT_FROM_A_NODE}`, { nextStep });
+    const text = `the answer with HTTP status ${status} ${NOT_FROM_A_NODE}`;
+    return new HiveError(CODE_OF_STATUS[status] ?? "unavailable", text, { nextStep });
   }
   const message = refusal.detail ?? refusal.message ?? `the node answered with HTTP status ${status}`;
   const field = refusal.field?.replace(/^(\[0\]\.|spec\.)/, "");

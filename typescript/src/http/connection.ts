@@ -4,7 +4,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { startTimer } from "../base/duration.js";
 import { errorOf, HiveError, hasCode, invalid, NOT_FROM_A_NODE, type Refusal } from "../base/errors.js";
 import { isRecord, parse, stringify } from "../base/json.js";
-import { awaitsRegistration } from "./rotation.js";
+import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
 import type { Incoming, Send } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
 import { SlowLink } from "./slow_link.js";
@@ -339,8 +339,8 @@ export class Connection {
     if (this.#wasAccepted && refusal.message.includes(NOT_FROM_A_NODE))
       throw new HiveError("unavailable", refusal.message);
     const { tokenFile } = this.settings;
-    if (tokenFile && !this.settings.token && refusal.message === "the JWT has expired")
-      throw new HiveError("unavailable", `the JWT in ${tokenFile} has expired`, { nextStep: "renew the file" });
+    if (tokenFile && !this.settings.token && awaitsRenewal(refusal, request.path, this.#wasAccepted))
+      throw new HiveError("unavailable", `${refusal.message}: ${tokenFile}`, { nextStep: "renew the file" });
     const isPassing =
       refusal.code === "permission_denied" &&
       (this.#token() !== token || awaitsRegistration(refusal, request.path, this.settings));

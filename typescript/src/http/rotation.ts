@@ -6,6 +6,8 @@ import type { Settings } from "./settings.js";
 /** A worker notices new credentials within a quarter of its grace. */
 const HANDOVER_MS = 60_000;
 const PART_OF_TASK = /^\/tasks\/[^/]+\//;
+/** A refusal of these would fail a running task for good. */
+const TRANSFER = /\/(files|pieces|inputs)\b/;
 
 function isNew(path: string | undefined): boolean {
   try {
@@ -19,4 +21,10 @@ function isNew(path: string | undefined): boolean {
 export function awaitsRegistration(refusal: HiveError, path: string, { token, tokenFile, tls }: Settings): boolean {
   if (!refusal.message.startsWith("no worker of ") || !PART_OF_TASK.test(path)) return false;
   return (!token && isNew(tokenFile)) || isNew(tls?.certificate);
+}
+
+/** Whether a request with the token of a file should wait for a new token there. */
+export function awaitsRenewal({ message }: HiveError, path: string, wasAccepted: boolean): boolean {
+  if (message === "the JWT has expired") return true;
+  return wasAccepted && message === "the token is unknown, revoked or expired" && TRANSFER.test(path);
 }

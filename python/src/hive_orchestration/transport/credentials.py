@@ -17,6 +17,8 @@ from ..errors import NOT_FROM_A_NODE, HiveError, InvalidArgumentError, Permissio
 
 _CHECK_SECONDS = 1.0
 _HANDOVER_SECONDS = 60.0  # a worker notices new credentials within a quarter of its grace
+_TOKEN_HAS_ENDED = "the token is unknown, revoked or expired"
+_TRANSFER = re.compile(r"/(files|pieces|inputs)\b")  # a refusal of these would fail a running task for good
 _PART_OF_TASK = re.compile(r"/tasks/[^/?]+/")
 
 
@@ -89,12 +91,14 @@ class CredentialSource:
         """The error to raise for ``failure`` of a request for ``path``. It is a temporary one if the refused
         credentials have been replaced since, are due to be, or are so new that the worker may not have registered
         with them."""
+        if self.was_accepted and NOT_FROM_A_NODE in failure.message:
+            return UnavailableError(failure.message, next_step=failure.next_step)
         if not isinstance(failure, PermissionDeniedError):
             return failure
         if self.reread() is not used:
             return UnavailableError(f"the credentials were renewed during the request: {failure.message}")
-        if self.was_accepted and NOT_FROM_A_NODE in failure.message:
-            return UnavailableError(failure.message, next_step=failure.next_step)
+        if self._token_file and self.was_accepted and failure.message == _TOKEN_HAS_ENDED and _TRANSFER.search(path):
+            return UnavailableError(f"{failure.message}: {self._token_file}", next_step="renew the file")
         if self._token_file and failure.message == "the JWT has expired":
             return UnavailableError(f"the JWT in {self._token_file} has expired", next_step="renew the file")
         is_not_held = failure.message.startswith("no worker of ") and _PART_OF_TASK.search(path)
