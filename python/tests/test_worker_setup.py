@@ -30,6 +30,7 @@ from hive_orchestration import (
     task,
     wait_all,
 )
+from hive_orchestration.testing import Server
 
 # Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
@@ -166,14 +167,14 @@ def test_an_integer_that_python_refuses_to_read_fails_only_its_task(hive_server)
     assert (failed.attempt, "cannot be read" in failed.message) == (1, True)
 
 
-def test_clients_and_workers_reach_a_node_below_a_path(hive_server):
+def test_clients_and_workers_reach_a_node_below_a_path():
     async def ask(client):
         return await client.get_task("task-0000000000001")
 
-    with LossyProxy(hive_server.url) as proxy:
+    with Server(["--set", "http.public_url=https://example.org/hive"]) as node, LossyProxy(node.url) as proxy:
         client = Client(f"{proxy.url}/hive/")
-        client.get_task("task-0000000000001")
-        asyncio.run(ask(client))
+        assert client.get_task("task-0000000000001") is None
+        assert asyncio.run(ask(client)) is None
         client.close()
     assert proxy.heard.count(b"GET /hive/api/v1/tasks/") == 2
 
