@@ -7,6 +7,7 @@
 #include "core/journal/retried_calls.hpp"
 #include "core/records/retry_scope.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/tasks/task_rows.hpp"
 
 namespace hive::core {
 namespace {
