@@ -284,7 +284,7 @@ def test_a_worker_waits_for_the_renewal_of_a_token_that_has_expired(
         with Worker(tasks=[triple], grace=2):
             path.write_text(provider.token(exp=1))
             eventually(lambda: "cannot register" in caplog.text, "the worker has lost its session")
-            assert f"the JWT in {path} has expired" in caplog.text
+            assert f"the JWT has expired: {path}" in caplog.text
             path.write_text(provider.token())
             assert triple.submit(1).result(timeout=30) == 3
     finally:

@@ -97,10 +97,9 @@ class CredentialSource:
             return failure
         if self.reread() is not used:
             return UnavailableError(f"the credentials were renewed during the request: {failure.message}")
-        if self._token_file and self.was_accepted and failure.message == _TOKEN_HAS_ENDED and _TRANSFER.search(path):
+        ends_transfer = self.was_accepted and failure.message == _TOKEN_HAS_ENDED and _TRANSFER.search(path)
+        if self._token_file and (ends_transfer or failure.message == "the JWT has expired"):
             return UnavailableError(f"{failure.message}: {self._token_file}", next_step="renew the file")
-        if self._token_file and failure.message == "the JWT has expired":
-            return UnavailableError(f"the JWT in {self._token_file} has expired", next_step="renew the file")
         is_not_held = failure.message.startswith("no worker of ") and _PART_OF_TASK.search(path)
         if is_not_held and any(map(_is_new, self._files)):
             return UnavailableError(f"the worker has yet to register with its new credentials: {failure.message}")
