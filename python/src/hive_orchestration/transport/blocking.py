@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Deque, Dict, Optional, Set, Tuple, TypeVar
 
 from ..base.time_limit import current_deadline, seconds_until
-from ..errors import HiveError, UnavailableError
+from ..errors import NOT_FROM_A_NODE, HiveError, UnavailableError
 from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
 from .calls import Preparation
 from . import in_process
@@ -113,13 +113,14 @@ class BlockingConnections:
             raise
         finally:
             self._busy.discard(connection)
-        if len(self._idle[url]) >= _IDLE_MAX:
+        outcome = reply_or_error(status, headers, body)
+        is_misrouted = isinstance(outcome, HiveError) and NOT_FROM_A_NODE in outcome.message
+        if is_misrouted or len(self._idle[url]) >= _IDLE_MAX:  # a balancer may lead a new connection to a node
             connection.close()
         else:
             self._idle[url].append((connection, credentials))
         if self._is_closed:  # checked last, because another thread may close the pool at any time
             self.close()
-        outcome = reply_or_error(status, headers, body)
         if isinstance(outcome, HiveError):
             raise self._settings.credentials.after_refusal(outcome, credentials, request.path)
         self._settings.credentials.was_accepted = True
