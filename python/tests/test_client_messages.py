@@ -4,6 +4,7 @@ import asyncio
 import dataclasses
 import pickle
 import socket
+import threading
 import time
 from contextlib import closing
 from datetime import date
@@ -201,6 +202,31 @@ def test_a_proxys_error_is_outlasted_once_a_request_has_succeeded(status):
         assert statuses == [403]
         with closing(Client(proxy.url)) as stranger, pytest.raises(PermissionError, match="did not come from a node"):
             stranger.get_cluster()
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_connection_on_which_a_proxy_has_answered_is_replaced(is_async):
+    connections = []
+
+    def balancer(*_):
+        if threading.current_thread() not in connections:  # each connection has its thread
+            connections.append(threading.current_thread())
+        return (404, {}) if len(connections) == 1 else (200, {})
+
+    async def ask():
+        await client.get_cluster()
+
+    with FakeNode(balancer) as proxy, closing(Client(proxy.url, timeout=5)) as client:
+        asyncio.run(ask()) if is_async else client.get_cluster()
+    assert len(connections) == 2
+
+
+def test_a_nodes_refusal_that_quotes_a_proxys_error_is_final():
+    answers = [(200, {}), (400, {"code": "invalid_argument", "detail": "'did not come from a node' is no queue"})]
+    with FakeNode(lambda *_: answers.pop(0)) as node, closing(Client(node.url, timeout=1)) as client:
+        client.get_cluster()
+        with pytest.raises(InvalidArgumentError):
+            client.get_cluster()
 
 
 def test_a_node_of_the_previous_release_gives_a_clear_error():

@@ -1,10 +1,12 @@
 """The token file: as editors and PowerShell save it, and while its token is replaced."""
 
+import asyncio
 from contextlib import closing
 
 import pytest
 
 from hive_orchestration import Client, File, PermissionDeniedError, UnavailableError, get_client
+from hive_orchestration.messages.exchange import get
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
@@ -25,5 +27,13 @@ def test_a_transfer_waits_for_the_token_that_replaces_a_revoked_one(hive_server,
         hive_server.client.revoke_token("leaked")
         with pytest.raises(PermissionDeniedError):
             client.create_task("idle")
+        with pytest.raises(PermissionDeniedError):
+            client.pause_queue("files")
         with pytest.raises(UnavailableError, match="renew the file"):
             File(source, client=client).reference()
+
+        async def read_inputs():
+            await client.here().connections.send(get("/tasks/1/inputs"))
+
+        with pytest.raises(UnavailableError, match="renew the file"):
+            asyncio.run(read_inputs())

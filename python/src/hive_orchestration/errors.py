@@ -14,6 +14,8 @@ class HiveError(Exception):
     """A call that failed. ``code`` is the canonical code, the same in every language and over HTTP."""
 
     code: ClassVar[str] = "internal"
+    is_from_proxy = False
+    """The answer had no error code of hive's, so something in front of the node has given it."""
 
     def __init__(self, message: str, *, field: str = "", next_step: str = "", retry_after: float = 0.0) -> None:
         super().__init__(message)
@@ -173,9 +175,6 @@ _CODE_BY_STATUS = {
     503: "unavailable",
     504: "deadline_exceeded",
 }
-
-
-NOT_FROM_A_NODE = "did not come from a node"
 # Any other status of a proxy, such as 404, says nothing about the request, and counts as an outage.
 _PROXY_REFUSALS = {400: InvalidArgumentError, 401: PermissionDeniedError, 403: PermissionDeniedError}
 
@@ -204,10 +203,12 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
     field = str(problem.get("field") or "")
     message: Optional[str] = problem.get("detail") or problem.get("message") or problem.get("title")
     if http_status and http_status not in _CODE_BY_STATUS and not isinstance(problem.get("code"), str):
-        return _PROXY_REFUSALS.get(http_status, UnavailableError)(
-            f"the answer with HTTP status {http_status} {NOT_FROM_A_NODE}" + (f": {message}" if message else ""),
+        refusal = _PROXY_REFUSALS.get(http_status, UnavailableError)(
+            f"the answer with HTTP status {http_status} did not come from a node" + (f": {message}" if message else ""),
             next_step="check that the URL points to a node's HTTP API, and check any proxy in front of it",
         )
+        refusal.is_from_proxy = True
+        return refusal
     failure = kind(
         message or f"the node answered with HTTP status {http_status}",
         field=field[len("spec.") :]

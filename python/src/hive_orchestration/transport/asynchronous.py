@@ -51,6 +51,7 @@ class AsyncConnections:
         self._closed = closed
         self._session: Optional[aiohttp.ClientSession] = None
         self._life = self._live()
+        self._is_misrouted = False
 
     async def run(self, steps: Steps[T]) -> T:
         """Sends each request of ``steps`` in turn and returns their value."""
@@ -102,6 +103,8 @@ class AsyncConnections:
         limit = aiohttp.ClientTimeout(total=timeout)
         credentials = self._settings.credentials.current()
         shown = _shown(credentials, **({CALL_ID_HEADER: request.call_id} if request.call_id else {}))
+        if self._is_misrouted:  # a balancer may lead a new connection to a node
+            shown["headers"]["Connection"] = "close"
         try:
             async with session.request(
                 request.method, target, data=request.body, timeout=limit, allow_redirects=False, **shown
@@ -115,10 +118,8 @@ class AsyncConnections:
             raise UnavailableError(f"lost the connection to {url}: {failure or type(failure).__name__}") from None
         except asyncio.TimeoutError:
             raise UnavailableError(f"no answer from {url} within {timeout:.1f} s") from None
-        if isinstance(outcome, HiveError):
-            raise self._settings.credentials.after_refusal(outcome, credentials)
-        self._settings.credentials.was_accepted = True
-        return outcome
+        self._is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
+        return self._settings.credentials.accept(outcome, credentials, request.path)
 
     async def events(self, url: str, path: str, opened: Callable[[Callable[[], object]], None]) -> AsyncIterator[Event]:
         """Server-sent events as they come. Raises UnavailableError at the end of the connection. ``opened`` is told

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Deque, Dict, Optional, Set, Tuple, TypeVar
 
 from ..base.time_limit import current_deadline, seconds_until
-from ..errors import NOT_FROM_A_NODE, HiveError, UnavailableError
+from ..errors import HiveError, UnavailableError
 from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
 from .calls import Preparation
 from . import in_process
@@ -114,17 +114,14 @@ class BlockingConnections:
         finally:
             self._busy.discard(connection)
         outcome = reply_or_error(status, headers, body)
-        is_misrouted = isinstance(outcome, HiveError) and NOT_FROM_A_NODE in outcome.message
+        is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
         if is_misrouted or len(self._idle[url]) >= _IDLE_MAX:  # a balancer may lead a new connection to a node
             connection.close()
         else:
             self._idle[url].append((connection, credentials))
         if self._is_closed:  # checked last, because another thread may close the pool at any time
             self.close()
-        if isinstance(outcome, HiveError):
-            raise self._settings.credentials.after_refusal(outcome, credentials, request.path)
-        self._settings.credentials.was_accepted = True
-        return outcome
+        return self._settings.credentials.accept(outcome, credentials, request.path)
 
     def open_events(self, url: str, path: str) -> EventConnection:
         """A connection of its own on which events arrive. Raises :class:`HiveError`."""

@@ -11,15 +11,17 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Dict, List, Optional, Tuple, Union
 
-from ..errors import NOT_FROM_A_NODE, HiveError, InvalidArgumentError, PermissionDeniedError, UnavailableError
+from ..errors import HiveError, InvalidArgumentError, PermissionDeniedError, UnavailableError
+from ..messages.exchange import API, Reply
 
 _CHECK_SECONDS = 1.0
 _HANDOVER_SECONDS = 60.0  # a worker notices new credentials within a quarter of its grace
 _TOKEN_HAS_ENDED = "the token is unknown, revoked or expired"
-_TRANSFER = re.compile(r"/(files|pieces|inputs)\b")  # a refusal of these would fail a running task for good
-_PART_OF_TASK = re.compile(r"/tasks/[^/?]+/")
+# A refusal of a transfer would fail a running task for good.
+_TRANSFER = re.compile(API + r"(/tasks/[^/?]+)?/(files|pieces|inputs)([/?]|$)")
+_PART_OF_TASK = re.compile(API + r"/tasks/[^/?]+/")
 
 
 @dataclass(frozen=True, eq=False)
@@ -60,8 +62,8 @@ class CredentialSource:
         self._latest = self._stamps(), self._read()
         self._seen_stamps = self._latest[0]
         self._check_at = 0.0
-        self.was_accepted = False
-        """Set by whoever gets a successful answer. From then on, a proxy's refusal counts as an outage."""
+        self._was_accepted = False
+        """After the first successful answer, a proxy's refusal counts as an outage."""
 
     @property
     def fixed_token(self) -> Optional[str]:
@@ -87,20 +89,27 @@ class CredentialSource:
         self._seen_stamps = stamps
         return self._latest[1]
 
-    def after_refusal(self, failure: HiveError, used: Credentials, path: str = "") -> HiveError:
+    def accept(self, outcome: Union[Reply, HiveError], used: Credentials, path: str) -> Reply:
+        """Returns the reply to a request for ``path``, or raises the error that its refusal amounts to."""
+        if isinstance(outcome, HiveError):
+            raise self._after_refusal(outcome, used, path)
+        self._was_accepted = True
+        return outcome
+
+    def _after_refusal(self, failure: HiveError, used: Credentials, path: str) -> HiveError:
         """The error to raise for ``failure`` of a request for ``path``. It is a temporary one if the refused
         credentials have been replaced since, are due to be, or are so new that the worker may not have registered
         with them."""
-        if self.was_accepted and NOT_FROM_A_NODE in failure.message:
+        if self._was_accepted and failure.is_from_proxy:
             return UnavailableError(failure.message, next_step=failure.next_step)
         if not isinstance(failure, PermissionDeniedError):
             return failure
         if self.reread() is not used:
             return UnavailableError(f"the credentials were renewed during the request: {failure.message}")
-        ends_transfer = self.was_accepted and failure.message == _TOKEN_HAS_ENDED and _TRANSFER.search(path)
+        ends_transfer = self._was_accepted and failure.message == _TOKEN_HAS_ENDED and _TRANSFER.match(path)
         if self._token_file and (ends_transfer or failure.message == "the JWT has expired"):
             return UnavailableError(f"{failure.message}: {self._token_file}", next_step="renew the file")
-        is_not_held = failure.message.startswith("no worker of ") and _PART_OF_TASK.search(path)
+        is_not_held = failure.message.startswith("no worker of ") and _PART_OF_TASK.match(path)
         if is_not_held and any(map(_is_new, self._files)):
             return UnavailableError(f"the worker has yet to register with its new credentials: {failure.message}")
         return failure
