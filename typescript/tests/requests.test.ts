@@ -287,6 +287,24 @@ describe("a keyed handle", () => {
     await expect(new Client({ url }).request("GET", "/whoami")).rejects.toMatchObject({ code: "permission_denied" });
   });
 
+  test("repeats a change after a proxy's 421, but not after a node's refusal that quotes a proxy", async () => {
+    const quote = { code: "invalid_argument", detail: "'did not come from a node' is no queue" };
+    const answers: [number, object][] = [
+      [421, {}],
+      [200, {}],
+      [400, quote],
+    ];
+    const proxy = createServer((_, response) => {
+      const [status, body] = answers.shift() ?? [200, {}];
+      response.writeHead(status).end(JSON.stringify(body));
+    });
+    await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+    onTestFinished(() => void proxy.close().closeAllConnections());
+    const behind = new Client({ url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` });
+    await behind.request("POST", "/queues");
+    await expect(behind.request("GET", "/whoami")).rejects.toMatchObject({ code: "invalid_argument" });
+  });
+
   test("says that a node of release 1.1.0 is too old", async () => {
     const old = createServer((request, response) => {
       const field = request.url?.includes("wait=") ? "is_request" : "start";

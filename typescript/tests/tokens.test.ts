@@ -142,3 +142,14 @@ test.for([
   expect(await admin.files.read(await writing.result())).toEqual(content);
   expect(runs).toBe(3);
 });
+
+test("only a transfer waits for the token that replaces a revoked one", async () => {
+  const body = { name: randomUUID(), role: "submitter" };
+  const tokenFile = join(temporaryFolder(), "token");
+  writeFileSync(tokenFile, (await admin.request<Api.CreateTokenResponse>("POST", "/tokens", { body })).secret ?? "");
+  const client = new Client({ url: server.url, tokenFile, timeout: "300ms" });
+  await client.request("GET", "/whoami");
+  await admin.request("DELETE", `/tokens/${body.name}`);
+  await expect(client.request("POST", "/queues/files/pause")).rejects.toMatchObject({ code: "permission_denied" });
+  await expect(client.request("GET", "/tasks/1/inputs")).rejects.toThrow("renew the file");
+});

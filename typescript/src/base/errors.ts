@@ -161,7 +161,8 @@ export function hasCode(error: unknown, ...codes: ErrorCode[]): error is HiveErr
   return error instanceof HiveError && codes.includes(error.code);
 }
 
-export const NOT_FROM_A_NODE = "did not come from a node";
+/** The answer had no error code of hive's, so something in front of the node has given it. */
+export class ProxyError extends HiveError {}
 
 // For responses that do not come from a node, such as those of a proxy. Any other status, such as 404, says nothing
 // about the request, and counts as an outage.
@@ -170,6 +171,7 @@ const CODE_OF_STATUS: Record<number, ErrorCode> = {
   401: "permission_denied",
   403: "permission_denied",
   413: "invalid_argument",
+  421: "not_leader",
   429: "resource_exhausted",
   502: "unavailable",
   503: "unavailable",
@@ -201,10 +203,10 @@ export function isNewerField({ field = "", message }: { field?: string; message:
 /** The error that a refusal stands for. */
 export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError {
   const code = (refusal.code as ErrorCode | undefined) ?? CODE_OF_STATUS[status] ?? "internal";
-  if (status && !refusal.code && ![413, 429, 502, 503, 504].includes(status)) {
+  if (status && !refusal.code && ![413, 421, 429, 502, 503, 504].includes(status)) {
     const nextStep = "check that the URL points to a node's HTTP API, and check any proxy in front of it";
-    const text = `the answer with HTTP status ${status} ${NOT_FROM_A_NODE}`;
-    return new HiveError(CODE_OF_STATUS[status] ?? "unavailable", text, { nextStep });
+    const text = `the answer with HTTP status ${status} did not come from a node`;
+    return new ProxyError(CODE_OF_STATUS[status] ?? "unavailable", text, { nextStep });
   }
   const message = refusal.detail ?? refusal.message ?? `the node answered with HTTP status ${status}`;
   const field = refusal.field?.replace(/^(\[0\]\.|spec\.)/, "");

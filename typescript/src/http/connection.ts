@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { startTimer } from "../base/duration.js";
-import { errorOf, HiveError, hasCode, invalid, NOT_FROM_A_NODE, type Refusal } from "../base/errors.js";
+import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal } from "../base/errors.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
 import type { Incoming, Send } from "./send.js";
@@ -336,8 +336,7 @@ export class Connection {
       return response;
     }
     const refusal = await refusalOf(response);
-    if (this.#wasAccepted && refusal.message.includes(NOT_FROM_A_NODE))
-      throw new HiveError("unavailable", refusal.message);
+    if (this.#wasAccepted && refusal instanceof ProxyError) throw new HiveError("unavailable", refusal.message);
     const { tokenFile } = this.settings;
     if (tokenFile && !this.settings.token && awaitsRenewal(refusal, request.path, this.#wasAccepted))
       throw new HiveError("unavailable", `${refusal.message}: ${tokenFile}`, { nextStep: "renew the file" });

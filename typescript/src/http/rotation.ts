@@ -7,7 +7,7 @@ import type { Settings } from "./settings.js";
 const HANDOVER_MS = 60_000;
 const PART_OF_TASK = /^\/tasks\/[^/]+\//;
 /** A refusal of these would fail a running task for good. */
-const TRANSFER = /\/(files|pieces|inputs)\b/;
+const TRANSFER = /^(\/tasks\/[^/]+)?\/(files|pieces|inputs)(\/|$)/;
 
 function isNew(path: string | undefined): boolean {
   try {
