@@ -5,6 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 
+#include "apps/hive-bench/nodes/free_ports.hpp"
+
 namespace hive::test {
 
 std::string program(const std::string& name) { return std::string{HIVE_BINARY_FOLDER} + "/" + name; }
@@ -40,9 +42,16 @@ void node::start() {
   http_port_ = content.at(content.contains("https") ? "https" : "http").get<std::uint16_t>();
 }
 
+void node::kill() {
+  hived_->kill();
+  bench::reserve_port(client_port_);  // for a restart
+}
+
 int node::stop(std::chrono::milliseconds patience) {
   hived_->signal(SIGTERM);
-  return hived_->wait(patience);
+  const int status = hived_->wait(patience);
+  bench::reserve_port(client_port_);  // for a restart
+  return status;
 }
 
 std::shared_ptr<client> node::connect() const {

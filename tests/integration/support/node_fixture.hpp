@@ -20,7 +20,7 @@ class node {
 
   /// Starts hived and waits until it serves. Throws with its log if it does not come up.
   void start();
-  void kill() { hived_->kill(); }
+  void kill();
   /// SIGTERM; the exit status, or -1 if it took longer than `patience`.
   int stop(std::chrono::milliseconds patience = std::chrono::seconds{10});
 
