@@ -1,5 +1,6 @@
 // What the gateway does with a request before a route gets it: checks of its site, its caller and the caller's rate.
 #include <chrono>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -24,6 +25,13 @@ http::answer too_fast(const std::string& who, std::uint32_t per_second_max) {
                               who + " exceeded the rate limit of " + std::to_string(per_second_max) +
                                   " requests per second (http.requests_per_second_max)",
                               {}});
+}
+
+/// Wraps the rest of a request that was set aside, so that an exception in it becomes status 500.
+std::function<void()> guarded(http::exchange_ptr exchange, std::function<void()> resume) {
+  return [exchange = std::move(exchange), resume = std::move(resume)] {
+    http::serve([&](const auto&, const auto&) { resume(); }, {}, exchange);
+  };
 }
 
 admitted_caller task_token_holder(task_id task) {
@@ -98,9 +106,7 @@ void gateway::await_tokens(http::request request, const http::exchange_ptr& exch
   const auto resume = [this, exchange, kept = std::make_shared<http::request>(std::move(request))] {
     if (!is_closed_ && !exchange->is_gone()) admit(std::move(*kept), exchange, false);
   };
-  runtime_->timers().after(options_.tokens.lag(), [post = poster(), exchange, resume] {
-    post([exchange, resume] { http::serve([&](const auto&, const auto&) { resume(); }, {}, exchange); });
-  });
+  runtime_->timers().after(options_.tokens.lag(), [post = poster(), job = guarded(exchange, resume)] { post(job); });
 }
 
 void gateway::serve_task_token(http::request request, const http::exchange_ptr& plain, const std::string& token,
@@ -129,8 +135,7 @@ void gateway::await_keys(http::request request, const http::exchange_ptr& exchan
   };
   options_.jwts->refresh_keys(token, [post = poster(), exchange, resume](const result<void>& read) {
     if (!read) return refuse(exchange, read.failure());
-    // http::serve turns an exception into status 500.
-    post([exchange, resume] { http::serve([&](const auto&, const auto&) { resume(); }, {}, exchange); });
+    post(guarded(exchange, resume));
   });
 }
 
