@@ -92,6 +92,7 @@ gateway::token_lookups find_tokens_of(const service_context_ptr& context) {
   lookups.api_token = [context](std::string_view secret_hash) {
     return look_up<v1::Token>(*context, [&](const core::table_reader& tables) -> result<v1::Token> {
       if (auto token = core::find_token(tables, secret_hash, log_now_unix_ms(*context))) return *std::move(token);
+      // The SDKs recognize this text.
       return error{errc::permission_denied, "the token is unknown, revoked or expired", {}};
     });
   };

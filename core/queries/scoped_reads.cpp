@@ -24,6 +24,7 @@ scope_refusal check_held(const table_reader& tables, const v1::Caller& caller, s
   const bool is_held = status.state() == v1::TASK_STATE_LEASED || status.state() == v1::TASK_STATE_RUNNING;
   const auto worker = is_held ? views::read_worker(tables, status.worker_id()) : std::nullopt;
   if (worker && is_own_worker(caller, *worker)) return std::nullopt;
+  // The SDKs recognize the first words.
   return error{errc::permission_denied, "no worker of " + caller.name() + " holds task " + to_string(task_id{id}),
                "task_id"};
 }

@@ -136,7 +136,7 @@ result<gateway::jwt_grant> grant_for(const issuer& from, const json& claims, std
     return jwt_refusal("has no audience (aud) that is configured for the issuer " + from.name);
   const auto expires = time_claim(claims, "exp");
   if (!expires) return jwt_refusal("has no expiry (exp)");
-  if (now_unix_ms >= *expires) return jwt_refusal("has expired");
+  if (now_unix_ms >= *expires) return jwt_refusal("has expired");  // the SDKs recognize this text
   for (const std::string name : {"nbf", "iat"}) {
     if (!claims.contains(name)) continue;
     const auto begins = time_claim(claims, name);
