@@ -161,6 +161,12 @@ int print_counts(session& context, client& connection, v1::ListTasksRequest requ
   return 0;
 }
 
+const char* replay_note(const v1::TaskSpec& spec) {
+  if (spec.unique().key().empty()) return "  (already created with this idempotency key)";
+  return spec.idempotency_key().empty() ? "  (already created with this unique key)"
+                                        : "  (already created with this idempotency key or unique key)";
+}
+
 }  // namespace
 
 result<void> add_pairs(const std::vector<std::string>& texts, const std::string& option,
@@ -246,7 +252,7 @@ int create_task(session& context, const create_task_options& options) {
     item.set_is_replay(created->is_replay);
     return print_outcome(context, item,
                          to_string(created->id) + "  " + context.out.colored_state(name_of(created->state)) +
-                             (created->is_replay ? "  (already created with this idempotency key)" : ""));
+                             (created->is_replay ? replay_note(*spec) : ""));
   }
   const auto task = watch_task(*connection, created->id, 0, options.is_watching);
   if (!task) return fail(context, task.failure());
