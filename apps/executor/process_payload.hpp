@@ -19,7 +19,7 @@ constexpr std::uint64_t output_bytes_default = 512 << 10;
 constexpr std::uint64_t error_output_bytes_max = 64 << 10;
 constexpr std::int64_t time_limit_ms_max = 365LL * 86'400'000;
 
-/// What to run: the payload of a task of type `process` (docs/use/workers.md).
+/// What to run: the payload of a task of type `process` (docs/use/commands.md).
 struct process_payload {
   std::vector<std::string> argv;         // empty when `script` is set
   std::string script;                    // written to a file that the interpreter gets as last argument
