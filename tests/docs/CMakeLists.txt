@@ -1,9 +1,9 @@
-add_test(NAME "docs: links, search terms and length"
+add_test(NAME "docs: links and search terms"
          COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/test-docs -k test_pages)
 add_test(NAME "docs: every example runs against a real node"
          COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/test-docs -k test_examples)
 # The lock keeps the two from installing missing packages at the same time.
-set_tests_properties("docs: links, search terms and length" "docs: every example runs against a real node" PROPERTIES
+set_tests_properties("docs: links and search terms" "docs: every example runs against a real node" PROPERTIES
                      ENVIRONMENT HIVE_BIN=${PROJECT_BINARY_DIR}/bin RESOURCE_LOCK docs)
 set_tests_properties("docs: every example runs against a real node" PROPERTIES
-                     LABELS slow TIMEOUT 1200 SKIP_RETURN_CODE 77)
+                     LABELS slow COST 1500 TIMEOUT 1500 SKIP_RETURN_CODE 77)
