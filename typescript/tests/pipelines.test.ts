@@ -58,6 +58,19 @@ test("what the key does not cover gives one warning", () => {
   expect(warn.mock.calls.flat()).toEqual(texts.map((text) => expect.stringContaining(text)));
 });
 
+test("items that may read the step that lists them give a warning", () => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const count = task("count", (_: number, ctx) => ctx.inputs.scan);
+  const plan = new PlanBuilder("p");
+  const scan = plan.call(task<null, number[]>("scan"), null);
+  plan.map(count, scan);
+  plan.map(count, [1], { cache: true });
+  expect(warn).not.toHaveBeenCalled();
+  plan.map(count, scan, { cache: true });
+  expect(warn.mock.calls.flat()).toEqual([expect.stringContaining("leaves out the rest of step scan")]);
+});
+
 test("an edit of an uncached handler runs the cached step after it again", async () => {
   const shared = [""];
   const read = task("read", () => shared[0]);

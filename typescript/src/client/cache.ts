@@ -74,6 +74,14 @@ export function cachePolicy(target: Target<never, unknown>, cache: true | CacheO
   return { ...policy, source_hash: sourceHashOf(target) };
 }
 
+/** Warns if the items of a cached array may read the step that lists them, which their keys leave out. */
+export function checkLister(target: Target<never, unknown>, lister: string): void {
+  if (typeof target === "string" || !/\binputs\b/.test(sourceOf(target))) return;
+  const problem = `${target.type} reads inputs, but the cache key of an item leaves out the rest of step ${lister}`;
+  const advice = "have that step return the list inside an object, and map over that member";
+  warnOnce(target, `${problem}; if the result depends on ctx.inputs["${lister}"], ${advice}`);
+}
+
 /** A copy of a request's body or a plan's document. `onRemoved` is called for each hash. */
 export function withoutSourceHashes<Value>(value: Value, onRemoved = () => {}): Value {
   if (Array.isArray(value)) return value.map((part) => withoutSourceHashes(part, onRemoved)) as Value;

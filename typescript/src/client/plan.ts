@@ -5,7 +5,7 @@ import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../base/markers.js";
 import { type ArrayOptions, arraySpec, type Items, type TaskOptions, taskSpec } from "../base/options.js";
 import { refOf, type Target } from "../base/target.js";
 import { roundTrip, type Schema } from "../base/values.js";
-import { type CacheOptions, cachePolicy, sourceHashOf } from "./cache.js";
+import { type CacheOptions, cachePolicy, checkLister, sourceHashOf } from "./cache.js";
 import { type StepSource, withNeedSources } from "./need_sources.js";
 
 declare const resultType: unique symbol;
@@ -140,7 +140,9 @@ export class PlanBuilder {
     const name = this.#addTask(target, needs, options, (rest) =>
       arraySpec(type, ITEM_MARKER, list, { ...defaults, ...rest }),
     );
-    this.#sources.set(name, { ...this.#sources.get(name), lister: StepRef.wholeStepOf(items) });
+    const lister = StepRef.wholeStepOf(items);
+    if (lister && options.cache) checkLister(target, lister);
+    this.#sources.set(name, { ...this.#sources.get(name), lister });
     return new StepRef(name, config.output, true);
   }
 

@@ -63,8 +63,19 @@ class FunctionSource:
             )
         return {**policy, "source_hash": expected} if expected else policy
 
+    def check_lister(self, lister: str, task_type: str) -> None:
+        """Warns if the items of a cached array may read the step that lists them, which their keys leave out."""
+        if "inputs" in self._names():
+            self._warn_once(
+                f"{task_type} reads inputs, but the cache key of an item leaves out the rest of step {lister}; if the"
+                f" result depends on ctx.inputs[{lister!r}], pass that step as an argument instead"
+            )
+
+    def _names(self) -> set[str]:
+        return {name for outer, _ in self._parts for code in _codes_in(outer) for name in code.co_names}
+
     def _check_variables(self, policy: Mapping[str, Any], task_type: str) -> None:
-        names = {name for outer, _ in self._parts for code in _codes_in(outer) for name in code.co_names}
+        names = self._names()
         for name, variable in _VARIABLES.items():
             if name in names and variable not in (policy.get("vary") or ()):
                 self._warn_once(

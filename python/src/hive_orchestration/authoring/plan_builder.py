@@ -114,6 +114,9 @@ class PlanBuilder:
             if not options.get("has_templates") and function.signature.item_parameter(args, kwargs, function.options):
                 options["items"] = _as_data(options["items"])  # they are arguments, like the payload
         self._check_arrays(payload, "payload")
+        lister = function.options.get("items") if options.get("cache") and function.signature.has_context else None
+        if isinstance(lister, StepRef) and lister.name not in steps_in(payload):
+            function._source.check_lister(lister.name, function.task_type)
         needs = [*steps_in(payload), *needs, *_names_of(options.pop("needs", ()))]
         first_name = function.call_name or function.task_type
         count = self._names.get(first_name, 0) + 1
