@@ -23,7 +23,7 @@ def noop() -> None: ...
 
 @app.task
 def now() -> float:
-    return time.time()
+    return time.monotonic()
 
 
 def fill(count: int) -> None:

@@ -21,12 +21,13 @@ import tempfile
 import time
 from collections import defaultdict
 from concurrent.futures import ProcessPoolExecutor
+from functools import partial
 from importlib.util import find_spec
 from typing import Any, Callable, Dict, Iterator, List
 from unittest import mock
 
 import figures
-from figures import FOLDER, Figures, rate
+from figures import FOLDER, Figures, median_start, rate
 
 ONE = "creates one at a time, 1/s"
 BATCH = "creates in batches, 1/s"
@@ -35,7 +36,6 @@ PLAIN = "plain noop, 8 threads, 1/s"
 FORKED = "plain noop, 8 processes, 1/s"
 START = "call to start, p50 ms"
 POOLS = ("solo", "threads", "prefork")
-STARTS = 300
 
 
 def measure_hive(count: int) -> Figures:
@@ -52,17 +52,6 @@ def measure_threads(count: int) -> Figures:
         PLAIN: found["noop from create to end, 8 slots, 1/s"],
         START: found[START],
     }
-
-
-def median_start(call: Callable[[], float]) -> float:
-    """Milliseconds from a call to its function; ``call`` answers when that ran."""
-
-    def once() -> float:
-        began = time.time()
-        return (call() - began) * 1000
-
-    once()
-    return statistics.median(once() for _ in range(STARTS))
 
 
 @contextlib.contextmanager
@@ -132,7 +121,7 @@ def measure_celery(count: int) -> Figures:
                 found[LIFE] = max(found[LIFE], pool_rate)
                 if pool != "solo":
                     found[FORKED if pool == "prefork" else PLAIN] = pool_rate
-                found[START] = min(found[START], median_start(lambda: celery_tasks.now.delay().get(timeout=60)))
+                found[START] = min(found[START], median_start(lambda: partial(celery_tasks.now.delay().get, 60)))
     return found
 
 
@@ -148,7 +137,7 @@ def measure_dask(count: int) -> Figures:
         return {
             ONE: rate(count // 10, lambda: [client.submit(abs, n, pure=False).result() for n in range(count // 10)]),
             LIFE: rate(count, lambda: wait(client.map(abs, range(count), pure=False))),
-            START: median_start(lambda: client.submit(time.time, pure=False).result()),
+            START: median_start(lambda: client.submit(time.monotonic, pure=False).result),
         }
 
 

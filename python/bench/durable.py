@@ -17,6 +17,8 @@ from collections.abc import Awaitable
 from pathlib import Path
 from typing import Callable
 
+from pacing import paced_async
+
 sys.path.insert(0, os.environ.get("BENCH_SOURCE", str(Path(__file__).resolve().parents[1] / "src")))
 
 import hive_orchestration
@@ -76,14 +78,13 @@ async def functions_per_second(count: int = 1000) -> float:
 
 
 async def first_step_ms() -> float:
-    """From the call to the body of the first step, in an idle system."""
-    samples = []
-    for _ in range(100):
-        await asyncio.sleep(0.005)
-        began = time.monotonic()
+    """From when a call was due to the body of its first step, at 50 calls a second."""
+
+    async def call() -> float:
         first, _ = await (await async_steps.submit_async(1))
-        samples.append((first - began) * 1000)
-    return statistics.median(samples)
+        return first
+
+    return statistics.median(await paced_async(call, count=100, rate=50))
 
 
 def replay_seconds(server: Server) -> float:

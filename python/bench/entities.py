@@ -17,6 +17,7 @@ from collections.abc import Awaitable
 from importlib.util import find_spec
 from typing import Callable
 
+from pacing import paced_async
 from restate_node import rerun_without_network, restate_counters
 from rounds import PATIENCE_SECONDS, SOURCE, Figures, add_size, check, hive_worker, new_parser, percentile, run_rounds
 
@@ -27,19 +28,20 @@ from workflows import counter
 from hive_orchestration import set_client
 from hive_orchestration.testing import Server
 
-WARM_UP_REQUESTS = 20
 Add = Callable[[str], Awaitable[int]]
 
 
-async def measure_latency(add: Add, count: int) -> Figures:
-    """Sends one request at a time to one entity, without pauses."""
-    samples = []
-    for total in range(1, WARM_UP_REQUESTS + count + 1):
-        began = time.perf_counter()
-        reply = await add("warm")
-        samples.append((time.perf_counter() - began) * 1000)
-        check("the warm entity's reply", reply, total)
-    return {f"warm request, p{percent} ms": percentile(samples[WARM_UP_REQUESTS:], percent) for percent in (50, 99)}
+async def measure_latency(add: Add, count: int, rate: int) -> Figures:
+    """Sends requests to one entity at a fixed rate, and times each from when it was due."""
+    totals = [await add("warm")]
+
+    async def request() -> float:
+        totals.append(await add("warm"))
+        return time.monotonic()
+
+    samples = await paced_async(request, count, rate)
+    check("the warm entity's replies", sorted(totals), list(range(1, len(totals) + 1)))
+    return {f"warm request, p{percent} ms": percentile(samples, percent) for percent in (50, 99)}
 
 
 async def measure_throughput(add: Add, entities: int, passes: int, callers: int) -> Figures:
@@ -68,7 +70,7 @@ async def measure(add: Add, options: argparse.Namespace) -> Figures:
     """The same calls for both systems."""
     figures: Figures = {}
     if options.only != "throughput":
-        figures.update(await measure_latency(add, options.requests))
+        figures.update(await measure_latency(add, options.requests, options.rate))
     if options.only != "latency":
         figures.update(await measure_throughput(add, options.entities, options.passes, options.callers))
     return figures
@@ -95,7 +97,8 @@ async def measure_restate(options: argparse.Namespace) -> Figures:
 def main() -> None:
     """Prints the figures of each system."""
     parser = new_parser(__doc__)
-    add_size(parser, "--requests", 2000, "Samples of the latency")
+    add_size(parser, "--requests", 1000, "Samples of the latency")
+    add_size(parser, "--rate", 100, "Requests per second for the latency")
     add_size(parser, "--entities", 1000, "Entities for the throughput")
     add_size(parser, "--passes", 20, "Timed requests to each of those entities")
     add_size(parser, "--callers", 32, "Requests in flight for the throughput")

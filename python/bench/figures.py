@@ -21,6 +21,8 @@ from functools import partial
 from pathlib import Path
 from typing import Callable, Dict, Iterator, List
 
+from pacing import paced
+
 FOLDER = Path(__file__).resolve().parent
 SOURCE = os.environ.get("BENCH_SOURCE", str(FOLDER.parent / "src"))  # of the package to measure
 sys.path.insert(0, SOURCE)
@@ -34,7 +36,7 @@ Figures = Dict[str, float]
 @task
 def now() -> float:
     """When it runs, by this machine's clock."""
-    return time.time()
+    return time.monotonic()
 
 
 def measure(count: int) -> Figures:
@@ -45,7 +47,7 @@ def measure(count: int) -> Figures:
         set_client(None)
         with worker_process(1):
             now.submit().result(10)
-            figures["call to start, p50 ms"] = statistics.median(call_to_start() for _ in range(300)) * 1000
+            figures["call to start, p50 ms"] = median_start(lambda: partial(now.submit().result, 10))
         figures["creates one at a time, 1/s"] = rate(
             count // 10, lambda: [create_task("a") for _ in range(count // 10)]
         )
@@ -90,9 +92,9 @@ def run_all(task_type: str, count: int) -> None:
         time.sleep(0.01)
 
 
-def call_to_start() -> float:
-    began = time.time()
-    return now.submit().result(10) - began
+def median_start(submit: Callable[[], Callable[[], float]]) -> float:
+    """Milliseconds from when a call was due to the start of its function, at 100 calls a second."""
+    return statistics.median(paced(submit, count=300, rate=100))
 
 
 @contextmanager

@@ -19,7 +19,7 @@ async def async_noop() -> None: ...
 
 @worker.task()
 def now() -> float:
-    return time.time()
+    return time.monotonic()
 
 
 logging.basicConfig()  # only warnings

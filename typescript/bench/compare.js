@@ -1,30 +1,37 @@
 // Run by scripts/dev/bench-typescript. One producer and one worker process.
 // The systems take turns, so that both meet the same load.
 //
-// Throughput: from the first create until no task is unfinished. Dispatch: from the call that creates a task on an
-// idle system to the start of its handler.
+// Throughput: from the first create until no task is unfinished. Dispatch: tasks are due at a fixed rate, and each
+// is timed from when it was due to the start of its handler.
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { systems } from "./systems.js";
 
 const SLOTS = [8, 256];
 const WARM_UP_SAMPLES = 200;
+const TIMER_MS = 2; // how late a timer can fire
 const BATCH = 500;
 const BATCHES_IN_FLIGHT = 2;
 const PADDING = "x".repeat(120);
 
 const option = (value) => ({ type: "string", default: value });
 const { values } = parseArgs({
-  options: { seconds: option("1.5"), rounds: option("3"), samples: option("500"), only: option("") },
+  options: {
+    seconds: option("1.5"),
+    rounds: option("3"),
+    samples: option("500"),
+    rate: option("100"),
+    only: option(""),
+  },
 });
 
 const quantile = (list, part) => list.toSorted((left, right) => left - right)[Math.ceil(part * list.length) - 1];
 const nextMessage = async (worker) => (await once(worker, "message"))[0];
 
 async function tasksPerSecond({ producer, worker }, count) {
-  worker.send(count);
+  worker.send({ count });
   await nextMessage(worker);
   const [began, done] = [performance.now(), nextMessage(worker)];
   let created = 0;
@@ -39,11 +46,24 @@ async function tasksPerSecond({ producer, worker }, count) {
   return count / ((performance.now() - began) / 1000);
 }
 
-async function dispatchMs({ producer, worker }) {
-  await sleep(3);
-  const begun = nextMessage(worker);
-  await producer.add({ sentAt: String(process.hrtime.bigint()), padding: PADDING });
-  return await begun;
+/** Timers count whole milliseconds, so the thread blocks for the last stretch. */
+async function sleepUntil(dueNs) {
+  const leftMs = () => Number(dueNs - process.hrtime.bigint()) / 1e6;
+  await (leftMs() > TIMER_MS ? sleep(leftMs() - TIMER_MS) : nextTurn());
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, leftMs());
+}
+
+async function dispatchMs({ producer, worker }, count) {
+  worker.send({ count });
+  await nextMessage(worker);
+  const [start, delays, calls] = [process.hrtime.bigint(), nextMessage(worker), []];
+  for (let index = 1; index <= count; index++) {
+    const dueNs = start + BigInt(Math.round((index * 1e9) / values.rate));
+    await sleepUntil(dueNs);
+    calls.push(producer.add({ dueNs: String(dueNs), padding: PADDING }));
+  }
+  await Promise.all(calls);
+  return await delays;
 }
 
 async function measure(slots) {
@@ -58,11 +78,8 @@ async function measure(slots) {
     );
     runs.push(run);
   }
-  for (let sample = -WARM_UP_SAMPLES; slots === SLOTS[0] && sample < values.samples; sample++) {
-    for (const run of runs) {
-      const delay = await dispatchMs(run);
-      if (sample >= 0) run.delays.push(delay);
-    }
+  for (const run of slots === SLOTS[0] ? runs : []) {
+    run.delays = (await dispatchMs(run, WARM_UP_SAMPLES + Number(values.samples))).slice(WARM_UP_SAMPLES);
   }
   for (let round = 0; round < values.rounds; round++) {
     for (const run of runs) run.rates.push(await tasksPerSecond(run, run.count));

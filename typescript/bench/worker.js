@@ -3,14 +3,15 @@ import { systems } from "./systems.js";
 
 const [system, address, slots] = process.argv.slice(2);
 let left = 0;
+const delaysMs = [];
 
 process.on("disconnect", () => process.exit());
-process.on("message", (count) => {
+process.on("message", ({ count }) => {
   left = count;
   process.send("counting");
 });
-await systems[system].work(address, Number(slots), ({ sentAt }) => {
-  if (sentAt) process.send(Number(process.hrtime.bigint() - BigInt(sentAt)) / 1e6);
-  else if (--left === 0) process.send("done");
+await systems[system].work(address, Number(slots), ({ dueNs }) => {
+  if (dueNs) delaysMs.push(Number(process.hrtime.bigint() - BigInt(dueNs)) / 1e6);
+  if (--left === 0) process.send(delaysMs.splice(0));
 });
 process.send("ready");
