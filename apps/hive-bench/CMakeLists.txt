@@ -11,7 +11,8 @@ string(REPLACE ";" "." lmdb_version "${lmdb_version}")
 
 # hive::bench_parts: what needs no node, for the tests.
 hive_library(bench_parts PRECOMPILED commands SOURCES latency_histogram.cpp options.cpp report.cpp scenarios/plan_documents.cpp
-             LINKS hive::proto CLI11::CLI11 nlohmann_json::nlohmann_json)
+             steady_report.cpp task_runs.cpp time_plot.cpp
+             LINKS hive::proto fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)
 add_dependencies(hive_bench_parts hive_commit)
 target_include_directories(hive_bench_parts PRIVATE ${commit_folder})
 target_compile_definitions(hive_bench_parts PRIVATE

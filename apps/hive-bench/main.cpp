@@ -105,6 +105,7 @@ void add_process_options(CLI::App& command, load_process& into) {
   command.add_option("--slots", into.slots);
   command.add_option("--offers-resources", into.offers_resources);
   command.add_option("--latencies", into.latencies);
+  command.add_option("--runs", into.runs);
   command.add_option("--counters", into.counters);
   command.add_option("--index", into.index);
 }

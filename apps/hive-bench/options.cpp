@@ -93,6 +93,24 @@ const std::vector<option_entry>& entries() {
        }},
       text("connect", &options::endpoint, "Use running nodes at HOST:PORT[,HOST:PORT...] instead of starting any"),
       text("folder", &options::folder, "Folder for the started nodes' data (default: the temporary folder)"),
+      text("hived", &options::hived, "Path of the node program to start (default: the hived beside this program)"),
+      {"set",
+       [](CLI::App& command, options& into) {
+         return command.add_option("--set", into.node_settings, "A setting for the started nodes; may be repeated")
+             ->type_name("SECTION.KEY=VALUE")
+             ->allow_extra_args(false);
+       },
+       [](const options& from) { return nlohmann::json(from.node_settings); }},
+      {"retention",
+       [](CLI::App& command, options& into) {
+         return command
+             .add_option("--retention", into.retention_seconds,
+                         "Seconds to keep finished tasks and events (default: a quarter of the run, at most 60)")
+             ->check(CLI::Range(1.0, 86'400.0));
+       },
+       [](const options& from) { return nlohmann::json(from.retention_seconds); }},
+      text("plot", &options::plot_file, "Write a plot of latency, memory and file size over time to this SVG file"),
+      text("samples", &options::samples_file, "Write the plot's data to this JSON file"),
   };
   return all;
 }
@@ -110,6 +128,12 @@ void add_options(CLI::App& command, bench_options& into, const option_names& nam
   std::map<std::string_view, CLI::Option*> added;
   for (const auto name : names) added[name] = entry_of(name).add(command, into);
   if (added.contains("duration") && added.contains("count")) added["duration"]->excludes(added["count"]);
+  if (added.contains("duration") && !added.contains("count")) added["duration"]->description("Seconds to run");
+  if (added.contains("rate") && added.contains("retention"))
+    added["rate"]->description("Tasks per second (default: half of the top rate)")->default_str("");
+  for (const auto* const name : {"hived", "set"}) {
+    if (added.contains(name) && added.contains("connect")) added[name]->excludes(added["connect"]);
+  }
   if (added.contains("nodes") && added.contains("connect")) {
     command.parse_complete_callback([nodes = added["nodes"], connect = added["connect"]] {
       if (nodes->count() > 0 && connect->count() > 0)
@@ -124,7 +148,7 @@ nlohmann::json describe_settings(const bench_options& options, const option_name
   for (const auto name : names) {
     std::string field{name};
     std::replace(field.begin(), field.end(), '-', '_');
-    if (field == "duration") field = "duration_seconds";
+    if (field == "duration" || field == "retention") field += "_seconds";
     if (field == "rate") field = "rate_per_second";
     settings[field] = entry_of(name).value(options);
   }

@@ -35,8 +35,13 @@ struct bench_options {
   bool is_short = false;
   std::string only;  // the name of one case; empty: all
   unsigned nodes = 1;
-  std::string endpoint;  // empty: a node of its own
-  std::string folder;    // empty: the system's temporary folder
+  std::string endpoint;                    // empty: a node of its own
+  std::string folder;                      // empty: the system's temporary folder
+  std::string hived;                       // empty: the one beside this program
+  std::vector<std::string> node_settings;  // "node.polling=off"
+  double retention_seconds = 0;            // 0: chosen from the duration
+  std::string plot_file;
+  std::string samples_file;
   // Of each task; no options: scenarios set them.
   std::string limit;
   unsigned limit_keys = 0;  // in turn; 0: the one without a name
@@ -47,8 +52,8 @@ struct bench_options {
 /// Names of the options that a scenario may take: the long option without dashes ("payload-bytes").
 using option_names = std::vector<std::string_view>;
 
-/// Adds these options to the command; an unknown name is a std::logic_error. Out-of-range values and
-/// --count together with --duration, and --nodes together with --connect, are refused by CLI11.
+/// Adds these options to the command; an unknown name is a std::logic_error. CLI11 refuses out-of-range
+/// values, --count together with --duration, and --nodes, --hived or --set together with --connect.
 void add_options(CLI::App& command, bench_options& into, const option_names& names);
 
 /// The values of these options, for the report: {"payload_bytes": 150, ...}.

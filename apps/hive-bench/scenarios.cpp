@@ -9,10 +9,17 @@ bench_options with(void (*change)(bench_options& made)) {
   return made;
 }
 
+std::vector<scenario> with_node_options(std::vector<scenario> all) {
+  for (auto& each : all) {
+    if (each.name != "floor") each.takes.insert(each.takes.end(), {"hived", "set"});
+  }
+  return all;
+}
+
 }  // namespace
 
 const std::vector<scenario>& scenarios() {
-  static const std::vector<scenario> all{
+  static const auto all = with_node_options({
       {"lifecycle",
        "throughput of no-op tasks from create to completion, one request per task",
        {"clients", "workers", "slots", "payload-bytes", "coalescing", "count", "duration", "warm-up", "rate",
@@ -32,7 +39,31 @@ const std::vector<scenario>& scenarios() {
          made.count = 2'000;
          made.warm_up = 100;
        }),
-       run_dispatch},
+       run_dispatch,
+       {},
+       {},
+       "With --rate, tasks are due at even intervals, and each latency counts from the time at which its task was "
+       "due.\n"
+       "dispatch_send_delay_* is the part that passed before the client sent it. dispatch_server_cpu_us_per_task is "
+       "the\n"
+       "CPU time of all nodes, from create to completion. Without --rate, each task is sent when the previous one has\n"
+       "ended, which keeps the threads awake and gives lower latencies than users see."},
+      {"steady",
+       "latency, memory and file size over a long run with retries, retention, a dashboard and a backup",
+       {"slots", "payload-bytes", "duration", "rate", "retention", "plot", "samples", "nodes", "folder"},
+       with([](bench_options& made) {
+         made.duration_seconds = 1'200;
+         made.payload_bytes = 1'024;
+       }),
+       run_steady,
+       {},
+       {},
+       "First measures the top rate of these tasks on separate nodes, and then sends half of that rate. Each task has "
+       "a\n"
+       "UUID as its idempotency key, and one in 20 fails once. Retention purges tasks as fast as they arrive. The\n"
+       "dashboard's overview is open throughout, and hivectl takes a backup at half time. The growth ratios compare "
+       "the\n"
+       "last tenth of the run with the tenth before the backup. If a task is lost or succeeds twice, the run fails."},
       {"plan-forkjoin",
        "a plan of N parallel steps between a fork and a join",
        {"workers", "slots", "count", "nodes", "connect", "folder"},
@@ -234,7 +265,7 @@ const std::vector<scenario>& scenarios() {
        "needs\n"
        "a round trip to a quorum. One client alternates between the two, one request at a time.\n"
        "read_*_linearizable_extra_* is the difference between their quantiles."},
-  };
+  });
   return all;
 }
 

@@ -50,6 +50,8 @@ figures run_growth(const bench_options& options, const progress& tell);
 figures run_backlog(const bench_options& options, const progress& tell);
 figures run_workers(const bench_options& options, const progress& tell);
 figures run_restart(const bench_options& options, const progress& tell);
+// steady_scenarios.cpp
+figures run_steady(const bench_options& options, const progress& tell);
 // process_scenarios.cpp
 figures run_processes(const bench_options& options, const progress& tell);
 // event_scenarios.cpp

@@ -9,6 +9,7 @@
 #include <array>
 #include <cstdlib>
 #include <stdexcept>
+#include <utility>
 
 namespace hive::bench {
 
@@ -72,6 +73,11 @@ std::string http_client::ask_at(const std::string& method, const std::string& ta
 void http_client::open_stream(const std::string& path) {
   send("GET /api/v1" + path + " HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n");
   receive_head();
+}
+
+std::string http_client::read_stream() {
+  if (received_.empty()) receive_more();
+  return std::exchange(received_, {});
 }
 
 }  // namespace hive::bench

@@ -23,6 +23,8 @@ class http_client {
   std::string ask_at(const std::string& method, const std::string& target, const std::string& body = {});
   /// Sends it and waits for the header of the answer only, which goes on without end.
   void open_stream(const std::string& path);
+  /// Waits for more of that stream, and returns what has come since the last call.
+  std::string read_stream();
 
  private:
   void send(const std::string& text) const;

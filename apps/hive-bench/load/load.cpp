@@ -76,16 +76,11 @@ v1::TaskSpec limited_task_of(const std::string& type, const bench_options& optio
   return spec;
 }
 
-std::string random_key() {
-  thread_local std::mt19937_64 random{system_random()};
-  return fmt::format("{:016x}{:016x}", random(), random());
-}
-
 /// The `index`th of them.
 v1::TaskSpec with_keys(v1::TaskSpec spec, const bench_options& options, std::uint64_t index) {
   if (options.limit_keys != 0) spec.mutable_limits(0)->set_key(std::to_string(index % options.limit_keys));
   if (options.fair_keys != 0) spec.mutable_fairness()->set_key(std::to_string(index % options.fair_keys));
-  if (options.has_scattered_keys) spec.set_idempotency_key(random_key());
+  if (options.has_scattered_keys) spec.set_idempotency_key(random_uuid());
   return spec;
 }
 
@@ -93,21 +88,23 @@ v1::TaskSpec with_keys(v1::TaskSpec spec, const bench_options& options, std::uin
 struct phase {
   const bench_options& options;
   std::uint64_t count;  // 0: until `end`
-  bool is_recorded;
+  const task_source& source;
   std::int64_t start_ns;
   std::int64_t end_ns;
   std::atomic<std::uint64_t> next{0};
+  std::mutex mutex{};
+  latency_histogram send_delays{};
 };
 
 void run_closed_client(phase& shared, client& connection, const progress& tell, bool is_telling) {
   open_calls calls;
   const std::size_t window = std::max(1U, shared.options.in_flight / shared.options.clients);
-  const auto spec = limited_task_of("noop", shared.options);
   for (;;) {
     calls.shrink_below(window);
     const auto index = shared.next++;
-    if (shared.count != 0 ? index >= shared.count : monotonic_ns() >= shared.end_ns) break;
-    calls.add(connection.async().create_task(with_keys(spec, shared.options, index)));
+    const auto now = monotonic_ns();
+    if (shared.count != 0 ? index >= shared.count : index > 0 && now >= shared.end_ns) break;
+    calls.add(connection.async().create_task(shared.source.make(index, now)));
     if (is_telling && index % 1'000 == 0) tell(index, shared.count);
   }
   calls.finish();
@@ -117,17 +114,21 @@ void run_open_client(phase& shared, client& connection, const progress& tell, bo
   ::prctl(PR_SET_TIMERSLACK, 1);  // else the kernel may wake this thread 50 us late
   const open_loop_schedule schedule{shared.start_ns, shared.options.rate};
   open_calls calls;
+  latency_histogram send_delays;
   for (;;) {
     const auto index = shared.next++;
     const auto intended = schedule.intended_ns(index);
     if (shared.count != 0 ? index >= shared.count : intended >= shared.end_ns) break;
-    wait_until(intended);
-    const auto stamp = shared.is_recorded ? std::to_string(intended) : "0";
-    calls.add(connection.async().create_task(task_of("record", stamp, shared.options.payload_bytes)));
+    auto spec = shared.source.make(index, intended);
+    if (monotonic_ns() < intended) wait_until(intended);
+    send_delays.add(monotonic_ns() - intended);
+    calls.add(connection.async().create_task(std::move(spec)));
     calls.shrink_below(open_calls_max);
-    if (is_telling && index % 1'000 == 0) tell(index, shared.count);
+    if (is_telling && index % 100 == 0) tell(index, shared.count);
   }
   calls.finish();
+  std::lock_guard lock(shared.mutex);
+  shared.send_delays.merge(send_delays);
 }
 
 }  // namespace
@@ -138,6 +139,14 @@ v1::TaskSpec task_of(const std::string& type, const std::string& text, unsigned 
   auto spec = make_task(type, std::move(payload), type);
   spec.set_content_type("text/plain");
   return spec;
+}
+
+std::string random_uuid() {
+  thread_local std::mt19937_64 random{system_random()};
+  const auto high = random();
+  const auto low = random();
+  return fmt::format("{:08x}-{:04x}-4{:03x}-{:04x}-{:012x}", high >> 32, (high >> 16) & 0xffff, high & 0xfff,
+                     (low >> 50) | 0x8000, low & 0xffff'ffff'ffff);
 }
 
 std::uint64_t count_in_state(client& connection, const std::string& type, v1::TaskState state) {
@@ -174,12 +183,23 @@ load_counts count_load(client& connection, const std::string& type) {
 
 load_result run_load(const bench_cluster& cluster, const bench_options& options, std::uint64_t count, bool is_recorded,
                      const progress& tell) {
+  const auto recorded = [&](std::uint64_t, std::int64_t due_ns) {
+    return task_of("record", std::to_string(is_recorded ? due_ns : 0), options.payload_bytes);
+  };
+  const auto plain = [&, spec = limited_task_of("noop", options)](std::uint64_t index, std::int64_t) {
+    return with_keys(spec, options, index);
+  };
+  return run_load(cluster, options, count,
+                  options.rate > 0 ? task_source{"record", recorded} : task_source{"noop", plain}, tell);
+}
+
+load_result run_load(const bench_cluster& cluster, const bench_options& options, std::uint64_t count,
+                     const task_source& source, const progress& tell) {
   const auto connection = cluster.connect(options.is_coalescing);
-  const std::string type = options.rate > 0 ? "record" : "noop";
+  const std::string& type = source.type;
   const auto before = count_load(*connection, type);
   const auto start_ns = monotonic_ns();
-  phase shared{options, count, is_recorded, start_ns,
-               start_ns + static_cast<std::int64_t>(options.duration_seconds * 1e9)};
+  phase shared{options, count, source, start_ns, start_ns + static_cast<std::int64_t>(options.duration_seconds * 1e9)};
   const auto start = steady_clock::now();
   run_threads(options.clients, [&](unsigned index) {
     const auto caller = index == 0 ? connection : cluster.connect(options.is_coalescing);
@@ -190,6 +210,7 @@ load_result run_load(const bench_cluster& cluster, const bench_options& options,
   // Each client took one index in vain.
   done.tasks = count != 0 ? count : shared.next - options.clients;
   done.create_seconds = seconds_since(start);
+  done.send_delays = std::move(shared.send_delays);
   // Those that have completed may be purged already, whatever the node's retention, so they cannot be counted.
   for (;;) {
     const auto left = count_load(*connection, type);

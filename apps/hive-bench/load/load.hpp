@@ -33,8 +33,9 @@ std::uint64_t count_in_state(client& connection, const std::string& type, v1::Ta
 /// What one phase of a lifecycle load did.
 struct load_result {
   std::uint64_t tasks = 0;
-  double create_seconds = 0;  // until the last create was answered
-  double seconds = 0;         // until the last task had completed
+  double create_seconds = 0;      // until the last create was answered
+  double seconds = 0;             // until the last task had completed
+  latency_histogram send_delays;  // open loop: from when each task was due until it was sent
   [[nodiscard]] double tasks_per_second() const { return static_cast<double>(tasks) / seconds; }
 };
 
@@ -43,6 +44,20 @@ struct load_result {
 /// from nothing if `is_recorded` is false. As many as `count`, or for options.duration_seconds if `count` is 0.
 load_result run_load(const bench_cluster& cluster, const bench_options& options, std::uint64_t count, bool is_recorded,
                      const progress& tell);
+
+/// The tasks of a phase, all of one type. `make` is called on the clients' threads; in a closed loop, a task is due
+/// when it is made.
+struct task_source {
+  std::string type;
+  std::function<v1::TaskSpec(std::uint64_t index, std::int64_t due_ns)> make;
+};
+
+/// The same for tasks of the caller's choice.
+load_result run_load(const bench_cluster& cluster, const bench_options& options, std::uint64_t count,
+                     const task_source& source, const progress& tell);
+
+/// A random UUID (version 4), in its usual text form.
+std::string random_uuid();
 
 /// Creates `count` tasks of this type in batches, options.clients threads, eight batches at a time each.
 void create_in_batches(const bench_cluster& cluster, const bench_options& options, const std::string& type,

@@ -32,8 +32,14 @@ std::shared_ptr<client> connect_with(const config::client_config& settings) {
 
 }  // namespace
 
-bench_cluster::bench_cluster(const bench_options& options) : folder_(options.folder), endpoint_(options.endpoint) {
+bench_cluster::bench_cluster(const bench_options& options)
+    : folder_(options.folder),
+      hived_(options.hived.empty() ? program_folder() / "hived" : std::filesystem::path{options.hived}),
+      node_settings_(options.node_settings),
+      endpoint_(options.endpoint) {
   if (!endpoint_.empty()) return;
+  if (!std::filesystem::is_regular_file(hived_) || ::access(hived_.c_str(), X_OK) != 0)
+    throw std::runtime_error("cannot run " + hived_.string() + ": give --hived the path of a hived program");
   if (options.nodes == 1)
     start_alone();
   else
@@ -48,7 +54,7 @@ bench_cluster::~bench_cluster() {
 }
 
 void bench_cluster::start_alone() {
-  nodes_.emplace_back(folder_.path(), std::uint16_t{0}, std::vector<std::string>{});
+  nodes_.emplace_back(hived_, folder_.path(), std::uint16_t{0}, node_settings_);
   nodes_.back().start();
 }
 
@@ -72,9 +78,9 @@ bool bench_cluster::try_members(unsigned count) {
   }
   for (unsigned index = 0; index < count; ++index) {
     const auto number = std::to_string(index + 1);
-    nodes_.emplace_back(
-        folder_.path() / ("node-" + number), ports[index],
-        std::vector<std::string>{"cluster.name=bench", "cluster.node_id=" + number, "cluster.peers=" + peers});
+    auto settings = node_settings_;
+    settings.insert(settings.end(), {"cluster.name=bench", "cluster.node_id=" + number, "cluster.peers=" + peers});
+    nodes_.emplace_back(hived_, folder_.path() / ("node-" + number), ports[index], std::move(settings));
     // The members stand in the data with their ports, so that other ports need other data.
     nodes_.back().wipe();
     nodes_.back().spawn();
@@ -164,10 +170,10 @@ void bench_cluster::start_workers(unsigned count, unsigned slots, unsigned proce
     const unsigned share = count / processes + (index < count % processes ? 1 : 0);
     worker_files_.push_back(next_file("dispatch"));
     workers_.push_back(std::make_unique<child>(
-        std::vector<std::string>{(program_folder() / "hive-bench").string(), "worker-process", "--endpoint",
-                                 endpoints(), "--name", "bench-" + std::to_string(index), "--count",
-                                 std::to_string(share), "--slots", std::to_string(slots), "--offers-resources",
-                                 offers_resources ? "true" : "false", "--latencies", worker_files_.back().string()},
+        std::vector<std::string>{own_program().string(), "worker-process", "--endpoint", endpoints(), "--name",
+                                 "bench-" + std::to_string(index), "--count", std::to_string(share), "--slots",
+                                 std::to_string(slots), "--offers-resources", offers_resources ? "true" : "false",
+                                 "--latencies", worker_files_.back().string(), "--runs", runs_file().string()},
         log.string()));
   }
   if (!poll_until([&] { return active_count() >= others + count; }, cluster_start_patience))
@@ -201,12 +207,12 @@ void bench_cluster::start_subscribers(unsigned count, unsigned processes, const 
   for (unsigned index = 0; index < processes; ++index) {
     const unsigned share = count / processes + (index < count % processes ? 1 : 0);
     subscriber_files_.push_back(next_file("deliveries"));
-    subscribers_.push_back(std::make_unique<child>(
-        std::vector<std::string>{(program_folder() / "hive-bench").string(), "subscriber-process", "--endpoint",
-                                 endpoints(), "--name", name, "--count", std::to_string(share), "--latencies",
-                                 subscriber_files_.back().string(), "--counters", counter_file_.string(), "--index",
-                                 std::to_string(index)},
-        log.string()));
+    subscribers_.push_back(
+        std::make_unique<child>(std::vector<std::string>{own_program().string(), "subscriber-process", "--endpoint",
+                                                         endpoints(), "--name", name, "--count", std::to_string(share),
+                                                         "--latencies", subscriber_files_.back().string(), "--counters",
+                                                         counter_file_.string(), "--index", std::to_string(index)},
+                                log.string()));
   }
   if (!poll_until([&] { return subscriber_count() >= others + count; }, cluster_start_patience))
     throw std::runtime_error("the subscribers did not start: " + read_whole_file(log));

@@ -30,6 +30,9 @@ class bench_cluster {
   [[nodiscard]] std::string endpoints() const;
   [[nodiscard]] std::shared_ptr<client> connect(bool is_coalescing = true) const;
 
+  /// A temporary folder, which holds the nodes' data.
+  [[nodiscard]] const std::filesystem::path& folder() const { return folder_.path(); }
+
   /// Own nodes, by index.
   [[nodiscard]] std::size_t size() const { return nodes_.size(); }
   [[nodiscard]] bench_node& node(std::size_t index) { return nodes_.at(index); }
@@ -48,6 +51,8 @@ class bench_cluster {
   void stop_workers();
   /// Latencies of the tasks of type "record" that ended workers ran, since the last call.
   latency_histogram take_dispatch_latencies();
+  /// Where a worker process that has run tasks of type "traced" saves its task_runs when it ends. Only one may do so.
+  [[nodiscard]] std::filesystem::path runs_file() const { return folder() / "task-runs"; }
 
   /// Starts `count` subscriptions to the events `name`, spread over so many processes, and waits for them.
   void start_subscribers(unsigned count, unsigned processes, const std::string& name);
@@ -73,6 +78,8 @@ class bench_cluster {
   [[nodiscard]] std::filesystem::path next_file(const std::string& kind);
 
   run_folder folder_;
+  std::filesystem::path hived_;
+  std::vector<std::string> node_settings_;
   std::string endpoint_;  // of what runs already
   std::deque<bench_node> nodes_;
   std::vector<std::unique_ptr<child>> workers_;

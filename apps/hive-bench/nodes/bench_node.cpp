@@ -17,22 +17,19 @@ constexpr auto start_patience = 60s;
 
 }  // namespace
 
-bench_node::bench_node(std::filesystem::path folder, std::uint16_t port, std::vector<std::string> settings)
-    : folder_(std::move(folder)), listen_("127.0.0.1:" + std::to_string(port)), settings_(std::move(settings)) {
+bench_node::bench_node(std::filesystem::path program, std::filesystem::path folder, std::uint16_t port,
+                       std::vector<std::string> settings)
+    : program_(std::move(program)),
+      folder_(std::move(folder)),
+      listen_("127.0.0.1:" + std::to_string(port)),
+      settings_(std::move(settings)) {
   std::filesystem::create_directories(folder_);
 }
 
 void bench_node::spawn() {
   std::filesystem::remove(ports());  // of a node that was killed
-  std::vector<std::string> arguments{(program_folder() / "hived").string(),
-                                     "--data-dir",
-                                     data().string(),
-                                     "--listen",
-                                     listen_,
-                                     "--metrics-listen",
-                                     "127.0.0.1:0",
-                                     "--log-level",
-                                     "warn"};
+  std::vector<std::string> arguments{program_.string(),  "--data-dir",  data().string(), "--listen", listen_,
+                                     "--metrics-listen", "127.0.0.1:0", "--log-level",   "warn"};
   for (const auto& setting : settings_) arguments.insert(arguments.end(), {"--set", setting});
   hived_ = std::make_unique<child>(std::move(arguments), (folder_ / "hived.log").string());
 }

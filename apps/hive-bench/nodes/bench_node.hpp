@@ -15,7 +15,8 @@ namespace hive::bench {
 class bench_node {
  public:
   /// `port` 0: another one at each start. `settings`: further ones ("cluster.name=x"). Does not start it.
-  bench_node(std::filesystem::path folder, std::uint16_t port, std::vector<std::string> settings);
+  bench_node(std::filesystem::path program, std::filesystem::path folder, std::uint16_t port,
+             std::vector<std::string> settings);
 
   /// Starts the process; the same data as before, if there are any.
   void spawn();
@@ -51,6 +52,7 @@ class bench_node {
   [[nodiscard]] std::filesystem::path data() const { return folder_ / "data"; }
   [[nodiscard]] std::filesystem::path ports() const { return data() / "ports.json"; }
 
+  std::filesystem::path program_;
   std::filesystem::path folder_;
   std::string listen_;
   std::vector<std::string> settings_;

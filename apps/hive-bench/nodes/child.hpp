@@ -51,6 +51,8 @@ class run_folder {
   std::filesystem::path path_;
 };
 
+/// The path of this program.
+std::filesystem::path own_program();
 /// Where this program and its neighbours are.
 std::filesystem::path program_folder();
 

@@ -15,6 +15,7 @@
 
 #include "apps/hive-bench/latency_histogram.hpp"
 #include "apps/hive-bench/nodes/child.hpp"
+#include "apps/hive-bench/task_runs.hpp"
 #include "client/client.hpp"
 #include "client/worker.hpp"
 
@@ -54,6 +55,32 @@ class shared_histogram {
   latency_histogram samples_;
 };
 
+class traced_handler {
+ public:
+  task_outcome run(const task_context& task) {
+    constexpr std::uint64_t tasks_per_retry = 20;
+    const auto now = monotonic_ns();
+    char* rest = nullptr;
+    const auto due = std::strtoll(task.payload().c_str(), &rest, 10);
+    const auto index = std::strtoull(rest, nullptr, 10);
+    const bool is_success = index % tasks_per_retry != 0 || task.attempt().value > 1;
+    {
+      std::lock_guard lock(mutex_);
+      runs_.add(index, now - due, is_success);
+    }
+    if (is_success) return task_output{};
+    return error{errc::unavailable, "the first attempt fails on purpose", {}};
+  }
+  void save(const std::string& file) {
+    std::lock_guard lock(mutex_);
+    if (!runs_.is_empty()) runs_.save(file);
+  }
+
+ private:
+  std::mutex mutex_;
+  task_runs runs_;
+};
+
 // One counter in a file that the benchmark reads while this process runs.
 class shared_counter {
  public:
@@ -89,6 +116,7 @@ config::client_config bench_client_config(const std::string& endpoint) {
 int run_worker_process(const load_process& told) {
   const auto signals = block_signals();
   shared_histogram latencies;
+  traced_handler traced;
   std::latch ending{1};
   std::vector<std::unique_ptr<worker>> workers;
   for (unsigned index = 0; index < told.count; ++index) {
@@ -117,12 +145,14 @@ int run_worker_process(const load_process& told) {
       if (intended != 0) latencies.add(now - intended);
       return task_output{};
     });
+    made.on("traced", [&traced](task_context& task) { return traced.run(task); });
     if (const auto started = made.start(); !started) throw std::runtime_error(to_string(started.failure()));
   }
   wait_for_end(signals);
   for (auto& one : workers) one->drain();
   ending.count_down();
   for (auto& one : workers) one->wait(5s);
+  traced.save(told.runs);
   latencies.save(told.latencies);
   return 0;
 }

@@ -71,9 +71,16 @@ figures run_dispatch(const bench_options& options, const progress& tell) {
   figures taken;
   if (options.rate > 0) {
     if (options.warm_up > 0) run_load(cluster, options, options.warm_up, false, tell);
+    const double server_before = cluster.server_cpu_seconds();
+    const double workers_before = cluster.workers_cpu_seconds();
     const auto done = run_load(cluster, options, measured_count(options), true, tell);
+    const auto us_per_task = [&](double seconds) { return seconds * 1e6 / static_cast<double>(done.tasks); };
+    if (options.endpoint.empty())
+      taken["dispatch_server_cpu_us_per_task"] = us_per_task(cluster.server_cpu_seconds() - server_before);
+    taken["dispatch_worker_cpu_us_per_task"] = us_per_task(cluster.workers_cpu_seconds() - workers_before);
     cluster.stop_workers();
     add_latencies(taken, "dispatch_latency", cluster.take_dispatch_latencies());
+    add_latencies(taken, "dispatch_send_delay", done.send_delays);
     taken["dispatch_tasks_per_second"] = done.tasks_per_second();
     return taken;
   }

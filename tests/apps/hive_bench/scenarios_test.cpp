@@ -8,6 +8,7 @@
 #include <set>
 #include <sstream>
 
+#include "base/file_io.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 
 using namespace hive::test;
@@ -30,7 +31,13 @@ const std::map<std::string, tiny_run>& tiny_runs() {
          "create_and_get_latency_p50_us"}}},
       {"dispatch-latency",
        {{"--rate", "200", "--duration", "0.5", "--warm-up", "10"},
-        {"dispatch_latency_p50_us", "dispatch_latency_p99_us", "dispatch_latency_samples_count"}}},
+        {"dispatch_latency_p50_us", "dispatch_latency_p99_us", "dispatch_latency_samples_count",
+         "dispatch_send_delay_p50_us", "dispatch_server_cpu_us_per_task", "dispatch_worker_cpu_us_per_task"}}},
+      {"steady",
+       {{"--duration", "1"},
+        {"steady_top_tasks_per_second", "steady_minute_01_dispatch_p99_us", "steady_memory_growth_ratio",
+         "steady_disk_growth_ratio", "steady_backup_bytes", "steady_dashboard_refresh_p50_us",
+         "steady_server_cpu_us_per_task"}}},
       {"array",
        {{"--count", "500"}, {"array_items_per_second", "array_first_item_ms", "array_waiting_memory_bytes_per_item"}}},
       {"limits", {{"--count", "200", "--waiting", "300"}, {"limits_narrow_tasks_per_second", "limits_wide_ratio"}}},
@@ -124,6 +131,7 @@ void check_scenario(const std::string& name, const std::vector<std::string>& mor
 TEST_CASE("lifecycle runs") { check_scenario("lifecycle"); }
 TEST_CASE("create runs") { check_scenario("create"); }
 TEST_CASE("dispatch-latency runs") { check_scenario("dispatch-latency"); }
+TEST_CASE("steady runs") { check_scenario("steady"); }
 TEST_CASE("array runs") { check_scenario("array"); }
 TEST_CASE("limits runs") { check_scenario("limits"); }
 TEST_CASE("growth runs") { check_scenario("growth"); }
@@ -189,6 +197,44 @@ TEST_CASE("every task at a rate is measured, from its intended start") {
   CHECK(report.at("settings").at("rate_per_second") == 500.0);
 }
 
+TEST_CASE("a steady run on a cluster retries one task in 20, purges, and writes its plot") {
+  const temporary_folder folder;
+  const auto plot = folder.path() / "plot.svg";
+  const auto samples = folder.path() / "samples.json";
+  const auto taken = report_of("steady", {"--nodes", "3", "--rate", "50", "--duration", "4", "--retention", "1",
+                                          "--plot", plot.string(), "--samples", samples.string()})
+                         .at("figures");
+  CHECK(taken.at("steady_dispatch_latency_samples_count") == 200);
+  CHECK(taken.at("steady_retried_tasks_count") == 10);
+  CHECK(taken.at("steady_stored_tasks_count") < 200);
+  CHECK_THAT(hive::read_whole_file(plot), Catch::Contains("Steady state on 3 nodes: 50 tasks a second"));
+  CHECK(nlohmann::json::parse(hive::read_whole_file(samples)).size() == 10);
+}
+
+TEST_CASE("a steady run that cannot give its results is refused at once") {
+  const auto no_file = run({program("hive-bench"), "steady", "--plot", "/no/such/plot.svg"});
+  CHECK(no_file.status == 1);
+  CHECK_THAT(no_file.output, Catch::Contains("cannot write /no/such/plot.svg"));
+  const auto too_many = run({program("hive-bench"), "steady", "--rate", "1000000"});
+  CHECK(too_many.status == 1);
+  CHECK_THAT(too_many.output, Catch::Contains("lower --rate or --duration"));
+}
+
+TEST_CASE("every node is started from the given program, with the given settings") {
+  const std::size_t nodes = GENERATE(1U, 3U);
+  const temporary_folder folder;
+  const auto wrapper = folder.path() / "hived";
+  std::ofstream{wrapper} << "#!/bin/sh\necho \"$*\" >>\"$0.starts\"\nexec '" << program("hived") << "' \"$@\"\n";
+  std::filesystem::permissions(wrapper, std::filesystem::perms::owner_all);
+  report_of("lifecycle", {"--count", "10", "--nodes", std::to_string(nodes), "--hived", wrapper.string(), "--set",
+                          "tasks.retry_attempts=4", "--set", "tasks.returns_max=5"});
+  std::ifstream starts{wrapper.string() + ".starts"};
+  std::size_t count = 0;
+  for (std::string line; std::getline(starts, line); ++count)
+    CHECK_THAT(line, Catch::Contains("--set tasks.retry_attempts=4 --set tasks.returns_max=5"));
+  CHECK(count >= nodes);  // a cluster starts again if a port was taken
+}
+
 TEST_CASE("the benchmark measures a node that runs already and leaves it running") {
   node measured;
   const auto report = report_of("lifecycle", {"--count", "50", "--connect", measured.endpoint()});
@@ -225,6 +271,14 @@ TEST_CASE("the benchmark says why it cannot start") {
   const auto nowhere = run({program("hive-bench"), "lifecycle", "--folder", "/no/such/folder"});
   CHECK(nowhere.status == 1);
   CHECK(nowhere.output.find("/no/such/folder") != std::string::npos);
+  const auto no_program = run({program("hive-bench"), "lifecycle", "--hived", "/no/such/hived"});
+  CHECK(no_program.status == 1);
+  CHECK_THAT(no_program.output, Catch::Contains("cannot run /no/such/hived"));
+  const auto no_setting = run({program("hive-bench"), "lifecycle", "--set", "tasks.colour=red"});
+  CHECK(no_setting.status == 1);
+  CHECK_THAT(no_setting.output, Catch::Contains("colour"));
+  CHECK(run({program("hive-bench"), "lifecycle", "--set", "tasks.returns_max=5", "--connect", "localhost:1"}).status ==
+        2);
 }
 
 TEST_CASE("the benchmark says how many nodes there can be") {
