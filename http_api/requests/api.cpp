@@ -137,8 +137,12 @@ error closed_to_scopes(const std::string& what) {
   return {errc::permission_denied, what + " cannot be limited to a scope; use a token or certificate without one", {}};
 }
 
+http::answer json_text_answer(std::string text, unsigned status) {
+  return {status, "application/json", std::move(text) + "\n", {}};
+}
+
 http::answer json_answer(const nlohmann::ordered_json& value, unsigned status) {
-  return {status, "application/json", schema::json_text(value) + "\n", {}};
+  return json_text_answer(schema::json_text(value), status);
 }
 
 void answer_json(const http::exchange_ptr& exchange, const nlohmann::ordered_json& value, unsigned status) {

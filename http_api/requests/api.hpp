@@ -96,6 +96,8 @@ void refuse(const http::exchange_ptr& exchange, const error& failure);
 error closed_to_scopes(const std::string& what);
 /// The whole answer that JSON is.
 http::answer json_answer(const nlohmann::ordered_json& value, unsigned status = 200);
+/// The same for JSON text.
+http::answer json_text_answer(std::string text, unsigned status = 200);
 void answer_json(const http::exchange_ptr& exchange, const nlohmann::ordered_json& value, unsigned status = 200);
 
 }  // namespace hive::gateway

@@ -133,6 +133,15 @@ result<void> check_left_to_path(const path_fields& path, const Message& target) 
   return {};
 }
 
+bool has_refused_item(const Message& response) {
+  const auto& list = *response.GetDescriptor()->FindFieldByName("items");
+  const auto& reflection = *response.GetReflection();
+  for (int i = 0; i < reflection.FieldSize(response, &list); ++i) {
+    if (!is_ok(status_of(reflection.GetRepeatedMessage(response, &list, i)))) return true;
+  }
+  return false;
+}
+
 /// A refused item says what to do next, as a problem does.
 void add_next_steps(const Message& response, json& answer) {
   const auto& list = *response.GetDescriptor()->FindFieldByName("items");
@@ -227,6 +236,7 @@ void answer_response(const http::exchange_ptr& exchange, const schema::operation
                              raw_content_type,
                              response.GetReflection()->GetString(response, raw),
                              {{"X-Content-Type-Options", "nosniff"}}});
+  if (is_list && !has_refused_item(response)) return exchange->answer(json_text_answer(schema::to_json_text(response)));
   if (is_list) {
     json answer = schema::to_json(response);
     add_next_steps(response, answer);
@@ -234,7 +244,7 @@ void answer_response(const http::exchange_ptr& exchange, const schema::operation
   }
   const auto one = only_item(response);
   if (!one) return refuse(exchange, one.failure());
-  auto answer = json_answer(schema::to_json(**one), is_created(what) ? 201 : 200);
+  auto answer = json_text_answer(schema::to_json_text(**one), is_created(what) ? 201 : 200);
   set_tag(answer, **one, if_none_match);
   exchange->answer(std::move(answer));
 }

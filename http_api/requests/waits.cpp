@@ -56,15 +56,16 @@ void wait_plan(const api& through, api_call call) {
 }
 
 /// One that cannot be read says which it is.
-nlohmann::ordered_json item_json(const v1::GetTaskItem& item) {
-  if (is_ok(item.status())) return schema::to_json(item);
-  return {{"task_id", to_string(task_id{item.task().id()})}, {"status", schema::to_json(item.status())}};
+std::string item_text(const v1::GetTaskItem& item) {
+  if (is_ok(item.status())) return schema::to_json_text(item);
+  return schema::json_text(
+      {{"task_id", to_string(task_id{item.task().id()})}, {"status", schema::to_json(item.status())}});
 }
 
 void answer_ended(const http::exchange_ptr& exchange, const v1::GetTasksResponse& ended) {
-  nlohmann::ordered_json answer{{"items", nlohmann::ordered_json::array()}};
-  for (const auto& item : ended.items()) answer["items"].push_back(item_json(item));
-  answer_json(exchange, answer);
+  std::string text = R"({"items":[)";
+  for (const auto& item : ended.items()) text.append(text.back() == '[' ? "" : ",").append(item_text(item));
+  exchange->answer(json_text_answer(std::move(text) + "]}"));
 }
 
 void wait_any(const api& through, api_call call) {

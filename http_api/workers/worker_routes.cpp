@@ -75,10 +75,10 @@ result<std::optional<held_list>> read_running(std::string_view text) {
   return std::optional(std::move(*beat.mutable_running()));
 }
 
-json tasks_json(const work& taken) {
-  json list = json::array();
-  for (const auto* one : taken.tasks) list.push_back(schema::to_json(*one));
-  return list;
+void append_tasks(const work& taken, std::string& text) {
+  text += R"("tasks":[)";
+  for (const auto* one : taken.tasks) text.append(text.back() == '[' ? "" : ",").append(schema::to_json_text(*one));
+  text += ']';
 }
 
 json news_json(const work& taken) {
@@ -87,27 +87,28 @@ json news_json(const work& taken) {
   return {{"cancel", std::move(list)}, {"is_draining", taken.is_draining}};
 }
 
-/// Answers with `to_json(reply, taken)`. Both arguments are valid only during this call, so a large answer gets copies.
-template <class ToJson>
+/// Answers with `to_text(reply, taken)`. Both arguments are valid only during this call, so a large answer gets copies.
+template <class ToText>
 void answer_worker(json_pool& pool, const http::exchange_ptr& exchange, const v1::ReportTasksResponse& reply,
-                   const work& taken, ToJson to_json) {
+                   const work& taken, ToText to_text) {
   std::size_t bytes = reply.ByteSizeLong();
   for (const auto* one : taken.tasks) bytes += one->ByteSizeLong();
-  if (bytes <= json_pool::small_bytes_max) return answer_json(exchange, to_json(reply, taken));
+  if (bytes <= json_pool::small_bytes_max) return exchange->answer(json_text_answer(to_text(reply, taken)));
   std::vector<v1::TaskAssignment> tasks;
   tasks.reserve(taken.tasks.size());
   for (const auto* one : taken.tasks) tasks.push_back(*one);
   pool.run(bytes, exchange, json_pool::when_full::run_here,
-           [exchange, to_json, reply, kept = taken, tasks = std::move(tasks)]() mutable {
+           [exchange, to_text, reply, kept = taken, tasks = std::move(tasks)]() mutable {
              for (std::size_t i = 0; i < tasks.size(); ++i) kept.tasks[i] = &tasks[i];
-             answer_json(exchange, to_json(reply, kept));
+             exchange->answer(json_text_answer(to_text(reply, kept)));
            });
 }
 
-json claim_json(const v1::ReportTasksResponse&, const work& taken) {
-  json answer{{"tasks", tasks_json(taken)}};
-  answer.update(news_json(taken));
-  return answer;
+std::string claim_text(const v1::ReportTasksResponse&, const work& taken) {
+  std::string text = "{";
+  append_tasks(taken, text);
+  text.append(",").append(schema::json_text(news_json(taken)), 1);  // without its opening brace
+  return text;
 }
 
 result<v1::RegisterWorkerRequest> read_registration(const api_call& call) {
@@ -148,7 +149,7 @@ result<session_step> read_claim(api_call& call) {
       [exchange = call.exchange, held = std::move(*held), most = most->value_or(claim_tasks_max),
        wait = std::min(wait->value_or(claim_wait_max), claim_wait_max)](const auto& worker, const json_pool_ptr& pool) {
         const auto number = worker->claim(held, most, wait, [pool, exchange](const work& taken) {
-          answer_worker(*pool, exchange, {}, taken, claim_json);
+          answer_worker(*pool, exchange, {}, taken, claim_text);
         });
         exchange->on_gone([weak = std::weak_ptr<remote_worker>(worker), number] {
           if (const auto asked = weak.lock()) asked->forget_claim(number);
@@ -171,9 +172,12 @@ result<session_step> read_heartbeat(api_call& call) {
 void answer_reports(json_pool& pool, const http::exchange_ptr& exchange, const v1::ReportTasksResponse& reply,
                     const work& taken, bool has_claimed) {
   answer_worker(pool, exchange, reply, taken, [has_claimed](const v1::ReportTasksResponse& items, const work& next) {
-    json answer = schema::to_json(items);
-    if (has_claimed) answer["tasks"] = tasks_json(next);
-    return answer;
+    std::string text = schema::to_json_text(items);
+    if (!has_claimed) return text;
+    text.back() = ',';  // the object always has its list of items
+    append_tasks(next, text);
+    text += '}';
+    return text;
   });
 }
 

@@ -233,6 +233,19 @@ const std::string& session::date_now() {
   return text;
 }
 
+void session::read_body() {
+  if (parser_->is_done()) return handle();
+  constexpr std::uint64_t read_bytes_max = 64U << 10U;
+  // Beast reads as much as the buffer holds, which would be 512 bytes at a time.
+  buffer_.reserve(std::min(parser_->content_length_remaining().value_or(read_bytes_max), read_bytes_max));
+  wire::async_read(stream_, buffer_, *parser_, [self = shared_from_this()](const error_code& problem, std::size_t) {
+    if (self->is_late_) return self->refuse_late();
+    if (problem == wire::error::body_limit) return self->refuse_body();
+    if (is_malformed(problem)) return self->refuse_malformed(problem);
+    problem ? self->close() : self->handle();
+  });
+}
+
 exchange_ptr session::begin_exchange() {
   is_begun_ = false;
   current_ = std::make_shared<stream_buffer>(core_.limits.waiting_bytes_max, core_.limits.streams);

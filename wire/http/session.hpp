@@ -347,16 +347,7 @@ class session : public std::enable_shared_from_this<session> {
                       });
   }
 
-  void read_body() {
-    if (parser_->is_done()) return handle();
-    wire::async_read(stream_, buffer_, *parser_, [self = shared_from_this()](const error_code& problem, std::size_t) {
-      if (self->is_late_) return self->refuse_late();
-      if (problem == wire::error::body_limit) return self->refuse_body();
-      if (is_malformed(problem)) return self->refuse_malformed(problem);
-      problem ? self->close() : self->handle();
-    });
-  }
-
+  void read_body();
   exchange_ptr begin_exchange();
   /// Asked before the server waits for a body. If not the client has its answer.
   bool may_send_body();

@@ -12,6 +12,7 @@
 #include "hive/v1/task.pb.h"
 #include "wire/schema/json_fields.hpp"
 #include "wire/schema/json_input.hpp"
+#include "wire/schema/json_layout.hpp"
 #include "wire/schema/json_values.hpp"
 
 namespace hive::schema {
@@ -43,11 +44,14 @@ struct open_value {
   enum class shape : std::uint8_t { message, list, labels };
 
   open_value(shape is, Message& of, const FieldDescriptor* at, std::size_t most)
-      : kind(is), message(&of), field(at), items_max(most) {}
+      : kind(is), message(&of), reflection(of.GetReflection()), field(at), items_max(most) {}
 
   shape kind;
-  Message* message;              // of a list or labels: their owner
-  const FieldDescriptor* field;  // of a message: the member that is being read, if any
+  Message* message;                                   // of a list or labels: their owner
+  const google::protobuf::Reflection* reflection;     // of `message`
+  const FieldDescriptor* field;                       // of a message: the member that is being read, if any
+  const std::vector<field_layout>* layout = nullptr;  // of a message
+  const field_layout* member = nullptr;               // of a message: the layout of `field`
   std::size_t items_max;
   std::size_t items = 0;
   std::string key;         // the member that is being read
@@ -55,7 +59,7 @@ struct open_value {
   std::vector<const FieldDescriptor*> fields_seen;
   std::set<std::string> keys_seen;  // labels and extras
   /// How bytes are read depends on the content type, which may follow them. They wait for the end of the message.
-  std::vector<std::pair<const FieldDescriptor*, std::string_view>> bytes;
+  std::vector<std::pair<const field_layout*, std::string_view>> bytes;
 };
 
 /// What one message has used of its limits.
@@ -111,13 +115,14 @@ class message_reader {
     const auto extra = std::find_if(options_.extras.begin(), options_.extras.end(),
                                     [&](const auto& one) { return open_.size() == 1 && one.first == top.key; });
     if (extra != options_.extras.end()) return note_key() && take_extra(*extra->second);
-    top.field = find_json_field(*top.message->GetDescriptor(), top.key);
-    if (top.field == nullptr) return fail(unknown_field(*top.message->GetDescriptor(), top.key));
+    top.member = find_field_layout(*top.layout, top.key);
+    if (top.member == nullptr) return fail(unknown_field(*top.message->GetDescriptor(), top.key));
+    top.field = top.member->field;
     if (has_seen(top.field)) return fail(invalid_input("is given more than once"));
     top.fields_seen.push_back(top.field);
-    if (top.field->type() != FieldDescriptor::TYPE_BYTES) return true;
+    if (top.member->type != FieldDescriptor::TYPE_BYTES) return true;
     const auto value = take_value();
-    if (value) top.bytes.emplace_back(top.field, *value);
+    if (value) top.bytes.emplace_back(top.member, *value);
     return value.has_value();
   }
 
@@ -138,7 +143,7 @@ class message_reader {
     if (value.is_string() && !count_bytes(value.get_ref<const std::string&>().size())) return false;
     if (top.kind == open_value::shape::labels) {
       if (!value.is_string()) return refuse_type(value);
-      auto& label = static_cast<v1::Label&>(*top.message->GetReflection()->AddMessage(top.message, top.field));
+      auto& label = static_cast<v1::Label&>(*top.reflection->AddMessage(top.message, top.field));
       label.set_key(top.key);
       label.set_value(std::move(value.get_ref<std::string&>()));
       return end_item();
@@ -155,13 +160,14 @@ class message_reader {
   bool open_object() {
     if (open_.empty()) return target_.list == nullptr ? open_message(*target_.message) : refuse_type(json::object());
     Message& owner = *open_.back().message;
+    const auto& reflection = *open_.back().reflection;
     const FieldDescriptor* const field = open_.back().field;
     const auto kind = open_.back().kind;
     if (kind == open_value::shape::labels || field->cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE)
       return refuse_type(json::object());
-    if (kind == open_value::shape::list) return open_message(*owner.GetReflection()->AddMessage(&owner, field));
+    if (kind == open_value::shape::list) return open_message(*reflection.AddMessage(&owner, field));
     if (!note_given()) return false;
-    if (!field->is_repeated()) return open_message(*owner.GetReflection()->MutableMessage(&owner, field));
+    if (!field->is_repeated()) return open_message(*reflection.MutableMessage(&owner, field));
     if (!is_labels(*field)) return refuse_type(json::object());
     open_.emplace_back(open_value::shape::labels, owner, field, json_objects_max);
     return true;
@@ -169,7 +175,9 @@ class message_reader {
 
   bool open_message(Message& message) {
     if (open_.size() >= json_depth_max) return fail(invalid_input("is nested too deeply"));
-    open_.emplace_back(open_value::shape::message, message, nullptr, 0);
+    open_value& opened = open_.emplace_back(open_value::shape::message, message, nullptr, 0);
+    opened.layout = &layout_of(*message.GetDescriptor());
+    opened.fields_seen.reserve(opened.layout->size());
     return true;
   }
 
@@ -219,7 +227,7 @@ class message_reader {
     open_value& top = open_.back();
     top.is_inside = false;
     if (top.kind == open_value::shape::message) return true;
-    const auto& reflection = *top.message->GetReflection();
+    const auto& reflection = *top.reflection;
     if (is_streamed(top) && !is_dry_run_) {
       const auto taken = options_.streamed.take(reflection.GetRepeatedMessage(*top.message, top.field, 0));
       if (!taken) {
@@ -270,11 +278,12 @@ class message_reader {
 
   bool set_bytes() {
     open_value& top = open_.back();
-    for (const auto& [field, value] : top.bytes) {
-      top.field = field;
-      top.key = field->name();
+    for (const auto& [member, value] : top.bytes) {
+      top.member = member;
+      top.field = member->field;
+      top.key = member->name;
       top.is_inside = true;
-      if (!(field->is_repeated() ? add_values(value) : set_value(value))) return false;
+      if (!(top.field->is_repeated() ? add_values(value) : set_value(value))) return false;
     }
     return true;
   }
@@ -285,7 +294,7 @@ class message_reader {
     auto bytes = read_bytes(text, content_type_of(*top.message, *top.field), options_.normalize);
     if (!bytes) return fail(bytes.failure());
     if (!count_bytes(bytes->size()) || !note_given()) return false;
-    top.message->GetReflection()->SetString(top.message, top.field, std::move(*bytes));
+    top.reflection->SetString(top.message, top.field, std::move(*bytes));
     return true;
   }
 
@@ -300,7 +309,7 @@ class message_reader {
       if (++usage_.items > json_all_items_max) return fail(too_many_items());
       std::string stored = options_.normalize(*value);
       if (!count_bytes(stored.size())) return false;
-      if (!is_dry_run_) top.message->GetReflection()->AddString(top.message, top.field, std::move(stored));
+      if (!is_dry_run_) top.reflection->AddString(top.message, top.field, std::move(stored));
       at = skip_json_space(text, at) + 1;  // behind the comma or the closing bracket
     }
     return true;
@@ -314,15 +323,13 @@ class message_reader {
   /// given: `has_progress` that `progress_ppm` is.
   bool note_given() {
     Message& message = *open_.back().message;
-    const auto& reflection = *message.GetReflection();
+    const auto& reflection = *open_.back().reflection;
     const auto* const group = open_.back().field->real_containing_oneof();
     if (group != nullptr && reflection.HasOneof(message, group))
       return fail(
           invalid_input("cannot be combined with " + json_name(*reflection.GetOneofFieldDescriptor(message, group))));
-    std::string flag = "has_" + open_.back().key;
-    if (constexpr std::string_view unit = "_ppm"; flag.ends_with(unit)) flag.resize(flag.size() - unit.size());
-    const auto* const field = message.GetDescriptor()->FindFieldByName(flag);
-    if (field != nullptr && !has_seen(field)) reflection.SetBool(&message, field, true);
+    const auto* const flag = open_.back().member->given_flag;
+    if (flag != nullptr && !has_seen(flag)) reflection.SetBool(&message, flag, true);
     return true;
   }
 

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include <google/protobuf/descriptor.h>
-#include <google/protobuf/reflection.h>
 
 #include "base/base64.hpp"
 #include "base/errc.hpp"
@@ -15,6 +14,7 @@
 #include "base/utf8.hpp"
 #include "hive/v1/task.pb.h"
 #include "wire/schema/json_fields.hpp"
+#include "wire/schema/json_layout.hpp"
 #include "wire/schema/message_json.hpp"
 
 namespace hive::schema {
@@ -23,6 +23,7 @@ namespace {
 using json = nlohmann::ordered_json;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
+using google::protobuf::Reflection;
 
 /// Without a content type the look of the bytes decides: what people publish with events is mostly an object.
 bool is_nested(const std::string& bytes, const std::optional<std::string>& content_type) {
@@ -94,13 +95,6 @@ json single_value(const Message& message, const FieldDescriptor& field) {
   }
 }
 
-/// Whether it is a list of numbers that are nothing but numbers.
-bool is_number_list(const FieldDescriptor& field) {
-  const auto type = field.cpp_type();
-  return field.is_repeated() && (type == FieldDescriptor::CPPTYPE_UINT32 || type == FieldDescriptor::CPPTYPE_UINT64) &&
-         id_kind_of(field) == id_kind::none && enum_of_number(field) == nullptr && enum_of_counts(field) == nullptr;
-}
-
 json repeated_value(const Message& message, const FieldDescriptor& field) {
   const auto& reflection = *message.GetReflection();
   const int count = reflection.FieldSize(message, &field);
@@ -110,7 +104,7 @@ json repeated_value(const Message& message, const FieldDescriptor& field) {
     list = json::object();
   else
     list.get_ref<json::array_t&>().reserve(static_cast<std::size_t>(count));
-  const bool is_plain = is_number_list(field);
+  const bool is_plain = id_kind_of(field) == id_kind::none && enum_of_number(field) == nullptr;
   std::vector<std::uint64_t> counts;
   for (int i = 0; i < count; ++i) {
     switch (field.cpp_type()) {
@@ -152,71 +146,114 @@ json repeated_value(const Message& message, const FieldDescriptor& field) {
   return list;  // not copied: it may be long
 }
 
-template <class Number>
-void append_numbers(const Message& message, const FieldDescriptor& field, std::string& text) {
-  std::array<char, 20> digits{};  // of the largest one
-  char before = '[';
-  for (const Number number : message.GetReflection()->GetRepeatedFieldRef<Number>(message, &field)) {
-    text += before;
-    text.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr);
-    before = ',';
-  }
-  text += before == '[' ? "[]" : "]";
-}
-
 /// That an item is all right goes without saying.
 bool is_all_right(const Message& message, const FieldDescriptor& field) {
   if (field.message_type() != v1::Status::descriptor()) return false;
   return is_ok(static_cast<const v1::Status&>(message.GetReflection()->GetMessage(message, &field)));
 }
 
-/// Nothing to tell: an empty text, an id or time that is not set, a part that is not there.
-bool is_left_out(const Message& message, const FieldDescriptor& field) {
-  if (is_hidden(field)) return true;
-  const auto& reflection = *message.GetReflection();
-  if (field.is_repeated()) return false;
-  if (field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE && is_all_right(message, field)) return true;
-  if (reflection.HasField(message, &field)) return false;
-  const bool is_text = field.cpp_type() == FieldDescriptor::CPPTYPE_STRING;
-  const bool is_id = field.name() == "id" || field.name().ends_with("_id");
-  return is_text || is_id || field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE || is_time(field) ||
-         field.cpp_type() == FieldDescriptor::CPPTYPE_ENUM || field.containing_oneof() != nullptr;
+bool is_left_out(const Message& message, const Reflection& reflection, const field_layout& layout) {
+  if (!layout.is_omitted_if_unset) return false;
+  const FieldDescriptor& field = *layout.field;
+  if (!reflection.HasField(message, &field)) return true;
+  return layout.type == FieldDescriptor::TYPE_MESSAGE && is_all_right(message, field);
+}
+
+// The functions below write the frequent kinds of values straight into the text, and the others by way of a tree.
+
+void append_message(const Message& message, std::string& text);
+
+template <class Number>
+void append_number(Number number, std::string& text) {
+  std::array<char, 20> digits{};  // of the longest one
+  text.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr);
+}
+
+void append_single(const Message& message, const Reflection& reflection, const field_layout& layout,
+                   std::string& text) {
+  const FieldDescriptor* const field = layout.field;
+  const auto type = layout.type;
+  if (type == FieldDescriptor::TYPE_MESSAGE) return append_message(reflection.GetMessage(message, field), text);
+  if (type == FieldDescriptor::TYPE_BOOL) {
+    text += reflection.GetBool(message, field) ? "true" : "false";
+    return;
+  }
+  if (layout.is_plain_number) {
+    const bool is_long = FieldDescriptor::TypeToCppType(type) == FieldDescriptor::CPPTYPE_UINT64;
+    return append_number(is_long ? reflection.GetUInt64(message, field) : reflection.GetUInt32(message, field), text);
+  }
+  if (type == FieldDescriptor::TYPE_INT64 && !layout.is_time)
+    return append_number(reflection.GetInt64(message, field), text);
+  if (type == FieldDescriptor::TYPE_INT32) return append_number(reflection.GetInt32(message, field), text);
+  if (layout.id == id_kind::task)
+    return append_json_string(to_string(task_id{reflection.GetUInt64(message, field)}), text);
+  if (type == FieldDescriptor::TYPE_STRING) {
+    std::string scratch;
+    const std::string& value = reflection.GetStringReference(message, field, &scratch);
+    if (is_utf8(value)) return append_json_string(value, text);
+  }
+  text += json_text(single_value(message, *field));
+}
+
+void append_repeated(const Message& message, const Reflection& reflection, const field_layout& layout,
+                     std::string& text) {
+  const FieldDescriptor* const field = layout.field;
+  const int count = reflection.FieldSize(message, field);
+  if (count == 0) {
+    text += layout.is_labels || enum_of_counts(*field) != nullptr ? "{}" : "[]";
+    return;
+  }
+  const auto type = field->cpp_type();
+  if (!layout.is_plain_number && (type != FieldDescriptor::CPPTYPE_MESSAGE || layout.is_labels)) {
+    text += json_text(repeated_value(message, *field));
+    return;
+  }
+  for (int i = 0; i < count; ++i) {
+    text += i == 0 ? '[' : ',';
+    if (type == FieldDescriptor::CPPTYPE_MESSAGE) {
+      append_message(reflection.GetRepeatedMessage(message, field, i), text);
+    } else if (type == FieldDescriptor::CPPTYPE_UINT64) {
+      append_number(reflection.GetRepeatedUInt64(message, field, i), text);
+    } else {
+      append_number(reflection.GetRepeatedUInt32(message, field, i), text);
+    }
+  }
+  text += ']';
+}
+
+void append_message(const Message& message, std::string& text) {
+  const Reflection& reflection = *message.GetReflection();
+  const std::size_t begin = text.size();
+  for (const field_layout& layout : layout_of(*message.GetDescriptor())) {
+    if (is_left_out(message, reflection, layout)) continue;
+    text += layout.key_text;
+    (layout.field->is_repeated() ? append_repeated : append_single)(message, reflection, layout, text);
+  }
+  if (text.size() == begin) text += ',';
+  text[begin] = '{';  // in place of the first comma
+  text += '}';
 }
 
 }  // namespace
 
 json to_json(const Message& message) {
   json object = json::object();
-  const auto& descriptor = *message.GetDescriptor();
+  const Reflection& reflection = *message.GetReflection();
+  const auto& fields = layout_of(*message.GetDescriptor());
   // An ordered object that grows copies all its members, and theirs.
-  object.get_ref<json::object_t&>().reserve(static_cast<std::size_t>(descriptor.field_count()));
-  for (int i = 0; i < descriptor.field_count(); ++i) {
-    const FieldDescriptor& field = *descriptor.field(i);
-    if (is_left_out(message, field)) continue;
-    object[json_name(field)] = field.is_repeated() ? repeated_value(message, field) : single_value(message, field);
+  object.get_ref<json::object_t&>().reserve(fields.size());
+  for (const field_layout& layout : fields) {
+    if (is_left_out(message, reflection, layout)) continue;
+    const FieldDescriptor& field = *layout.field;
+    object[layout.name] = field.is_repeated() ? repeated_value(message, field) : single_value(message, field);
   }
   return object;
 }
 
 std::string to_json_text(const Message& message) {
   std::string text;
-  const auto& descriptor = *message.GetDescriptor();
-  for (int i = 0; i < descriptor.field_count(); ++i) {
-    const FieldDescriptor& field = *descriptor.field(i);
-    if (is_left_out(message, field)) continue;
-    text += text.empty() ? "{\"" : ",\"";
-    text.append(json_name(field)).append("\":");
-    if (is_number_list(field)) {
-      const bool is_long = field.cpp_type() == FieldDescriptor::CPPTYPE_UINT64;
-      is_long ? append_numbers<std::uint64_t>(message, field, text)
-              : append_numbers<std::uint32_t>(message, field, text);
-    } else if (!field.is_repeated() && field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
-      text += to_json_text(message.GetReflection()->GetMessage(message, &field));
-    } else {
-      text += json_text(field.is_repeated() ? repeated_value(message, field) : single_value(message, field));
-    }
-  }
-  return text.empty() ? "{}" : text + "}";
+  append_message(message, text);
+  return text;
 }
 
 }  // namespace hive::schema

@@ -21,7 +21,7 @@ namespace hive::schema {
 /// becomes a raw_json() leaf, so print the result with json_text() and never with dump(). Invalid JSON stays a string.
 nlohmann::ordered_json to_json(const google::protobuf::Message& message);
 
-/// The same as text on one line. Long lists of numbers cost a tenth of what they do on the way over `to_json`.
+/// The same as text on one line. It builds no tree, and is several times faster than `to_json` with `json_text`.
 std::string to_json_text(const google::protobuf::Message& message);
 
 /// A leaf that holds the valid JSON `value` as text, so that its numbers stay exact.

@@ -1,11 +1,70 @@
 #include "wire/schema/message_json.hpp"
 
+#include <memory>
+#include <set>
+#include <string>
+
 #include <catch2/catch.hpp>
 
 #include "hive/v1/api.pb.h"
+#include "wire/schema/operations.hpp"
 
 using namespace hive;
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+using google::protobuf::MessageFactory;
 using nlohmann::ordered_json;
+
+namespace {
+
+void fill(Message& message, const std::string& text, int depth);
+
+/// Sets a field, or adds an item to it.
+void add_value(Message& message, const FieldDescriptor* field, const std::string& text, int depth) {
+  using reflection = google::protobuf::Reflection;
+  const reflection& how = *message.GetReflection();
+  const auto put = [&](auto set, auto add, auto value) {
+    (how.*(field->is_repeated() ? add : set))(&message, field, value);
+  };
+  switch (field->cpp_type()) {
+    case FieldDescriptor::CPPTYPE_MESSAGE:
+      return fill(field->is_repeated() ? *how.AddMessage(&message, field) : *how.MutableMessage(&message, field), text,
+                  depth - 1);
+    case FieldDescriptor::CPPTYPE_STRING:
+      return field->is_repeated() ? how.AddString(&message, field, text) : how.SetString(&message, field, text);
+    case FieldDescriptor::CPPTYPE_ENUM:
+      return put(&reflection::SetEnumValue, &reflection::AddEnumValue, 1);
+    case FieldDescriptor::CPPTYPE_BOOL:
+      return put(&reflection::SetBool, &reflection::AddBool, true);
+    case FieldDescriptor::CPPTYPE_UINT64:
+      return put(&reflection::SetUInt64, &reflection::AddUInt64, UINT64_MAX);
+    case FieldDescriptor::CPPTYPE_UINT32:
+      return put(&reflection::SetUInt32, &reflection::AddUInt32, 1U);
+    case FieldDescriptor::CPPTYPE_INT64:
+      return put(&reflection::SetInt64, &reflection::AddInt64, INT64_MIN);
+    case FieldDescriptor::CPPTYPE_INT32:
+      return put(&reflection::SetInt32, &reflection::AddInt32, INT32_MIN);
+    default:
+      return put(&reflection::SetDouble, &reflection::AddDouble, 0.1);
+  }
+}
+
+/// Sets every field down to `depth`. Lists get two items.
+void fill(Message& message, const std::string& text, int depth) {
+  for (int i = 0; depth > 0 && i < message.GetDescriptor()->field_count(); ++i) {
+    const FieldDescriptor* const field = message.GetDescriptor()->field(i);
+    add_value(message, field, text, depth);
+    if (field->is_repeated()) add_value(message, field, text, depth);
+  }
+}
+
+void add_with_imports(const google::protobuf::FileDescriptor& file,
+                      std::set<const google::protobuf::FileDescriptor*>& files) {
+  if (file.package() != "hive.v1" || !files.insert(&file).second) return;
+  for (int i = 0; i < file.dependency_count(); ++i) add_with_imports(*file.dependency(i), files);
+}
+
+}  // namespace
 
 TEST_CASE("a task in JSON has text ids, ISO times, words for states and nested payloads") {
   v1::Task task;
@@ -101,4 +160,25 @@ TEST_CASE("a tree without raw leaves is printed as nlohmann prints it") {
   const auto tree = ordered_json::parse(R"({"a":[1,-2,2.5,null,true,{"b":{},"c":[[]]}],"\"\u0001":"\u00e4\t"})");
   CHECK(schema::json_text(tree) == tree.dump());
   CHECK(schema::indented_json_text(tree) == tree.dump(2));
+}
+
+TEST_CASE("the text and the tree agree for every message type, empty and filled") {
+  std::size_t types = 0;
+  const auto compare = [&](const google::protobuf::Descriptor& type) {
+    INFO(type.full_name());
+    const std::unique_ptr<Message> message(MessageFactory::generated_factory()->GetPrototype(&type)->New());
+    CHECK(schema::to_json_text(*message) == schema::json_text(schema::to_json(*message)));
+    for (const std::string text : {R"({"a": [1.10]})", "a\"\n\xFF"}) {
+      message->Clear();
+      fill(*message, text, 2);
+      CHECK(schema::to_json_text(*message) == schema::json_text(schema::to_json(*message)));
+    }
+    ++types;
+  };
+  std::set<const google::protobuf::FileDescriptor*> files;
+  for (const auto& operation : schema::operations()) add_with_imports(*operation.request->file(), files);
+  for (const auto* file : files) {
+    for (int i = 0; i < file->message_type_count(); ++i) compare(*file->message_type(i));
+  }
+  CHECK(types > 200);
 }
