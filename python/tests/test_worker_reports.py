@@ -5,7 +5,7 @@ import threading
 import pytest
 from fake_node import FakeNode
 from scripted_node import Script, assignment
-from waiting_for import SECONDS, eventually
+from waiting_for import eventually
 
 from hive_orchestration import Worker
 from hive_orchestration.errors import UnavailableError
@@ -44,7 +44,9 @@ def test_a_question_follows_earlier_reports_and_gets_its_own_answer():
         ctx.log("first")
         engine = worker._engine
         answers.append(engine.ask(ctx, ctx.progress_report(0, "blocking")))
-        answers.append(engine.ask_soon(ctx, ctx.progress_report(0, "soon")).result(SECONDS))
+        soon = ctx.node_link().ask_soon(ctx.progress_report(0, "soon"))
+        eventually(soon.done, "the node has answered")
+        answers.append(soon.result())
         asked.append((engine, ctx))
 
     with FakeNode(script) as node:

@@ -71,7 +71,7 @@ def finish(journal: Journal, closing: Closing) -> None:
     try:
         journal.log_warnings()
         while taken := _last_work(journal, closing, agenda, changed):
-            journal.start(taken)
+            journal.recorder.start(taken)
     finally:
         with journal.lock:
             journal.agendas.discard(agenda)
@@ -109,7 +109,7 @@ def _drive(journal: Journal, wait: Wait, call: Call | None) -> None:
         journal.add_root(wait, listener, agenda)
     try:
         while taken := _next_work(journal, wait, agenda, changed):
-            journal.start(taken)
+            journal.recorder.start(taken)
     finally:
         with journal.lock:
             journal.agendas.discard(agenda)

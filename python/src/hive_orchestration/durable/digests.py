@@ -43,6 +43,7 @@ def fingerprint(args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
     return hashlib.sha256("".join(parts).encode("utf-8", "surrogatepass")).digest()
 
 
+@functools.lru_cache(maxsize=256)  # many steps have no arguments
 def digest(arguments: bytes, earlier: int) -> str:
     """The 22 characters that a journal stores for a call.
 

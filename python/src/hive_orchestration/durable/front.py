@@ -273,7 +273,7 @@ class Front:
                 raise Restarted(given)
             journal.changes.new_markers.clear()  # no later turn could start the work that they hold back
             taken = journal.take_work(driver.agenda if driver else None)  # such as a detached child
-        journal.start(taken)
+        journal.recorder.start(taken)
         journal.end("restarted", body, functools.partial(Restarted, given))
         raise journal.unwinding()
 

@@ -315,14 +315,7 @@ class Journal:
         """Starts queued work that belongs to no thread. Takes the lock."""
         with self.lock:
             taken = self.take_work(None)
-        self.start(taken)
-
-    def start(self, taken: list[Work]) -> None:
-        """Logs the warnings, and starts what :meth:`take_work` has returned. Needs the lock to be free."""
-        with self.recorder.uninterrupted(taken):
-            self.log_warnings()
-            for work in taken:
-                work.start()
+        self.recorder.start(taken)
 
     def _ends_dry_run(self, work: Work) -> bool:
         return not work.call.is_marker or (self.stops_at_guards and not self.unasked)
@@ -476,8 +469,11 @@ class Journal:
         with self.lock:
             self.busy -= 1
             self.active_at = time.monotonic()
-            if work is not None and work.key.kind == STEP and work.key in self.ledger.open:
-                self._queue[work.key] = work.call.work = work.again()
+            if work is not None and (key := work.key).kind == STEP:
+                if key in self.ledger.open:
+                    self._queue[key] = work.call.work = work.again()
+                elif key in self.ledger.closed:
+                    work.call.work = None  # frees the step and its arguments without the garbage collector
             self.heed([])
 
     def heed(self, closed: list[Key], *, wakes: bool = True) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Mapping, Sequence
-from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Any, Callable, Protocol
 
@@ -15,10 +14,9 @@ from ..messages.entries import JOURNAL_LEVEL, Key, page_request, with_later_page
 from ..messages.exchange import QueryValue, Steps, once
 from ..reports.advice import STOP_ATTEMPT
 from ..reports.encoding import Report
+from .asked import Answer, Asked
+from .asked import Item as Item  # noqa: PLC0414
 from .cache import Collector, JournalCache
-
-Item = Mapping[str, Any]
-"""The node's answer to one report: ``journal``, or ``status`` and ``advice`` if it was refused."""
 
 _NUMBER_MAX = 2**32 - 1
 _CHECK_SECONDS = 0.25
@@ -34,8 +32,8 @@ class Link(Protocol):
     def ask(self, report: bytes) -> Item:
         """Sends a report and waits for the answer."""
 
-    def ask_soon(self, report: bytes) -> Future[Any]:
-        """Sends a report, in order with the others. The future gives the answer."""
+    def ask_soon(self, report: bytes) -> Asked:
+        """Sends a report, in order with the others, without waiting for the answer."""
 
     def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
         """A page of the journal."""
@@ -58,7 +56,7 @@ class Services:
     """What a worker does for all its tasks and their journals."""
 
     ask: Callable[[Any, bytes], Item]
-    ask_soon: Callable[[Any, bytes], Future[Any]]
+    ask_soon: Callable[[Any, bytes, Answer], None]
     fetch: Callable[[Steps[Any]], Any]
     is_draining: Callable[[], bool]
     is_full: Callable[[], bool]
@@ -85,14 +83,10 @@ class NodeLink:
     def ask(self, report: bytes) -> Item:
         return self._collect(self._services.ask(self._run, report))
 
-    def ask_soon(self, report: bytes) -> Future[Any]:
-        asked = self._services.ask_soon(self._run, report)
-        if self._collector is None:
-            return asked
-        # A callback that is added to a finished future could run before an earlier one has.
-        collected: Future[Any] = Future()
-        asked.add_done_callback(lambda done: collected.set_result(self._collect(answer_of(done))))
-        return collected
+    def ask_soon(self, report: bytes) -> Asked:
+        answer = Answer(self._collect)
+        self._services.ask_soon(self._run, report, answer)
+        return answer
 
     def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
         page: Mapping[str, Any] = self._services.fetch(once(page_request(self._run.task_id, query)))["journal"]
@@ -141,7 +135,7 @@ class NodeLink:
             return
         self._checks_at = time.monotonic() + _CHECK_SECONDS
 
-        def heed(answered: Future[Any]) -> None:
+        def heed(answered: Asked) -> None:
             item = answer_of(answered)
             if "status" in item:
                 stop()
@@ -169,13 +163,12 @@ def in_background(name: str, work: Callable[[], object]) -> None:
     threading.Thread(target=run, name=name, daemon=True).start()
 
 
-def answer_of(done: Future[Any]) -> Item:
-    """The answer in a finished future of :meth:`Link.ask_soon`."""
+def answer_of(done: Asked) -> Item:
+    """The answer of :meth:`Link.ask_soon`, once it is there."""
     try:
-        item: Item = done.result()
+        return done.result()
     except HiveError as failure:
         return refusal_of(failure)
-    return item
 
 
 def refusal_of(failure: HiveError) -> Item:

@@ -155,7 +155,7 @@ class LoopDriver:
             is_live = journal.ending is None and not journal.is_finishing
             is_postponed = is_live and not self._has_nothing_to_hand_over(survey)
             taken = [] if is_postponed else journal.take_work(self.agenda)
-        journal.start(taken)
+        journal.recorder.start(taken)
         if is_postponed:
             return
         with journal.lock:

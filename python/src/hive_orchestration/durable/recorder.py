@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from ..errors import HiveError
 from ..files.renewal import renew_for_journal
@@ -38,24 +37,29 @@ class Recorder:
         self._loud_records = 0
         self._is_polling = self._was_interrupted = False
 
-    @contextmanager
-    def uninterrupted(self, works: Sequence[Work]) -> Iterator[None]:
-        """Ends the attempt if an exception, such as that of a gevent timeout, interrupts the start or the record of
-        busy work. Nobody knows then what the node has got, or whether the work will ever be released."""
+    def start(self, taken: Sequence[Work]) -> None:
+        """Logs the warnings, and starts what :meth:`Journal.take_work` has returned. Needs the lock to be free."""
         try:
-            yield
+            self._journal.log_warnings()
+            for work in taken:
+                work.start()
         except BaseException as failure:
-            journal = self._journal
-            with journal.lock:
-                self._was_interrupted = True
-                journal.running.difference_update(works)
-                if journal.link.is_local:
-                    raise
-                if journal.rules.is_strict and has_gevent_timeouts():
-                    journal.misuse(GEVENT_TIMEOUT_TEXT)
-                message = f"{type_name(type(failure))} has interrupted a journal call"
-                journal.end("failed", {"message": message, "is_retryable": True})
-            raise journal.unwinding() from failure
+            self._raise_interruption(taken, failure)
+
+    def _raise_interruption(self, works: Sequence[Work], failure: BaseException) -> NoReturn:
+        """Ends the attempt after an exception, such as that of a gevent timeout, has interrupted the start or the
+        record of busy work. Nobody knows then what the node has got, or whether the work will ever be released."""
+        journal = self._journal
+        with journal.lock:
+            self._was_interrupted = True
+            journal.running.difference_update(works)
+            if journal.link.is_local:
+                raise failure
+            if journal.rules.is_strict and has_gevent_timeouts():
+                journal.misuse(GEVENT_TIMEOUT_TEXT)
+            message = f"{type_name(type(failure))} has interrupted a journal call"
+            journal.end("failed", {"message": message, "is_retryable": True})
+        raise journal.unwinding() from failure
 
     def is_quiet(self) -> bool:
         """Whether the attempt's end has no more work to wait for. Needs the lock."""
@@ -91,11 +95,12 @@ class Recorder:
         if not blocks:
             self._ask_soon(work, report, is_quiet, update)
             return
-        with self.uninterrupted([work]):
-            try:
-                item = journal.link.ask(report)
-            except HiveError as failure:
-                item = refusal_of(failure)
+        try:
+            item = journal.link.ask(report)
+        except HiveError as failure:
+            item = refusal_of(failure)
+        except BaseException as failure:
+            self._raise_interruption([work], failure)
         self._answered(work, item, is_quiet, update)
 
     def tell_published(self, work: Work | None = None) -> None:

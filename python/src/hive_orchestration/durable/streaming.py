@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any
 
 from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..messages.entries import Key
 from ..reports.encoding import to_json
+from .asked import Asked
 from .link import answer_of
 
 if TYPE_CHECKING:
@@ -104,11 +104,11 @@ class TryOutput:
             self._changed.notify_all()
         return b'%b,"first_index":%d,"values":[%b]}}' % (self._head, first, b",".join(values)) if values else b""
 
-    def _go_on(self, asked: Future[Any]) -> None:
+    def _go_on(self, asked: Asked) -> None:
         self._heed(asked)
         self.send()
 
-    def _heed(self, asked: Future[Any]) -> None:
+    def _heed(self, asked: Asked) -> None:
         """A refusal only fails the try. Its record then finds out whether the whole attempt is over."""
         item = answer_of(asked)
         if "status" in item:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, Mapping, 
 
 from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
+from ..durable.asked import Answer
 from ..durable.cache import JournalCache
 from ..durable.link import Services
 from ..errors import HiveError, InternalError
@@ -182,24 +183,18 @@ class Engine:
     def ask(self, run: Run, report: bytes) -> Mapping[str, Any]:
         """Sends a report at once, behind the earlier ones, and returns the node's answer to it. A refusal has
         ``status`` and ``advice``. Raises UnavailableError if the worker ends first."""
-        answer = self._put_question(run, report)
+        answer: Future[Mapping[str, Any]] = Future()
+        self._outbox.put_quietly(Queued(run, "ask", report, answer))
         if "gevent.timeout" in sys.modules:  # the caller's timeout would lose the whole request, with others' reports
             self._sender.outbox.hand_over()
         else:
             self._sender.send_here()
         return answer.result()
 
-    def ask_soon(self, run: Run, report: bytes) -> Future[Mapping[str, Any]]:
+    def ask_soon(self, run: Run, report: bytes, answer: Answer) -> None:
         """As :meth:`ask`, without blocking."""
-        answer = self._put_question(run, report)
-        self._sender.send_soon(is_only_task=len(self._held) == 1)
-        return answer
-
-    def _put_question(self, run: Run, report: bytes) -> Future[Mapping[str, Any]]:
-        answer: Future[Mapping[str, Any]] = Future()
-        answer.set_running_or_notify_cancel()  # the report is sent even if its caller stops waiting
         self._outbox.put_quietly(Queued(run, "ask", report, answer))
-        return answer
+        self._sender.send_soon(is_only_task=len(self._held) == 1)
 
     def _retire(self) -> None:
         """Drains the worker once it has been idle too long, or has reached its lifetime. Running tasks finish."""

@@ -7,8 +7,9 @@ import threading
 import time
 from collections import deque
 from concurrent.futures import Future
-from typing import Any, Deque, Dict, List, Mapping, NamedTuple, Optional
+from typing import Any, Deque, Dict, List, Mapping, NamedTuple, Optional, Union
 
+from ..durable.asked import Answer
 from ..errors import UnavailableError
 from ..messages.exchange import Request
 from ..reports.encoding import Report
@@ -31,7 +32,7 @@ class Queued(NamedTuple):
     run: Run
     kind: str
     text: bytes
-    answer: Optional[Future[Mapping[str, Any]]] = None
+    answer: Union[Future[Mapping[str, Any]], Answer, None] = None
     end: Optional[Report] = None
     slow_tries: int = 0
 
@@ -90,7 +91,7 @@ class Outbox:
 
     def hand_over(self) -> None:
         """Ends :meth:`wait` if there are reports."""
-        if self._is_waiting and self._reports:
+        if self._is_waiting and self._reports and not self._wake.is_set():
             self._wake.set()
 
     def close(self) -> None:
