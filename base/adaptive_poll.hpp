@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <thread>
 
@@ -23,10 +24,18 @@ class adaptive_poll {
   static constexpr std::chrono::milliseconds pause_min{10};
   static constexpr std::chrono::milliseconds pause_max{1'000};
 
+  /// Whether the objects that this process creates from now on poll at all. At first they do not. Thread-safe.
+  static void allow_in_process(bool is_allowed) { is_allowed_in_process() = is_allowed; }
+
+  adaptive_poll() : is_allowed_(is_allowed_in_process()) {}
+  explicit adaptive_poll(bool is_allowed) : is_allowed_(is_allowed) {}
+
   /// Call after each piece of work.
-  void note_work(clock::time_point now = clock::now()) {
-    score_ = std::clamp(score_ + (now < ends_at_ ? 1 : -miss_cost), 0, score_max);
-    ends_at_ = now + window;
+  void note_work(clock::time_point now = clock::now()) { note_work(now, now); }
+  /// The same for work that takes long.
+  void note_work(clock::time_point arrived_at, clock::time_point done_at) {
+    score_ = std::clamp(score_ + (arrived_at < ends_at_ ? 1 : -miss_cost), 0, score_max);
+    ends_at_ = done_at + window;
   }
 
   /// Whether to look for work once more. If so, other threads have been offered the core.
@@ -40,7 +49,7 @@ class adaptive_poll {
 
   /// The two halves of keep_polling(), without the clock.
   [[nodiscard]] bool is_polling(clock::time_point now) const {
-    return score_ >= score_min && now < ends_at_ && now >= resumes_at_;
+    return is_allowed_ && score_ >= score_min && now < ends_at_ && now >= resumes_at_;
   }
   void note_yield(clock::time_point start, clock::time_point end) {
     if (end - start <= yield_max) return;
@@ -53,6 +62,12 @@ class adaptive_poll {
   static constexpr int score_max = 16;
   static constexpr int miss_cost = 4;
 
+  static std::atomic<bool>& is_allowed_in_process() {
+    static std::atomic<bool> is_allowed{false};
+    return is_allowed;
+  }
+
+  bool is_allowed_;
   clock::time_point ends_at_;
   clock::time_point resumes_at_;
   std::chrono::milliseconds pause_{0};

@@ -51,6 +51,7 @@ struct node_config {
     std::string metrics_listen = "127.0.0.1:7118";  // "" turns it off
     bool metrics_beyond_loopback = false;           // metrics_listen may be any address
     std::uint32_t scheduler_threads = 2;            // 2..4
+    std::string polling = "auto";                   // auto, on or off
     std::uint32_t connections_max = 1'024;
     std::int64_t handshake_ms = 5'000;
     std::int64_t idle_ms = 10'000;

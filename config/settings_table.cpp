@@ -124,6 +124,10 @@ result<void> check_reads(const std::string& text, const std::string& name) {
   return check_one_of(text, name, {"local", "linearizable"});
 }
 
+result<void> check_polling(const std::string& text, const std::string& name) {
+  return check_one_of(text, name, {"auto", "on", "off"});
+}
+
 const std::string allowed_components = "COMPONENT=LEVEL; components: ";
 
 std::vector<setting> log_settings(log_config& log, const std::string& section, const std::string& prefix) {
@@ -158,6 +162,10 @@ std::vector<setting> node_section(node_config& config) {
       {"node", "metrics_beyond_loopback", &node.metrics_beyond_loopback,
        "Allow a metrics_listen address other than loopback. Anyone who can reach it can read the metrics."},
       {"node", "scheduler_threads", &node.scheduler_threads, "Number of threads that run actors.", 2, 4},
+      {"node", "polling", &node.polling,
+       "Whether threads look for the next request instead of sleeping, which trades CPU time for latency. With on, "
+       "they can keep two cores busy, even under a CPU quota. With auto, the node chooses; it currently does not poll.",
+       0, 0, check_polling, "auto, on, off"},
       formerly("tls.connections_max", {"node", "connections_max", &node.connections_max,
                                        "Maximum number of native connections. The node lowers it, with a warning, if "
                                        "it has too few file descriptors.",

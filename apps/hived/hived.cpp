@@ -37,6 +37,7 @@
 #include "apps/hived/pages.hpp"
 #include "apps/hived/senders.hpp"
 #include "apps/hived/web.hpp"
+#include "base/adaptive_poll.hpp"
 #include "base/random.hpp"
 #include "base/wall_clock.hpp"
 #include "config/config.hpp"
@@ -240,6 +241,8 @@ std::chrono::milliseconds time_left(std::chrono::steady_clock::time_point began,
 /// Serves until a signal comes. `last_resort` must outlive the call, because it limits the wait for the threads.
 result<void> serve(const config::node_config& settings, persistence::store& store, const sigset_t& signals,
                    std::optional<startup_watch>& watch, std::optional<exit_timer>& last_resort) {
+  // "auto" does not poll: where polling shortened latency in measurements, it cost over a quarter more CPU time.
+  adaptive_poll::allow_in_process(settings.node.polling == "on");
   metrics::node_probe probe(HIVE_VERSION);
   const metrics::activity_file charts(probe.history(), std::filesystem::path(settings.node.data_dir) / "activity.txt",
                                       wall_clock_ms());

@@ -2,9 +2,35 @@
 
 #include <catch2/catch.hpp>
 
+TEST_CASE("a thread polls only if its process allows it") {
+  using hive::adaptive_poll;
+  const auto polls_in_steady_work = [] {
+    adaptive_poll polling;
+    const auto now = adaptive_poll::clock::now();
+    for (int i = 0; i < 100; ++i) polling.note_work(now);
+    return polling.is_polling(now);
+  };
+  CHECK_FALSE(polls_in_steady_work());
+  adaptive_poll::allow_in_process(true);
+  CHECK(polls_in_steady_work());
+  adaptive_poll::allow_in_process(false);
+  CHECK_FALSE(polls_in_steady_work());
+}
+
+TEST_CASE("the time that work takes does not count as a gap") {
+  using hive::adaptive_poll;
+  adaptive_poll polling{true};
+  auto now = adaptive_poll::clock::now();
+  for (int i = 0; i < 100; ++i) {
+    const auto arrived_at = now + adaptive_poll::window / 2;
+    polling.note_work(arrived_at, now = arrived_at + 5 * adaptive_poll::window);
+  }
+  CHECK(polling.is_polling(now + adaptive_poll::window / 2));
+}
+
 TEST_CASE("a thread polls only during a steady stream of work, and stops one window after it") {
   using hive::adaptive_poll;
-  adaptive_poll polling;
+  adaptive_poll polling{true};
   auto now = adaptive_poll::clock::now();
   for (int i = 0; i < 100; ++i) {
     polling.note_work(now += adaptive_poll::window);
@@ -27,7 +53,7 @@ TEST_CASE("a thread polls only during a steady stream of work, and stops one win
 
 TEST_CASE("polling pauses while another thread wants the core, for longer each time") {
   using hive::adaptive_poll;
-  adaptive_poll polling;
+  adaptive_poll polling{true};
   auto now = adaptive_poll::clock::now();
   // Lets steady work arrive after a yield of this length, and returns the milliseconds until the thread polls again.
   const auto pause_after = [&](std::chrono::microseconds yield) {

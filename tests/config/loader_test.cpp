@@ -43,6 +43,7 @@ data_dir = "/srv/hive"
 listen = "[::1]:0"
 metrics_listen = ""
 scheduler_threads = 4
+polling = "off"
 [storage]
 map_bytes_max = 1_073_741_824
 [tasks]
@@ -54,6 +55,7 @@ retention_ms = 3_600_000
   CHECK(node->node.listen == "[::1]:0");
   CHECK(node->node.metrics_listen.empty());
   CHECK(node->node.scheduler_threads == 4);
+  CHECK(node->node.polling == "off");
   CHECK(node->storage.map_bytes_max == 1'073'741'824);
   CHECK(node->tasks.retention_ms == 3'600'000);
   CHECK(node->log.level == "debug");

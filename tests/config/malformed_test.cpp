@@ -64,6 +64,7 @@ TEST_CASE("each malformed file is refused with its line and what is wrong") {
       {"[log]\ncomponents = [[\"a\"]]", ":2: log.components must be a list of strings, found a list with a list"},
       {"log.level = {}", ":1: log.level must be a string, found a table"},
       // ranges
+      {"[node]\npolling = \"always\"", ":2: node.polling must be one of auto, on, off, found \"always\""},
       {"[node]\nscheduler_threads = 1", ":2: node.scheduler_threads must be from 2 to 4, found 1"},
       {"[node]\nscheduler_threads = 5", ":2: node.scheduler_threads must be from 2 to 4, found 5"},
       {"[storage]\nmap_bytes_max = 0",
