@@ -13,10 +13,10 @@
 #include <caf/send.hpp>
 
 #include "actors/front/gate_scribe.hpp"
-#include "base/adaptive_poll.hpp"
 #include "base/argument_limits.hpp"
 #include "base/file_tree.hpp"
 #include "hive/v1/replication.pb.h"
+#include "wire/messages/network_loop.hpp"
 #include "wire/schema/access.hpp"
 
 namespace hive {
@@ -42,26 +42,12 @@ class turn_handler final : public network::event_handler {
     return ended;
   }
   void handle_event(network::operation) override {
-    if (!turn_()) return passivate();
-    polling_->rule.note_work();
-    if (!polling_->is_on) poll(backend(), polling_);
+    if (!turn_()) passivate();
   }
   void removed_from_loop(network::operation) override { delete this; }
   void graceful_shutdown() override {}
 
  private:
-  struct polling {
-    adaptive_poll rule;
-    bool is_on = false;
-  };
-
-  /// The loop does not sleep while a job is posted, and looks at its sockets between two.
-  static void poll(network::default_multiplexer& loop, const std::shared_ptr<polling>& state) {
-    state->is_on = state->rule.keep_polling();
-    if (state->is_on) loop.post([&loop, state] { poll(loop, state); });
-  }
-
-  const std::shared_ptr<polling> polling_ = std::make_shared<polling>();
   std::function<bool()> turn_;
   std::promise<void> ended_;
 };
@@ -102,12 +88,11 @@ basp_bridge::basp_bridge(caf::actor_system& system, node_actor front, std::uint1
       port_(port) {}
 
 void basp_bridge::start_turns(int descriptor, std::function<bool()> turn) {
-  auto& loop = static_cast<network::default_multiplexer&>(system_.middleman().backend());
-  last_turn_ = (new turn_handler(loop, descriptor, std::move(turn)))->start();
+  last_turn_ = (new turn_handler(network_loop::of(system_), descriptor, std::move(turn)))->start();
 }
 
 std::unique_ptr<gate::basp_end> basp_bridge::join(std::function<void()> on_ready) {
-  auto [scribe, end] = make_gate_scribe(system_.middleman().backend(), std::move(on_ready));
+  auto [scribe, end] = make_gate_scribe(network_loop::of(system_), std::move(on_ready));
   // BASP says hello at once, with the actor and its interface.
   caf::anon_send(basp_, caf::publish_atom::value, std::move(scribe), port_,
                  caf::actor_cast<caf::strong_actor_ptr>(front_), system_.message_types(front_));

@@ -68,7 +68,7 @@ inline error describe_exception(const char* actor) {
 /// Spawn: system.spawn<front<task_manager_actor, task_manager_state>>(context, mailbox_max, behavior_function),
 /// where behavior_function takes Interface::stateful_pointer<State>.
 template <class Interface, class State>
-class front final : public Interface::template stateful_base<State>, public front_gate {
+class front : public Interface::template stateful_base<State>, public front_gate {
  public:
   using super = typename Interface::template stateful_base<State>;
   using pointer = typename Interface::template stateful_pointer<State>;

@@ -31,7 +31,7 @@ void clear(std::vector<char>& buffer) {
 
 class gate_scribe final : public caf::io::scribe {
  public:
-  gate_scribe(caf::io::network::multiplexer& loop, std::function<void()> on_ready)
+  gate_scribe(network_loop& loop, std::function<void()> on_ready)
       : scribe(next_handle()), loop_(loop), on_ready_(std::move(on_ready)) {}
 
   // What the gate does.
@@ -98,7 +98,7 @@ class gate_scribe final : public caf::io::scribe {
   /// Neither side is called back while it calls, and all that the broker writes meanwhile leaves together.
   void come_back() {
     if (std::exchange(is_coming_back_, true)) return;
-    loop_.post([self = caf::intrusive_ptr<gate_scribe>(this)] { self->on_back(); });
+    loop_.post_send([self = caf::intrusive_ptr<gate_scribe>(this)] { self->on_back(); });
   }
 
   void on_back() {
@@ -108,7 +108,7 @@ class gate_scribe final : public caf::io::scribe {
     detach(&loop_, true);
   }
 
-  caf::io::network::multiplexer& loop_;
+  network_loop& loop_;
   const std::function<void()> on_ready_;
   std::optional<std::size_t> wanted_;  // none: the broker has not taken the connection yet
   std::vector<char> incoming_;
@@ -138,7 +138,7 @@ class scribe_end final : public gate::basp_end {
 
 }  // namespace
 
-std::pair<caf::io::scribe_ptr, std::unique_ptr<gate::basp_end>> make_gate_scribe(caf::io::network::multiplexer& loop,
+std::pair<caf::io::scribe_ptr, std::unique_ptr<gate::basp_end>> make_gate_scribe(network_loop& loop,
                                                                                  std::function<void()> on_ready) {
   const auto scribe = caf::make_counted<gate_scribe>(loop, std::move(on_ready));
   return {scribe, std::make_unique<scribe_end>(scribe)};

@@ -29,6 +29,7 @@
 #include "actors/workers/worker_registry.hpp"
 #include "actors/writer/sole_writer.hpp"
 #include "wire/messages/basp_workarounds.hpp"
+#include "wire/messages/network_loop.hpp"
 
 namespace hive {
 namespace {
@@ -43,20 +44,40 @@ template <class Interface, class State, class Make>
 Interface spawn_front(caf::actor_system& system, const service_context_ptr& context, Make make) {
   using actor_type = front<Interface, State>;
   using function = typename actor_type::behavior_function;
-  // `make` holds the writer, whose thread ends only with its last handle. A caller may outlive this actor and keep it.
+  // `make` holds the writer, which must not outlive the node. A caller may outlive this actor and keep it.
   function once = [kept = function(std::move(make))](typename actor_type::pointer self) mutable {
     return std::exchange(kept, nullptr)(self);
   };
   return system.spawn<actor_type>(context, front_mailbox_max, std::move(once));
 }
 
-/// A front for its counted mailbox; `is_threaded` gives it a thread of its own.
+/// A front, for its counted mailbox. It waits for the disk, so it runs on `home` whoever wakes it.
+template <class Interface, class State>
+class writer_front final : public front<Interface, State> {
+ public:
+  using base = front<Interface, State>;
+
+  /// With a null `home`, it runs like any other actor.
+  writer_front(caf::actor_config& config, service_context_ptr context, caf::execution_unit* home,
+               typename base::behavior_function make)
+      : base(config, std::move(context), ledger_mailbox_max, std::move(make)), home_(home) {}
+
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
+    base::enqueue(std::move(element), home_ != nullptr ? home_ : unit);
+  }
+  void launch(caf::execution_unit* unit, bool is_lazy, bool is_hidden) override {
+    base::launch(home_ != nullptr ? home_ : unit, is_lazy, is_hidden);
+  }
+
+ private:
+  caf::execution_unit* const home_;
+};
+
 template <class Interface, class State, class Make>
 Interface spawn_writer(caf::actor_system& system, const service_context_ptr& context, bool is_threaded, Make make) {
-  using actor_type = front<Interface, State>;
+  using actor_type = writer_front<Interface, State>;
   const typename actor_type::behavior_function behavior = std::move(make);
-  return is_threaded ? system.spawn<actor_type, caf::detached>(context, ledger_mailbox_max, behavior)
-                     : system.spawn<actor_type>(context, ledger_mailbox_max, behavior);
+  return system.spawn<actor_type>(context, is_threaded ? &network_loop::of(system).blocking_unit() : nullptr, behavior);
 }
 
 }  // namespace

@@ -15,8 +15,8 @@ namespace hive {
 /// must outlive the actor system.
 class node_runtime {
  public:
-  /// Loads the tables and starts the services. `is_threaded`: the ledger gets a thread of its own (tests step it by
-  /// hand instead). data_loss if the tables cannot be understood.
+  /// Loads the tables and starts the services. `is_threaded`: the ledger runs on the network loop (tests step it
+  /// by hand instead). data_loss if the tables cannot be understood.
   static result<std::unique_ptr<node_runtime>> start(caf::actor_system& system, service_context_ptr context,
                                                      bool is_threaded);
 

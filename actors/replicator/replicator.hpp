@@ -30,8 +30,8 @@ namespace hive {
 /// The single writer of a member of a cluster: takes the ledger's place. Whatever waits in its mailbox, requests,
 /// peers' messages and timers, becomes one cycle of the replication driver, in one transaction with one fsync; nothing
 /// is answered or sent before it is on disk, here or with a majority. While the node leads, the requests of a cycle
-/// become an entry of the log, which is executed here before it goes on its way to a majority. Runs detached: it
-/// blocks in fsync.
+/// become an entry of the log, which is executed here before it goes on its way to a majority. It blocks in fsync,
+/// so it runs on network_loop::blocking_unit().
 ///
 /// If the store fails, the driver is given up and begun anew from what is stored, until it works. Whatever is thrown,
 /// the next wake-up is set.

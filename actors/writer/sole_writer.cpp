@@ -1,7 +1,6 @@
 #include "actors/writer/sole_writer.hpp"
 
 #include "actors/writer/writer_actor.hpp"
-#include "base/adaptive_poll.hpp"
 
 namespace hive {
 namespace {
@@ -13,12 +12,7 @@ constexpr std::chrono::milliseconds failure_pause{500};
 
 void sole_writer_state::on_flush() {
   requests->note_woken();
-  if (!requests->has_work()) return;
-  requests->run_cycle();
-  thread_local adaptive_poll polling;
-  polling.note_work();
-  while (self->mailbox().empty() && polling.keep_polling()) {
-  }
+  if (requests->has_work()) requests->run_cycle();
 }
 
 void sole_writer_state::release() {

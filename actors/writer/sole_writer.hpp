@@ -15,8 +15,8 @@
 
 namespace hive {
 
-/// The writer of a node that stands alone: an entry has its place as soon as it is made. Runs detached: it blocks in
-/// fsync.
+/// The writer of a node that stands alone: an entry has its place as soon as it is made. It blocks in fsync, so it
+/// runs on network_loop::blocking_unit().
 struct sole_writer_state : ordering {
   static inline const char* const name = "ledger";
   using pointer = ledger_actor::stateful_pointer<sole_writer_state>;

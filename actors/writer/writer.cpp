@@ -7,6 +7,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/writer/assignment_push.hpp"
 #include "wire/messages/message_types.hpp"
+#include "wire/messages/network_loop.hpp"
 
 namespace hive {
 namespace {
@@ -24,6 +25,15 @@ class write_mark {
  private:
   service_context& context_;
 };
+
+/// Whether sending what these entries cause takes less time than waking the network thread for it would.
+bool is_quick_to_send(const std::vector<entry_result>& entries) {
+  constexpr std::size_t items_max = 8;
+  std::size_t items = 0;
+  for (const entry_result& entry : entries)
+    items += entry.commands + entry.effects.assignments.size() + entry.effects.revocations.size();
+  return items <= items_max;
+}
 
 /// Throws nothing: the neighbours wait for their answers.
 void answer(pending_write& write) {
@@ -190,7 +200,10 @@ void writer::release() {
   attempt_to(actor_, [&] { order_.send(); });
   if (maker_) maker_->settle();
   auto entries = machine_->take_applied();
+  std::optional<send_scope> sending;
+  if (is_quick_to_send(entries)) sending.emplace();
   for (entry_result& entry : entries) release(entry);
+  sending.reset();
   attempt_to(actor_, [&] { order_.release(); });
   for (entry_result& entry : entries) attempt_to(actor_, [&] { send_effects(std::move(entry.effects)); });
 }

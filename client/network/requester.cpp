@@ -1,6 +1,7 @@
 #include "client/network/requester.hpp"
 
 #include <condition_variable>
+#include <optional>
 #include <vector>
 
 #include <caf/actor_cast.hpp>
@@ -13,8 +14,15 @@
 #include <caf/system_messages.hpp>
 
 #include "wire/messages/message_types.hpp"
+#include "wire/messages/network_loop.hpp"
 
 namespace hive {
+namespace {
+
+/// With more requests than this on their way, the network thread sends them, so that they share system calls.
+constexpr std::size_t lone_requests_max = 4;
+
+}  // namespace
 
 struct requester::state {
   struct pending {
@@ -108,7 +116,7 @@ caf::actor requester::companion_for(const caf::strong_actor_ptr& peer) {
   // Weak: the companion may be delivering on another thread while the requester is destroyed.
   caf::actor_cast<caf::actor_companion*>(companion)->on_enqueue(
       [weak = std::weak_ptr<state>(state_), &shared = *runtime_](caf::mailbox_element_ptr element) {
-        // The sender is not kept: a reference in a queue would stop a node's writer from ending.
+        // The sender is not kept: a reference in a queue could outlive a node's actor system.
         auto receive = [weak, id = element->mid, content = element->move_content_to_message()]() mutable {
           if (const auto self = weak.lock()) self->receive(id, std::move(content));
         };
@@ -138,17 +146,23 @@ requester::request_number requester::request(const caf::strong_actor_ptr& to, ca
       self->answer(number, error{errc::deadline_exceeded, "timed out waiting for a response", {}});
   });
   bool is_pending = false;
+  bool is_lone = false;
   {
     std::lock_guard lock(state_->mutex);
     auto found = state_->requests.find(number);
     is_pending = found != state_->requests.end();
     if (is_pending) found->second.timer = timer;
+    is_lone = state_->requests.size() <= lone_requests_max;
   }
+  std::optional<send_scope> sending;
+  if (is_lone && to->home_system != runtime_->host_system()) sending.emplace();
   if (is_pending) enqueue(to, caf::make_message_id(number), std::move(content));
   return number;
 }
 
 void requester::send(const caf::strong_actor_ptr& to, caf::message content) {
+  std::optional<send_scope> sending;
+  if (to->home_system != runtime_->host_system()) sending.emplace();
   enqueue(to, caf::make_message_id(), std::move(content));
 }
 

@@ -6,12 +6,14 @@
 #include <utility>
 #include <vector>
 
+#include <sys/socket.h>
+
 #include <caf/io/basp_broker.hpp>
-#include <caf/io/middleman.hpp>
-#include <caf/io/network/default_multiplexer.hpp>
 #include <caf/io/network/native_socket.hpp>
 #include <caf/io/network/scribe_impl.hpp>
 #include <caf/make_counted.hpp>
+
+#include "wire/messages/network_loop.hpp"
 
 namespace hive {
 namespace {
@@ -36,7 +38,25 @@ struct frame_arrivals {
 
 class socket_scribe final : public caf::io::network::scribe_impl {
  public:
-  using scribe_impl::scribe_impl;
+  socket_scribe(network_loop& loop, int socket) : scribe_impl(loop, socket), loop_(loop) { stream_.ack_writes(true); }
+
+  /// CAF would first wait for the socket to be writable, which only the loop's own thread can do.
+  void flush() override {
+    if (wr_buf().empty() || std::exchange(is_send_due_, true)) return;
+    loop_.post_send([self = caf::intrusive_ptr<socket_scribe>(this)] {
+      self->is_send_due_ = false;
+      if (!self->detached()) self->send();
+    });
+  }
+
+  void data_transferred(caf::execution_unit*, std::size_t, std::size_t bytes_left) override {
+    is_stream_writing_ = bytes_left != 0;
+  }
+
+  void graceful_shutdown() override {
+    send();
+    scribe_impl::graceful_shutdown();
+  }
 
   /// BASP always asks for an exact size: a header, or the payload that the header announces.
   void configure_read(caf::io::receive_policy::config policy) override {
@@ -60,6 +80,18 @@ class socket_scribe final : public caf::io::network::scribe_impl {
   }
 
  private:
+  /// What the socket does not take at once is left to CAF's stream, which also reports a failure.
+  void send() {
+    std::vector<char>& bytes = wr_buf();
+    if (!bytes.empty() && !is_stream_writing_) {
+      const ssize_t count = ::send(stream_.fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+      bytes.erase(bytes.begin(), bytes.begin() + std::max<ssize_t>(count, 0));
+    }
+    if (bytes.empty()) return;
+    is_stream_writing_ = true;
+    scribe_impl::flush();
+  }
+
   void read_next_part() {
     using caf::io::receive_policy;
     const std::size_t part = std::min(wanted_bytes_ - payload_.size(), frame_part_bytes_max);
@@ -67,6 +99,9 @@ class socket_scribe final : public caf::io::network::scribe_impl {
     scribe_impl::configure_read(is_whole ? receive_policy::exactly(part) : receive_policy::at_most(part));
   }
 
+  network_loop& loop_;
+  bool is_send_due_ = false;
+  bool is_stream_writing_ = false;  // later bytes must follow those that it has
   std::size_t wanted_bytes_ = 0;
   std::vector<char> payload_;  // the parts of a large frame that have arrived
 };
@@ -100,8 +135,7 @@ bool is_frame_arriving(const caf::actor_system& system, const caf::node_id& peer
 
 caf::io::scribe_ptr make_socket_scribe(caf::actor_system& system, int socket) {
   static_cast<void>(caf::io::network::keepalive(socket, true));
-  auto& loop = static_cast<caf::io::network::default_multiplexer&>(system.middleman().backend());
-  return caf::make_counted<socket_scribe>(loop, socket);
+  return caf::make_counted<socket_scribe>(network_loop::of(system), socket);
 }
 
 }  // namespace hive

@@ -8,10 +8,10 @@
 
 #include <caf/actor_registry.hpp>
 #include <caf/actor_system.hpp>
-#include <caf/io/middleman.hpp>
 #include <caf/node_id.hpp>
 
 #include "wire/messages/message_types.hpp"
+#include "wire/messages/network_loop.hpp"
 
 namespace hive {
 namespace {
@@ -52,7 +52,7 @@ void silence(caf::actor_system_config& config) {
 
 system_config::system_config(std::size_t scheduler_threads) {
   hive::add_message_types(*this);
-  load<caf::io::middleman>();
+  network_loop::load(*this);
   load<random_node_id>();
   silence(*this);
   set("scheduler.policy", caf::atom("sharing"));

@@ -270,6 +270,32 @@ TEST_CASE("SIGTERM ends a node within seconds while its disk does not answer") {
   CHECK(server.ctl({"debug", "check"}).status == 0);
 }
 
+TEST_CASE("a write that waits for the disk delays no read, heartbeat or health check") {
+  const fault_folder faults;
+  const node server({}, faults.environment());
+  const auto worker = server.start_worker("w1", 1);
+  const auto connection = server.connect();
+  const auto first = connection->create_task(task_of("noop"));
+  REQUIRE(first);
+  REQUIRE(connection->wait_task(first->id, 30s));
+  faults.set("hang_sync");
+  auto held = connection->async().create_task(task_of("noop"));
+  // Longer than a worker's grace, and than a connection may be silent.
+  for (const auto end = std::chrono::steady_clock::now() + 3s; std::chrono::steady_clock::now() < end;) {
+    REQUIRE(connection->get_task(first->id));
+    REQUIRE(server.connect()->list_workers({}));
+    REQUIRE(http_get(server.metrics_port(), "/live").status == 200);
+    REQUIRE(held.wait_for(100ms) == std::future_status::timeout);
+  }
+  faults.clear("hang_sync");
+  const auto made = held.get();
+  REQUIRE(made);
+  const auto done = connection->wait_task(made->id, 30s);
+  REQUIRE(done);
+  CHECK(done->status().attempt() == 1);
+  CHECK(log_of(server).find("worker lost") == std::string::npos);
+}
+
 TEST_CASE("programs leave a leader whose disk does not answer for the one that takes its place") {
   const std::vector<fault_folder> faults(3);
   cluster_network network;

@@ -1,0 +1,231 @@
+#include "wire/messages/network_loop.hpp"
+
+#include <array>
+#include <atomic>
+#include <catch2/catch.hpp>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <sys/socket.h>
+
+#include <caf/event_based_actor.hpp>
+#include <caf/io/basp_broker.hpp>
+#include <caf/io/broker.hpp>
+#include <caf/io/middleman.hpp>
+#include <caf/scoped_actor.hpp>
+#include <caf/send.hpp>
+
+#include "wire/messages/large_frames.hpp"
+#include "wire/messages/system_config.hpp"
+
+using namespace hive;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr auto patience = 30s;
+
+/// An actor system that ends the actors it is given.
+struct process {
+  system_config config;
+  caf::actor_system system{config};
+  network_loop& loop = network_loop::of(system);
+  std::vector<caf::actor> actors;
+
+  ~process() {
+    for (const auto& one : actors) caf::anon_send_exit(one, caf::exit_reason::kill);
+  }
+  caf::actor keep(const caf::actor& one) { return actors.emplace_back(one); }
+  caf::actor basp() { return system.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP")); }
+};
+
+/// The handle by which `client` reaches an actor of `server`.
+caf::actor connect(process& client, process& server, const caf::actor& published) {
+  std::array<int, 2> ends{};
+  REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) == 0);
+  constexpr std::uint16_t port = 1;
+  caf::anon_send(server.basp(), caf::publish_atom::value, make_socket_scribe(server.system, ends[0]), port,
+                 caf::actor_cast<caf::strong_actor_ptr>(published), std::set<std::string>{});
+  caf::actor reached;
+  const caf::scoped_actor self{client.system};
+  self->request(client.basp(), patience, caf::connect_atom::value, make_socket_scribe(client.system, ends[1]), port)
+      .receive([&](const caf::node_id&, const caf::strong_actor_ptr& actor,
+                   const std::set<std::string>&) { reached = caf::actor_cast<caf::actor>(actor); },
+               [](const caf::error&) {});
+  REQUIRE(reached);
+  return reached;
+}
+
+/// Gives the loop a job that stands for a blocking actor.
+void run_blocking(network_loop& loop, std::function<void()> work) {
+  struct job final : network_loop::runnable {
+    explicit job(std::function<void()> given) : run(std::move(given)) {}
+    resume_result resume(caf::execution_unit*, std::size_t) override {
+      run();
+      return done;
+    }
+    std::function<void()> run;
+  };
+  loop.blocking_unit().exec_later(new job(std::move(work)));
+}
+
+template <class T>
+T await(std::promise<T>& promise) {
+  auto future = promise.get_future();
+  REQUIRE(future.wait_for(patience) == std::future_status::ready);
+  return future.get();
+}
+
+/// A shortcut is taken only while the loop is idle, which a test cannot know.
+bool happens_in_time(const std::function<bool()>& attempt) {
+  for (const auto end = std::chrono::steady_clock::now() + patience; std::chrono::steady_clock::now() < end;) {
+    if (attempt()) return true;
+    std::this_thread::yield();
+  }
+  return false;
+}
+
+}  // namespace
+
+TEST_CASE("the thread that wakes a blocking actor runs it") {
+  process node;
+  static_cast<void>(node.loop.blocking_unit());
+  CHECK(happens_in_time([&] {
+    std::promise<bool> is_same;
+    node.loop.post([&] {
+      run_blocking(node.loop,
+                   [&, waker = std::this_thread::get_id()] { is_same.set_value(waker == std::this_thread::get_id()); });
+    });
+    return await(is_same);
+  }));
+}
+
+TEST_CASE("jobs and sockets are served while blocking actors wait") {
+  std::promise<void> has_blocked;
+  std::promise<void> go_on;
+  std::promise<void> has_second_run;
+  std::promise<void> has_job_run;
+  process server;
+  process client;
+  const auto echo =
+      server.keep(server.system.spawn([]() -> caf::behavior { return {[](std::uint64_t one) { return one; }}; }));
+  const auto reached = connect(client, server, echo);
+  const auto gone_on = go_on.get_future().share();
+  server.loop.post([&] {
+    run_blocking(server.loop, [&, gone_on] {
+      has_blocked.set_value();
+      gone_on.wait_for(2 * patience);
+    });
+    server.loop.post([&] { has_job_run.set_value(); });
+  });
+  await(has_blocked);
+  await(has_job_run);
+  run_blocking(server.loop, [&, gone_on] {
+    gone_on.wait_for(2 * patience);
+    has_second_run.set_value();
+  });
+  const caf::scoped_actor self{client.system};
+  std::uint64_t sum = 0;
+  for (std::uint64_t number = 1; number <= 10; ++number)
+    self->request(reached, patience, number).receive([&](std::uint64_t one) { sum += one; }, [](const caf::error&) {});
+  CHECK(sum == 55);
+  go_on.set_value();
+  await(has_second_run);
+}
+
+TEST_CASE("a send_scope runs the broker and its sends on its own thread, but no other job") {
+  std::promise<std::thread::id> sent_on;
+  std::promise<std::thread::id> posted_on;
+  process node;
+  const auto broker = node.keep(node.system.middleman().spawn_broker([&](caf::io::broker*) -> caf::behavior {
+    return {[&](std::uint64_t) {
+      node.loop.post([&] { posted_on.set_value(std::this_thread::get_id()); });
+      node.loop.post_send([&] { sent_on.set_value(std::this_thread::get_id()); });
+    }};
+  }));
+  CHECK(happens_in_time([&] {
+    sent_on = {};
+    posted_on = {};
+    {
+      const send_scope sending;
+      caf::anon_send(broker, std::uint64_t{1});
+    }
+    CHECK(await(posted_on) == node.loop.thread_id());
+    return await(sent_on) == std::this_thread::get_id();
+  }));
+}
+
+TEST_CASE("a send_scope neither waits for a busy loop nor overtakes its jobs") {
+  std::vector<std::uint64_t> order;
+  std::promise<void> has_started;
+  std::promise<void> is_busy;
+  std::promise<void> go_on;
+  std::promise<void> is_handled;
+  process node;
+  const auto broker = node.keep(node.system.middleman().spawn_broker([&](caf::io::broker*) -> caf::behavior {
+    has_started.set_value();
+    return {[&](std::uint64_t number) {
+      order.push_back(number);
+      is_handled.set_value();
+    }};
+  }));
+  await(has_started);
+  node.loop.post([&] {
+    is_busy.set_value();
+    go_on.get_future().wait_for(patience);
+  });
+  await(is_busy);
+  node.loop.post([&] { order.push_back(1); });
+  {
+    const send_scope sending;
+    caf::anon_send(broker, std::uint64_t{2});
+  }
+  CHECK(order.empty());
+  go_on.set_value();
+  await(is_handled);
+  CHECK(order == std::vector<std::uint64_t>{1, 2});
+}
+
+TEST_CASE("each thread's messages arrive whole and in order, whoever writes them to the socket") {
+  constexpr std::uint64_t senders = 4;
+  constexpr std::uint64_t count = 1'500;
+  const auto text_of = [](std::uint64_t number) {
+    constexpr std::size_t more_than_a_socket_takes = 500'000;
+    return std::string(number % 300 == 7 ? more_than_a_socket_takes : number % 50, static_cast<char>(number));
+  };
+  std::array<std::uint64_t, senders> next{};
+  std::uint64_t received = 0;
+  std::uint64_t wrong = 0;
+  std::promise<void> is_complete;
+  process server;
+  process client;
+  static_cast<void>(server.loop.blocking_unit());
+  static_cast<void>(client.loop.blocking_unit());
+  const auto receiver = server.keep(server.system.spawn([&]() -> caf::behavior {
+    return {[&](std::uint64_t sender, std::uint64_t number, const std::string& text) {
+      if (number != next.at(sender)++ || text != text_of(number)) ++wrong;
+      if (++received == senders * count) is_complete.set_value();
+    }};
+  }));
+  const auto reached = connect(client, server, receiver);
+  const auto send_all = [&, reached](std::uint64_t sender) {
+    for (std::uint64_t number = 0; number < count; ++number) {
+      std::optional<send_scope> sending;
+      if ((number + sender) % 5 != 0) sending.emplace();
+      caf::anon_send(reached, sender, number, text_of(number));
+    }
+  };
+  run_blocking(client.loop, [send_all] { send_all(0); });
+  std::vector<std::jthread> threads;
+  for (std::uint64_t sender = 1; sender < senders; ++sender) threads.emplace_back(send_all, sender);
+  await(is_complete);
+  CHECK(wrong == 0);
+}
