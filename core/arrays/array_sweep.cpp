@@ -6,6 +6,7 @@
 #include "core/journal/journal.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/tables/scans.hpp"
+#include "core/tasks/label_index.hpp"
 
 namespace hive::core {
 namespace {
@@ -72,6 +73,7 @@ bool purge_items(context& on, array_record& array) {
     array.row.set_sweep_next(index + 1);
     if (is_budget_spent(on)) return false;
   }
+  unindex_item_labels(on, array.id, array.row);
   erase_rows(on, table::array_item, array_key(array.id), budget);
   erase_rows(on, table::array_value, array_key(array.id), budget);
   return budget > 0;

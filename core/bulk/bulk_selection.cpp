@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/listing/label_sources.hpp"
 #include "core/listing/task_filter.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
@@ -26,12 +27,7 @@ class selection {
     std::vector<found_task> found;
     const std::size_t count_max =
         change_.rate() == 0 ? changed_max : std::min<std::size_t>(changed_max, change_.rate());
-    std::vector<std::uint64_t> ids;
-    on_.tables.scan(table::task_status, key{}.u64(progress.next_task_id()), [&](std::string_view at, std::string_view) {
-      if (read_u64(at, 0) > progress.last_task_id()) return false;
-      ids.push_back(read_u64(at, 0));
-      return ids.size() < looked_at_max;
-    });
+    const std::vector<std::uint64_t> ids = next_candidates(progress);
     std::size_t looked_at = 0;
     for (; looked_at < ids.size() && found.size() < count_max; ++looked_at) {
       const task_id id{ids[looked_at]};
@@ -46,6 +42,19 @@ class selection {
   }
 
  private:
+  [[nodiscard]] std::vector<std::uint64_t> next_candidates(const v1::BulkChange& progress) const {
+    const auto source = views::narrow_by_labels(
+        on_.tables, views::tasks_in_range(on_.tables, progress.next_task_id(), progress.last_task_id(), false),
+        change_.filter().labels(), false);
+    std::vector<std::uint64_t> ids;
+    while (ids.size() < looked_at_max) {
+      const auto candidate = source->next();
+      if (!candidate) break;
+      ids.push_back(candidate->task);
+    }
+    return ids;
+  }
+
   [[nodiscard]] bool is_action(v1::BulkChange::Action action) const { return change_.action() == action; }
   [[nodiscard]] bool is_cancel_in_passes() const {
     return on_.has_level_20() && is_action(v1::BulkChange::ACTION_CANCEL) && !change_.is_dry_run();

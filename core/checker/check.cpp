@@ -1,6 +1,7 @@
 #include "core/checker/check.hpp"
 
 #include "base/hex_text.hpp"
+#include "core/checker/check_labels.hpp"
 #include "core/checker/check_messages.hpp"
 #include "core/checker/check_run.hpp"
 #include "core/checker/check_runs.hpp"
@@ -59,6 +60,7 @@ bool collect_timer(check_run& run, std::string_view at, std::string_view value) 
     case timer_kind::call_expiry:
     case timer_kind::sender_key_expiry:
     case timer_kind::stream_trim:
+    case timer_kind::label_sweep:
     case timer_kind::array_gather:
       run.timers[{kind, read_u64(at, 9)}] = value;
       return true;
@@ -236,6 +238,7 @@ v1::CheckResponse check(const table_reader& tables) {
     check_tasks(run);
     check_task_rows(run);
     check_arrays(run);
+    check_label_index(run);
     check_families(run);
     check_journals(run);
     check_messages(run);

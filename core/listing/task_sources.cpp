@@ -15,6 +15,10 @@ constexpr std::size_t chunk_entries = 128;
 // Queued or held tasks up to this number are collected and sorted for a list by id.
 constexpr std::uint64_t collected_max = 30'000;
 
+bool comes_before(std::uint64_t id, std::uint64_t other, bool newest_first) {
+  return newest_first ? id > other : id < other;
+}
+
 // Keys of one table that begin with `prefix` and a task id, in id order; read in chunks, so that no scan is open
 // between two calls.
 class id_range final : public task_source {
@@ -33,6 +37,15 @@ class id_range final : public task_source {
     if (position_ == ids_.size() && is_open_) read_chunk();
     if (position_ == ids_.size()) return std::nullopt;
     return page_position{0, ids_[position_++]};
+  }
+  void skip_to(std::uint64_t id) override {
+    while (position_ < ids_.size() && comes_before(ids_[position_], id, newest_first_)) ++position_;
+    if (newest_first_) {
+      last_ = std::min(last_, id);
+    } else {
+      first_ = std::max(first_, id);
+    }
+    is_open_ = is_open_ && first_ <= last_;
   }
 
  private:
@@ -79,7 +92,7 @@ class id_range final : public task_source {
 class sorted_ids final : public task_source {
  public:
   sorted_ids(std::vector<std::uint64_t> ids, bool newest_first, std::uint64_t entries_read)
-      : ids_(std::move(ids)), entries_read_(entries_read) {
+      : ids_(std::move(ids)), newest_first_(newest_first), entries_read_(entries_read) {
     std::sort(ids_.begin(), ids_.end());
     if (newest_first) std::reverse(ids_.begin(), ids_.end());
   }
@@ -88,10 +101,14 @@ class sorted_ids final : public task_source {
     if (position_ == ids_.size()) return std::nullopt;
     return page_position{0, ids_[position_++]};
   }
+  void skip_to(std::uint64_t id) override {
+    while (position_ < ids_.size() && comes_before(ids_[position_], id, newest_first_)) ++position_;
+  }
   [[nodiscard]] std::uint64_t entries_read() const override { return entries_read_; }
 
  private:
   std::vector<std::uint64_t> ids_;
+  bool newest_first_;
   std::size_t position_ = 0;
   std::uint64_t entries_read_;
 };
@@ -117,6 +134,15 @@ class merged final : public task_source {
       if (std::exchange(last_task_, position.task) != position.task) return position;
     }
     return std::nullopt;
+  }
+  void skip_to(std::uint64_t id) override {
+    while (!heads_.empty() && comes_before(heads_.front().position.task, id, newest_first_)) {
+      std::pop_heap(heads_.begin(), heads_.end(), std::cref(*this));
+      auto source = std::move(heads_.back().source);
+      heads_.pop_back();
+      source->skip_to(id);
+      add(std::move(source));
+    }
   }
   [[nodiscard]] std::uint64_t entries_read() const override { return entries_read_; }
 

@@ -24,6 +24,8 @@ class task_source {
 
   /// Nothing at the end.
   virtual std::optional<page_position> next() = 0;
+  /// Leaves out the candidates that come before this id. Only for sources that are ordered by id.
+  virtual void skip_to(std::uint64_t /*id*/) {}
   /// Index entries that were read to build the source, before the first next().
   [[nodiscard]] virtual std::uint64_t entries_read() const { return 0; }
 };

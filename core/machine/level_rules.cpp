@@ -8,6 +8,7 @@
 #include "core/records/event_numbering.hpp"
 #include "core/recovery/failed_rules.hpp"
 #include "core/state/rules_level.hpp"
+#include "core/tasks/label_index.hpp"
 
 namespace hive::core {
 namespace {
@@ -50,6 +51,7 @@ v1::Outcome apply_raise_rules(context& on, const v1::RaiseRules& command) {
   if (on.has(feature::exact_outputs)) on.tables.put(table::meta, "rules_level", key{}.u64(command.level()));
   if (gains(feature::event_number_skips)) apply_pending_event_skip(on);
   if (gains(feature::row_file_holds)) start_hold_sweep(on);
+  if (gains(feature::label_index)) start_label_sweep(on);
   if (!had_level_20 && on.has_level_20()) raise_admission(on);
   for (auto& [id, worker] : on.state.workers) match_signatures(on.state, worker);  // what fits may follow other rules
   arm_failed_timers(on);

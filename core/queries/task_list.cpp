@@ -7,6 +7,7 @@
 
 #include "base/label_search.hpp"
 #include "base/utf8.hpp"
+#include "core/listing/label_sources.hpp"
 #include "core/listing/page_token.hpp"
 #include "core/listing/task_filter.hpp"
 #include "core/listing/task_sources.hpp"
@@ -63,13 +64,9 @@ bool is_queue_order(const v1::ListTasksRequest& request, const task_filter& filt
          request.plan_id() == 0 && request.worker_id() == 0 && request.array_id() == 0;
 }
 
-std::unique_ptr<task_source> choose_source(const table_reader& tables, const v1::ListTasksRequest& request,
-                                           task_filter& filter, const id_span& ids,
-                                           const std::optional<page_position>& behind) {
+std::unique_ptr<task_source> choose_source_by_id(const table_reader& tables, const v1::ListTasksRequest& request,
+                                                 const task_filter& filter, const id_span& ids) {
   const auto [first, last] = ids;
-  if (is_queue_order(request, filter)) {
-    return queued_tasks(tables, behind, [&](std::uint32_t id) { return filter.is_wanted_signature(id); });
-  }
   if (request.is_parked()) return parked_tasks(tables, first, last, request.newest_first());
   if (request.array_id() != 0) return tasks_in_range(tables, first, last, request.newest_first());
   if (request.worker_id() != 0 && request.plan_id() == 0) {
@@ -80,6 +77,16 @@ std::unique_ptr<task_source> choose_source(const table_reader& tables, const v1:
   }
   auto source = tasks_in_states(tables, filter.states(), first, last, request.newest_first());
   return source ? std::move(source) : tasks_in_range(tables, first, last, request.newest_first());
+}
+
+std::unique_ptr<task_source> choose_source(const table_reader& tables, const v1::ListTasksRequest& request,
+                                           task_filter& filter, const id_span& ids,
+                                           const std::optional<page_position>& behind) {
+  if (!is_queue_order(request, filter))
+    return narrow_by_labels(tables, choose_source_by_id(tables, request, filter, ids), request.labels(),
+                            request.newest_first());
+  if (auto source = queued_tasks_with_labels(tables, request.labels(), behind)) return source;
+  return queued_tasks(tables, behind, [&](std::uint32_t id) { return filter.is_wanted_signature(id); });
 }
 
 // What a spec without its payload may hold that is as long as one.

@@ -35,6 +35,7 @@ enum class feature : std::uint32_t {
   journal_digests = 21,       // entries keep digests, positions and flags, and can be opened, withdrawn and shielded
   kept_approvals = 21,        // a plan's rerun can carry over the answers to its approvals
   kept_limits = 21,           // a workflow keeps its units of concurrency limits while it waits
+  label_index = 21,           // labels are indexed, and a bulk change skips the tasks that lack its labels
   large_arguments = 21,       // a plan's arguments may exceed 64 KiB, and the large ones get rows of their own
   large_listings = 21,        // a tree's listing may exceed level_20_listing_bytes_max
   lasting_signal_keys = 21,   // a signal's idempotency key outlives restarts, and is tied to the signal's name
@@ -62,6 +63,7 @@ enum class feature : std::uint32_t {
   scopes = 21,                // a caller, worker, plan or schedule can be limited to some types and queues
   signal_starts = 21,         // a signal can start its task, and a successor gets it if that task does not take it
   signature_budgets = 21,     // signatures are charged to their owners, instead of sharing one limit
+  sorted_runs = 21,           // the store may keep scattered rows in sorted runs; no command depends on this
   start_gate = 21,            // an offer checks nested work for ancestor stops and throttling
   step_key_seeds = 21,        // step keys begin with a random seed, and runs go only to workers that know it
   streams = 21,               // steps emit values, which are discarded if their try fails

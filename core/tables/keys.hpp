@@ -95,6 +95,7 @@ enum class timer_kind : std::uint8_t {
   family_turn = 43,        // outermost task: release throttled work of its family
   sender_key_expiry = 44,  // id 0: forget the oldest keys of table::sender_key
   stream_trim = 45,        // task: erase the stream items that it no longer keeps
+  label_sweep = 46,        // id 0: go on indexing the labels of tasks from before rules level 21
 };
 
 /// A row of table::timer, in the order in which they are due.

@@ -90,9 +90,10 @@ enum class table : std::uint8_t {
   published,            // task | name -> the value, as JSON
   stream,               // the items of the tasks' streams, and the tries that are emitting
   file_uploader,  // hash | kind | hash of a caller's name -> ""; the pieces and trees that scoped callers have uploaded
+  task_label,     // hash of a label | task -> ""; see core/records/label_rows.hpp
 };
 
-constexpr std::size_t table_count = 75;
+constexpr std::size_t table_count = 76;
 
 /// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{"meta",
@@ -169,7 +170,8 @@ constexpr std::array<std::string_view, table_count> table_names{"meta",
                                                                 "last_holder",
                                                                 "published",
                                                                 "stream",
-                                                                "file_uploader"};
+                                                                "file_uploader",
+                                                                "task_label"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.
@@ -192,7 +194,8 @@ class table_reader {
   /// Visits entries with key < `before` (all, if `before` is empty), descending.
   virtual void scan_back(table where, std::string_view before, const scan_visitor& visit) const = 0;
 
-  /// Number of entries. On disk it takes longer the more rows have changed in the last moment.
+  /// Number of entries. On disk it takes longer the more rows have changed in the last moment, and
+  /// `idempotency` and `task_label` may have to be read in full.
   [[nodiscard]] virtual std::uint64_t size(table where) const = 0;
 };
 

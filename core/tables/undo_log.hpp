@@ -79,7 +79,7 @@ class undo_log {
 
 /// Tables of keys without values, whose rows are put only where there is none.
 constexpr bool is_plain_index(table where) {
-  return where == table::task_by_state || where == table::ready || where == table::lease;
+  return where == table::task_by_state || where == table::ready || where == table::lease || where == table::task_label;
 }
 
 /// Tables whose rows are put only where there is none.

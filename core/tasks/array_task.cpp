@@ -7,6 +7,7 @@
 #include "core/scope/item_names.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/item_values.hpp"
+#include "core/tasks/label_index.hpp"
 #include "core/tasks/task_creation.hpp"
 
 namespace hive::core {
@@ -67,6 +68,7 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
   row.set_are_items_queued(policy.queues_items);
   if (status.has_family()) *row.mutable_family() = status.family();
   put_items(on.tables, array.id, spec, items);
+  if (!spec.labels().empty()) index_item_labels(on, array.id, row);
   store_array(on, array);
   status.set_array_id(array.id);
 }

@@ -5,6 +5,7 @@
 #include "core/records/serialize.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/annotations.hpp"
+#include "core/tasks/label_index.hpp"
 
 namespace hive::core {
 namespace {
@@ -27,6 +28,7 @@ bool serialize_spec(context& on, const v1::TaskSpec& spec) {
 void insert_spec(context& on, task_id id, const v1::TaskSpec& spec) {
   if (has_first_annotations(on, spec)) return insert_spec(on, id, without_annotations(spec));
   if (names_files(spec)) hold_spec_files(on, task_owner(id), spec);
+  if (!spec.labels().empty()) index_labels(on, id, spec.labels());
   const key row = key{}.u64(id.value);
   if (serialize_spec(on, spec)) on.tables.insert(table::task_payload, row, spec.payload());
   on.tables.insert(table::task_spec, row, on.state.scratch);
@@ -34,6 +36,7 @@ void insert_spec(context& on, task_id id, const v1::TaskSpec& spec) {
 
 void replace_spec(context& on, task_id id, const v1::TaskSpec& spec) {
   if (names_files(spec)) hold_spec_files(on, task_owner(id), spec);
+  if (!spec.labels().empty()) reindex_labels(on, id, spec.labels());  // no rule takes labels away
   const key row = key{}.u64(id.value);
   if (!serialize_spec(on, spec)) {
     on.tables.erase(table::task_payload, row);

@@ -32,6 +32,7 @@
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/journal_purge.hpp"
 #include "core/tasks/key_terms.hpp"
+#include "core/tasks/label_index.hpp"
 #include "core/tasks/parked_index.hpp"
 #include "core/tasks/signal_waiters.hpp"
 #include "core/tasks/stopping.hpp"
@@ -443,6 +444,9 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
       on.tables.erase(table::idempotency, task_idempotency_key(spec.idempotency_key()));
       remember_purged_call(on, spec.idempotency_key(), status.created_unix_ms());
     }
+    if (!spec.labels().empty()) reindex_labels(on, id, {});
+  } else {
+    reindex_labels(on, id, {});
   }
   if (status.has_journal()) purge_journal(on, id);
   if (has_readers(status)) purge_messages(on, id, status);

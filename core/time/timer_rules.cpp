@@ -34,6 +34,7 @@
 #include "core/steps/signal_waits.hpp"
 #include "core/steps/waits.hpp"
 #include "core/sub_plans/sub_plans.hpp"
+#include "core/tasks/label_index.hpp"
 #include "core/tasks/streams.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tokens/token_rules.hpp"
@@ -212,6 +213,8 @@ void fire_timer(context& on, const due_timer& timer) {
       return expire_sender_keys(on);
     case timer_kind::stream_trim:
       return on_stream_timer(on, task_id{id});
+    case timer_kind::label_sweep:
+      return continue_label_sweep(on);
     case timer_kind::recovery:
       return on_recovery_timer(on, task_id{id}, timer.value);
     case timer_kind::array_gather:

@@ -197,6 +197,8 @@ const char* name_of(timer_kind kind) {
       return "sender_key_expiry";
     case timer_kind::stream_trim:
       return "stream_trim";
+    case timer_kind::label_sweep:
+      return "label_sweep";
   }
   return "unknown";
 }

@@ -1,0 +1,10 @@
+#pragma once
+
+#include "core/checker/check_run.hpp"
+
+namespace hive::core::views {
+
+/// That table::task_label has exactly the labels of the specs, apart from those that its sweep has not reached.
+void check_label_index(check_run& run);
+
+}  // namespace hive::core::views
