@@ -23,6 +23,7 @@ namespace hive::persistence {
 namespace {
 
 constexpr const char* version_table_name = "hive";
+constexpr const char* run_table_name = "sorted_run";
 constexpr std::string_view creator_row = "created_by";
 constexpr const char* data_file_name = "data.mdb";
 constexpr const char* lmdb_lock_file_name = "lock.mdb";
@@ -89,7 +90,7 @@ env_handle open_env(const std::filesystem::path& place, std::uint64_t map_bytes,
   ::mdb_env_set_assert(raw, &report_broken_invariant);
   lmdb::env_set_mapsize(raw, map_bytes);
   lmdb::env_set_max_readers(raw, readers + own_readers);
-  lmdb::env_set_max_dbs(raw, static_cast<MDB_dbi>(core::table_count + 1));
+  lmdb::env_set_max_dbs(raw, static_cast<MDB_dbi>(core::table_count + 2));
   lmdb::env_open(raw, place.c_str(), MDB_NOTLS | flags, 0600);
   return env;
 }
@@ -145,6 +146,7 @@ result<void> create_file(const store_options& options) {
     for (const std::string_view name : core::table_names) {
       lmdb::dbi_open(transaction.get(), std::string{name}.c_str(), MDB_CREATE, &handle);
     }
+    lmdb::dbi_open(transaction.get(), run_table_name, MDB_CREATE, &handle);
     lmdb::dbi_open(transaction.get(), version_table_name, MDB_CREATE, &handle);
     put_row(transaction.get(), handle, creator_row, HIVE_VERSION);
     write_redo(transaction.get(), handle, {});
@@ -171,11 +173,11 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
   const std::string row = get_row(transaction, handle, format_row);
   if (row.size() != 4) return error{errc::data_loss, file.string() + " has no format version" + restore_advice, {}};
   const std::uint32_t found = core::read_u32(row, 0);
-  if (found == format_version || found == former_format_version) return found;
+  if (found >= former_format_version && found <= format_version_with_runs) return found;
   return error{errc::failed_precondition,
                file.string() + " has storage format " + std::to_string(found) + " (created by hive " +
                    get_row(transaction, handle, creator_row) + "); hive " HIVE_VERSION " reads formats " +
-                   std::to_string(former_format_version) + " and " + std::to_string(format_version) +
+                   std::to_string(former_format_version) + " to " + std::to_string(format_version_with_runs) +
                    (found > format_version ? ": use a newer hive" : ": use the hive version that wrote it"),
                {}};
 }
@@ -260,6 +262,7 @@ void lmdb_file::add_tables() {
       for (std::size_t i = first_added_table; i < core::table_count; ++i) {
         lmdb::dbi_open(transaction.get(), std::string{core::table_names[i]}.c_str(), 0, &handle);
       }
+      lmdb::dbi_open(transaction.get(), run_table_name, 0, &handle);
     } catch (const lmdb::not_found_error&) {
       is_missing = true;
     }
@@ -269,6 +272,7 @@ void lmdb_file::add_tables() {
   for (std::size_t i = first_added_table; i < core::table_count; ++i) {
     lmdb::dbi_open(transaction.get(), std::string{core::table_names[i]}.c_str(), MDB_CREATE, &handle);
   }
+  lmdb::dbi_open(transaction.get(), run_table_name, MDB_CREATE, &handle);
   transaction.commit();
 }
 
@@ -310,6 +314,7 @@ result<void> lmdb_file::start(const store_options& options) {
       return error{errc::data_loss, context_.file.string() + " is missing the table " + name, {}};
     }
   }
+  lmdb::dbi_open(transaction.get(), run_table_name, 0, &context_.run_table);
   redo_ = read_redo(transaction.get(), context_.version_table);
   transaction.commit();  // keeps the handles
   lmdb::txn_begin(context_.env, nullptr, MDB_RDONLY, &context_.usage_reader);

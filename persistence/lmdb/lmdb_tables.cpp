@@ -102,7 +102,10 @@ void put_row(MDB_txn* transaction, MDB_dbi handle, std::string_view name, std::s
 }
 
 void write_redo(MDB_txn* transaction, MDB_dbi version_table, const redo_point& point) {
-  put_row(transaction, version_table, format_row, core::key{}.u32(format_version));
+  const MDB_val name = to_val(format_row);
+  MDB_val format{};
+  if (!lmdb::dbi_get(transaction, version_table, &name, &format) || core::read_u32(to_view(format), 0) < format_version)
+    put_row(transaction, version_table, format_row, core::key{}.u32(format_version));
   put_row(transaction, version_table, redo_row,
           core::key{}.u64(point.id).u64(point.generation).u8(point.is_partial ? 1 : 0));
 }
@@ -114,7 +117,7 @@ void lmdb_context::refresh_pages() {
   try {
     lmdb::txn_renew(usage_reader);
     std::uint64_t used = meta_pages + pages_of(usage_reader, free_list_handle) + pages_of(usage_reader, main_handle);
-    used += pages_of(usage_reader, version_table);
+    used += pages_of(usage_reader, version_table) + pages_of(usage_reader, run_table);
     for (const MDB_dbi handle : tables) used += pages_of(usage_reader, handle);
     pages.log.store(pages_of(usage_reader, tables[static_cast<std::size_t>(core::table::log)]),
                     std::memory_order_relaxed);
@@ -157,8 +160,26 @@ void lmdb_snapshot::renew() {
   }
 }
 
+const run_list* lmdb_snapshot::runs_of(core::table where) const {
+  const auto index = run_table_index(where);
+  if (!index) return nullptr;
+  if (const std::uint64_t id = ::mdb_txn_id(transaction_); std::exchange(runs_transaction_, id) != id) runs_ = {};
+  std::optional<run_list>& list = runs_[*index];
+  try {
+    if (!list) list = run_list::read(blocks(), context_.filters, where);
+  } catch (const lmdb::error& failure) {
+    raise(failure.code(), "cannot read", context_.file);
+  }
+  return list->runs.empty() ? nullptr : &*list;
+}
+
 std::optional<std::string_view> lmdb_snapshot::get(core::table where, std::string_view key) const {
   return get_value(context_, key, [&](MDB_val& name, MDB_val& value) {
+    const run_list* const runs = runs_of(where);
+    if (const auto row = runs == nullptr ? std::nullopt : runs->find(blocks(), key)) {
+      value = to_val(row->value);
+      return !row->is_erased;
+    }
     auto& kept = cursors_[static_cast<std::size_t>(where)];
     auto cursor = std::move(kept);  // a cursor that has failed is not used again
     if (!cursor) {
@@ -172,15 +193,46 @@ std::optional<std::string_view> lmdb_snapshot::get(core::table where, std::strin
   });
 }
 
+void lmdb_snapshot::scan_with_runs(core::table where, std::string_view start, bool is_ascending,
+                                   const core::scan_visitor& visit) const try {
+  run_cursor cursor{blocks(), start, is_ascending};
+  for (const sorted_run& run : runs_of(where)->runs) cursor.add(run.id);
+  bool goes_on = true;
+  const auto take = [&] {
+    goes_on = cursor.row()->is_erased || visit(cursor.row()->key, cursor.row()->value);
+    if (goes_on) cursor.next();
+  };
+  const auto visit_tree_row = [&](std::string_view key, std::string_view value) {
+    while (cursor.row() != nullptr && !cursor.precedes(key, cursor.row()->key)) {
+      const bool is_hidden = cursor.row()->key == key;
+      take();
+      if (is_hidden || !goes_on) return goes_on;
+    }
+    goes_on = visit(key, value);
+    return goes_on;
+  };
+  (is_ascending ? scan_up : scan_down)(context_, transaction_, where, start, visit_tree_row);
+  while (goes_on && cursor.row() != nullptr) take();
+} catch (const lmdb::error& failure) {
+  raise(failure.code(), "cannot scan", context_.file);
+}
+
 void lmdb_snapshot::scan(core::table where, std::string_view from, const core::scan_visitor& visit) const {
+  if (runs_of(where) != nullptr) return scan_with_runs(where, from, true, visit);
   scan_up(context_, transaction_, where, from, visit);
 }
 
 void lmdb_snapshot::scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const {
+  if (runs_of(where) != nullptr) return scan_with_runs(where, before, false, visit);
   scan_down(context_, transaction_, where, before, visit);
 }
 
-std::uint64_t lmdb_snapshot::size(core::table where) const { return count_entries(context_, transaction_, where); }
+std::uint64_t lmdb_snapshot::size(core::table where) const {
+  if (runs_of(where) == nullptr) return count_entries(context_, transaction_, where);
+  std::uint64_t count = 0;
+  scan(where, {}, [&count](std::string_view, std::string_view) { return ++count != 0; });
+  return count;
+}
 
 // ---- lmdb_write_transaction
 

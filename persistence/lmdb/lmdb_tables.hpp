@@ -10,6 +10,8 @@
 #include <optional>
 #include <string_view>
 
+#include "persistence/lmdb/run_filters.hpp"
+#include "persistence/lmdb/sorted_runs.hpp"
 #include "persistence/store.hpp"
 
 namespace hive::persistence {
@@ -24,6 +26,8 @@ struct redo_point {
 };
 
 constexpr std::uint32_t format_version = 2;
+/// From the first sorted run on. An older program would replay the redo log without them, and leave wrong rows behind.
+constexpr std::uint32_t format_version_with_runs = 3;
 /// Of programs that know neither the redo log nor levels of the rules. It has the same tables.
 constexpr std::uint32_t former_format_version = 1;
 // Rows of the table `hive`.
@@ -48,6 +52,8 @@ struct lmdb_context {
   MDB_env* env = nullptr;
   table_handles tables{};
   MDB_dbi version_table = 0;
+  MDB_dbi run_table = 0;
+  run_filters filters;
   std::filesystem::path file;
   page_figures pages;
   std::atomic<bool> is_writing{false};
@@ -76,12 +82,22 @@ class lmdb_snapshot final : public read_snapshot {
     void operator()(MDB_cursor* cursor) const { lmdb::cursor_close(cursor); }
   };
 
+  [[nodiscard]] run_blocks blocks() const { return {transaction_, context_.run_table}; }
+  /// Null if the table has no runs.
+  [[nodiscard]] const run_list* runs_of(core::table where) const;
+  void scan_with_runs(core::table where, std::string_view start, bool is_ascending,
+                      const core::scan_visitor& visit) const;
+
   lmdb_context& context_;
   MDB_txn* transaction_ = nullptr;
+  /// Read when they are first needed, and kept while renew() sees the same state.
+  mutable std::array<std::optional<run_list>, tables_with_runs.size()> runs_;
+  mutable std::uint64_t runs_transaction_ = 0;
   /// Where get() last looked in each table. The next key is mostly on the same page, which saves the way from the root.
   mutable std::array<std::unique_ptr<MDB_cursor, cursor_closer>, core::table_count> cursors_;
 };
 
+/// Reads and changes only the B-trees. A run_writer does the same for the sorted runs above them.
 class lmdb_write_transaction final : public write_transaction {
  public:
   explicit lmdb_write_transaction(lmdb_context& context);
@@ -95,11 +111,12 @@ class lmdb_write_transaction final : public write_transaction {
   bool erase(core::table where, std::string_view key) override;
   result<void> commit() override;
   void write_redo(const redo_point& point);
+  /// Throws core::table_error if it has ended.
+  [[nodiscard]] MDB_txn* open_transaction() const;
 
  private:
   /// Remembers the failure, so that a later commit() reports it, and throws it.
   [[noreturn]] void fail(int code, const char* doing);
-  [[nodiscard]] MDB_txn* open_transaction() const;
   void end();
 
   lmdb_context& context_;

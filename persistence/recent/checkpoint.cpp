@@ -1,6 +1,11 @@
 #include "persistence/recent/checkpoint.hpp"
 
+#include <optional>
 #include <string>
+#include <vector>
+
+#include "persistence/lmdb/lmdb_failure.hpp"
+#include "persistence/lmdb/run_writer.hpp"
 
 namespace hive::persistence {
 
@@ -8,6 +13,8 @@ namespace {
 
 /// Pages that a transaction replaces are free for the next but one.
 constexpr std::uint64_t small_portion_rows = 16;
+/// Of each merge of sorted runs, in one checkpoint.
+constexpr std::uint64_t merged_rows_min = 4096;
 
 enum class kind : std::uint8_t { all, erased, written };
 
@@ -18,21 +25,39 @@ class checkpoint_writer {
       : file_(file), rows_(rows), between_(between) {}
   /// Does not write what these erase.
   void leave_out(const recent_rows& later) { later_ = &later; }
+  void allow_runs() { allows_runs_ = true; }
 
   /// `end` goes with the last row.
   result<void> write(kind which, std::uint64_t portion_rows, const redo_point& end) try {
     portion_rows_ = portion_rows;
     transaction_.emplace(file_);
     for (std::size_t i = 0; i < core::table_count; ++i) {
-      if (auto written = write_table(static_cast<core::table>(i), which); !written) return written;
+      const auto where = static_cast<core::table>(i);
+      if (allows_runs_ && run_table_index(where) && write_as_run(where)) continue;
+      if (auto written = write_table(where, which); !written) return written;
     }
     transaction_->write_redo(end);
     return transaction_->commit();
   } catch (const core::table_error& problem) {
     return error{problem.code(), problem.what(), {}};
+  } catch (const lmdb::error& problem) {
+    return to_failure(problem.code(), "cannot write", file_.file);
   }
 
  private:
+  /// Returns false if the rows belong in the B-tree. Advances the merges in either case.
+  bool write_as_run(core::table where) {
+    std::vector<run_row> rows;
+    for (auto cursor = recent_cursor::from(rows_.root(where), std::string_view{}); cursor.row() != nullptr;
+         cursor.next())
+      rows.push_back({cursor.row()->key(), cursor.row()->value(), cursor.row()->is_erased});
+    run_writer runs{file_, *transaction_, where};
+    const bool is_run = runs.are_scattered(rows);
+    if (is_run) runs.add(rows);
+    runs.merge(merged_rows_min);
+    return is_run;
+  }
+
   result<void> write_table(core::table where, kind which) {
     if (rows_.root(where) == nullptr) return {};
     std::string last_key;
@@ -40,12 +65,15 @@ class checkpoint_writer {
       last_key = key;
       return false;
     });
+    std::optional<run_writer> runs;  // of the current transaction
     for (auto cursor = recent_cursor::from(rows_.root(where), std::string_view{}); cursor.row() != nullptr;
          cursor.next()) {
       const recent_row& row = *cursor.row();
       if (which != kind::all && row.is_erased != (which == kind::erased)) continue;
       const recent_row* last = later_ == nullptr ? nullptr : find_row(later_->root(where), row.key());
       if (last != nullptr && last->is_erased) continue;
+      if (!runs && run_table_index(where)) runs.emplace(file_, *transaction_, where);
+      if (runs) portion_count_ += runs->remove(row.key());  // each block is a page, as a row may be
       if (row.is_erased) {
         transaction_->erase(where, row.key());
       } else if (row.key() > last_key) {
@@ -58,6 +86,7 @@ class checkpoint_writer {
       portion_count_ = portion_growth_ = 0;
       transaction_->write_redo(between_);
       if (auto written = transaction_->commit(); !written) return written;
+      runs.reset();
       transaction_.emplace(file_);
     }
     return {};
@@ -66,6 +95,7 @@ class checkpoint_writer {
   lmdb_context& file_;
   const recent_rows& rows_;
   const recent_rows* later_ = nullptr;
+  bool allows_runs_ = false;
   const redo_point between_;
   std::optional<lmdb_write_transaction> transaction_;
   std::uint64_t portion_rows_ = 0;
@@ -75,8 +105,11 @@ class checkpoint_writer {
 
 }  // namespace
 
-result<void> write_checkpoint(lmdb_context& file, const recent_rows& rows, const checkpoint_span& span) {
-  return checkpoint_writer{file, rows, span.between()}.write(kind::all, portion_rows_max, span.after);
+result<void> write_checkpoint(lmdb_context& file, const recent_rows& rows, const checkpoint_span& span,
+                              bool is_nearly_full) {
+  checkpoint_writer writer{file, rows, span.between()};
+  if (!is_nearly_full) writer.allow_runs();
+  return writer.write(kind::all, portion_rows_max, span.after);
 }
 
 result<void> write_checkpoint_in_steps(lmdb_context& file, const recent_rows& rows, const recent_rows& later,

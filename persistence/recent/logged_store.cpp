@@ -135,7 +135,8 @@ logged_store::logged_store(unique_fd lock, std::unique_ptr<lmdb_file> file, cons
       writes_through_(options.writes_through),
       checkpoint_interval_(options.checkpoint_interval),
       log_(options.folder, id_),
-      mark_(options.folder, id_) {}
+      mark_(options.folder, id_),
+      runs_(file_->context()) {}
 
 result<void> logged_store::start() {
   checkpointed_ = file_->redo().generation;
@@ -143,6 +144,7 @@ result<void> logged_store::start() {
   reader_->release();  // LMDB would keep all pages that it sees
   auto ready = file_->redo().id == 0 ? begin_log() : recover();
   if (!ready) return ready;
+  runs_.look_for_work();
   thread_ = std::thread([this] { run(); });
   return {};
 }
@@ -227,7 +229,7 @@ result<void> logged_store::commit(transaction& changes, bool may_wait) {
   {
     const std::lock_guard lock(mutex_);
     // While a checkpoint is under way the data file would have to be waited for.
-    is_through = writes_through_ && recent_.older.table == nullptr && is_bulky(changes);
+    is_through = writes_through_ && recent_.older.table == nullptr && !is_keeping_up_ && is_bulky(changes);
     if (changes.newest().table != recent_.newer.table) {  // a checkpoint has begun meanwhile
       reader_->release();
       reader_->renew();
@@ -286,7 +288,8 @@ bool logged_store::is_bulky(const transaction& changes) {
 /// A commit that is a checkpoint of its own. `newest`: its rows and those that were committed before it.
 result<void> logged_store::write_through(const layer& newest) {
   auto written =
-      write_checkpoint(file_->context(), newest.rows, {{id_, checkpointed_, false}, {id_, newest.generation, false}});
+      write_checkpoint(file_->context(), newest.rows, {{id_, checkpointed_, false}, {id_, newest.generation, false}},
+                       is_file_nearly_full());
   const std::lock_guard lock(mutex_);
   if (!written) {
     note_failure(written.failure());

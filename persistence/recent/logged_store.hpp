@@ -10,6 +10,7 @@
 
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_file.hpp"
+#include "persistence/lmdb/run_upkeep.hpp"
 #include "persistence/recent/commit_mark.hpp"
 #include "persistence/recent/layered_view.hpp"
 #include "persistence/recent/redo_log.hpp"
@@ -47,6 +48,7 @@ class logged_store final : public store {
   result<void> begin_log();
   result<void> recover();
   [[nodiscard]] std::uint64_t limit_bytes() const;
+  [[nodiscard]] bool is_file_nearly_full() const { return file_->used_bytes() > limit_bytes(); }
   /// What the rows in memory will add to the data file at most. Under mutex_.
   [[nodiscard]] std::uint64_t recent_bytes() const;
   /// What the data file will take once it holds everything. Under mutex_.
@@ -67,6 +69,8 @@ class logged_store final : public store {
   void run();
   result<void> write_rows(const layer& rows);
   void wait_for_work(std::unique_lock<std::mutex>& lock);
+  void keep_up_runs(std::unique_lock<std::mutex>& lock);
+  void set_keeping_up(bool is_on);
   result<void> log_later();
   void forget_later();
   layer logged_rows();
@@ -79,6 +83,7 @@ class logged_store final : public store {
   const std::chrono::milliseconds checkpoint_interval_;
   redo_log log_;
   commit_mark mark_;
+  run_upkeep runs_;                      // of the thread
   std::optional<lmdb_snapshot> reader_;  // of the write transaction
   gap_memory gaps_;                      // the same
   redo_record later_;                    // the same: committed, and in the log with what is committed next
@@ -87,7 +92,8 @@ class logged_store final : public store {
   std::atomic<std::uint64_t> commits_ = 0;
   std::atomic<bool> has_failed_for_room_ = false;  // the last commit found the disk full
 
-  std::mutex commit_mutex_;  // while a transaction is committed or the memtables change; before mutex_
+  std::mutex commit_mutex_;     // while a transaction is committed or the memtables change; before mutex_
+  bool is_keeping_up_ = false;  // under commit_mutex_: the thread is writing to the data file for the sorted runs
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   layers recent_;

@@ -43,7 +43,7 @@ void logged_store::forget_later() {
 
 result<void> logged_store::write_rows(const layer& rows) {
   checkpoint_span span{{id_, checkpointed_, false}, {id_, rows.generation, has_erased_ahead_}};
-  auto written = write_checkpoint(file_->context(), rows.rows, span);
+  auto written = write_checkpoint(file_->context(), rows.rows, span, is_file_nearly_full());
   if (!written && written.failure().code == errc::resource_exhausted) {
     const layer later = logged_rows();
     has_erased_ahead_ = has_erased_ahead_ || later.rows.changes > 0;
@@ -101,9 +101,28 @@ result<void> logged_store::freeze() {
   return log_later();
 }
 
+/// Gives the sorted runs the time in which there is nothing to write. Without that, an idle store would keep the rows
+/// that a large purge has erased.
+void logged_store::keep_up_runs(std::unique_lock<std::mutex>& lock) {
+  while (runs_.has_work() && !is_stopping_ && recent_.older.table == nullptr && recent_.newer.rows.changes == 0) {
+    lock.unlock();
+    set_keeping_up(true);
+    const auto done = runs_.work();
+    set_keeping_up(false);
+    lock.lock();
+    if (!done) note_failure(done.failure());
+  }
+}
+
+void logged_store::set_keeping_up(bool is_on) {
+  const std::lock_guard turn(commit_mutex_);
+  is_keeping_up_ = is_on;
+}
+
 void logged_store::run() {
   std::unique_lock lock(mutex_);
   for (;;) {
+    keep_up_runs(lock);
     wait_for_work(lock);
     lock.unlock();
     auto written = freeze();
@@ -117,6 +136,7 @@ void logged_store::run() {
       is_busy_ = true;
       lock.unlock();
       written = write_rows(rows);
+      runs_.load_filters();  // nothing is written through while there are older rows
       lock.lock();
       is_busy_ = false;
     }

@@ -1,0 +1,218 @@
+// Scattered changes of the idempotency keys, which checkpoints write as sorted runs.
+#include <lmdb++.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <catch2/catch.hpp>
+#include <chrono>
+#include <random>
+#include <thread>
+
+#include "core/tables/features.hpp"
+#include "core/tables/keys.hpp"
+#include "core/tables/memory_tables.hpp"
+#include "persistence/store.hpp"
+#include "tests/persistence/small_store.hpp"
+#include "tests/temporary_folder.hpp"
+
+namespace hive::persistence {
+namespace {
+
+constexpr std::uint32_t level_with_runs = core::first_level_of(core::feature::sorted_runs);
+
+/// A store whose table of keys has about a thousand pages, and a model of it.
+class scattered_store {
+ public:
+  static constexpr core::table where = core::table::idempotency;
+  static constexpr unsigned key_count = 40'000;
+
+  explicit scattered_store(std::uint32_t level, unsigned seed = 1, std::uint64_t map_bytes = 256ULL << 20U)
+      : random_(seed), options_(testing::options_for(folder.path() / "data", map_bytes)) {
+    options_.checkpoint_interval = std::chrono::hours{1};
+    reopen();
+    const auto writer = opened->write();
+    writer->put(core::table::meta, "rules_level", core::key{}.u64(level));
+    for (unsigned i = 0; i < key_count; i += 4) put(*writer, key_of(i), 250);
+    REQUIRE(writer->commit());
+    REQUIRE(opened->checkpoint());
+  }
+
+  void reopen() {
+    opened.reset();
+    opened = store::open(options_).value();
+  }
+  unsigned pick(unsigned count) { return static_cast<unsigned>(random_() % count); }
+  static std::string key_of(unsigned number) { return std::to_string(number) + std::string(number % 7 * 30, 'k'); }
+  std::string some_key() { return key_of(pick(key_count)); }
+
+  /// One commit. A value of 255 bytes or more does not fit into a run.
+  result<void> change(unsigned count, unsigned erased_percent, unsigned value_bytes_max = 254) {
+    const auto writer = opened->write();
+    change(*writer, count, erased_percent, value_bytes_max);
+    return writer->commit();
+  }
+  void change(core::table_transaction& writer, unsigned count, unsigned erased_percent,
+              unsigned value_bytes_max = 254) {
+    for (unsigned i = 0; i < count; ++i) {
+      const std::string name = some_key();
+      if (pick(100) >= erased_percent) {
+        put(writer, name, pick(value_bytes_max + 1));
+      } else if (writer.erase(where, name) != model.erase(where, name)) {
+        FAIL("the store and the model disagree about " << name);
+      }
+    }
+  }
+  void erase_all() {
+    for (unsigned first = 0; first < 20; ++first) {
+      const auto writer = opened->write();
+      for (unsigned i = first; i < key_count; i += 20) {
+        writer->erase(where, key_of(i));
+        model.erase(where, key_of(i));
+      }
+      REQUIRE(writer->commit());
+      if (const auto written = opened->checkpoint(); !written) FAIL(to_string(written.failure()));
+    }
+  }
+
+  using rows = std::vector<std::pair<std::string, std::string>>;
+  static rows scanned(const core::table_reader& tables, std::string_view start, bool is_ascending, std::size_t count) {
+    rows found;
+    const auto add = [&](std::string_view name, std::string_view value) {
+      found.emplace_back(name, value);
+      return found.size() < count;
+    };
+    is_ascending ? tables.scan(where, start, add) : tables.scan_back(where, start, add);
+    return found;
+  }
+  void expect_samples(const core::table_reader& tables, const core::memory_tables& expected) {
+    unsigned wrong = 0;
+    for (int i = 0; i < 300; ++i) {
+      const std::string name = some_key();
+      if (tables.get(where, name) != expected.get(where, name)) ++wrong;
+      if (i < 20 && scanned(tables, name, i % 2 == 0, 50) != scanned(expected, name, i % 2 == 0, 50)) ++wrong;
+    }
+    REQUIRE(wrong == 0);
+  }
+  void expect_all(const core::table_reader& tables) const {
+    for (const bool is_ascending : {true, false})
+      REQUIRE((scanned(tables, {}, is_ascending, SIZE_MAX) == scanned(model, {}, is_ascending, SIZE_MAX)));
+    REQUIRE(tables.size(where) == model.size(where));
+  }
+  /// Closes the store.
+  std::uint32_t format() {
+    opened.reset();
+    auto env = lmdb::env::create();
+    env.set_max_dbs(1);
+    env.open(options_.folder.c_str(), 0, 0600);
+    auto transaction = lmdb::txn::begin(env);
+    lmdb::val value;
+    REQUIRE(lmdb::dbi::open(transaction, "hive").get(transaction, lmdb::val{"format_version"}, value));
+    return core::read_u32({value.data(), value.size()}, 0);
+  }
+
+  test::temporary_folder folder;
+  std::unique_ptr<store> opened;
+  core::memory_tables model;
+
+ private:
+  void put(core::table_transaction& writer, const std::string& name, std::size_t value_bytes) {
+    const std::string value(value_bytes, static_cast<char>(pick(256)));
+    writer.put(where, name, value);
+    model.put(where, name, value);
+  }
+
+  std::mt19937 random_;
+  store_options options_;
+};
+
+}  // namespace
+
+TEST_CASE("a table with sorted runs behaves as an ordered map, over merges, snapshots, restarts and copies") {
+  scattered_store on{level_with_runs, GENERATE(1U, 2U)};
+  for (int round = 0; round < 70; ++round) {
+    CAPTURE(round);
+    auto snapshot = on.opened->read();
+    const auto before = round % 8 == 0 ? std::optional{on.model} : std::nullopt;
+    const unsigned count = on.pick(5) == 0 ? 1 + on.pick(200) : 600 + on.pick(1'500);
+    REQUIRE(on.change(count, round < 45 ? 20 : 85, on.pick(12) == 0 ? 400 : 254));
+    REQUIRE(on.opened->checkpoint());
+    if (before) on.expect_samples(*snapshot, *before);
+    snapshot.reset();
+    if (on.pick(10) == 0) on.reopen();
+    on.expect_samples(*on.opened->read(), on.model);
+    if (round % 23 == 22) on.expect_all(*on.opened->read());
+  }
+  REQUIRE(on.opened->copy_to(on.folder.path() / "copy"));
+  on.expect_all(*store::open(testing::options_for(on.folder.path() / "copy")).value()->read());
+  CHECK(on.format() == 3);
+}
+
+TEST_CASE("scattered keys rewrite few pages from rules level 21, and keep the older format before it") {
+  const bool has_runs = GENERATE(false, true);
+  scattered_store on{has_runs ? level_with_runs : level_with_runs - 1};
+  REQUIRE(on.change(2'000, 0));
+  REQUIRE(on.opened->checkpoint());
+  const std::uint64_t replaced_pages = on.opened->figures().free_pages;
+  CHECK((has_runs ? replaced_pages < 30 : replaced_pages > 600));
+  CHECK(on.format() == (has_runs ? 3 : 2));
+}
+
+TEST_CASE("ascending keys, and a few scattered ones, make no sorted run") {
+  scattered_store on{level_with_runs};
+  REQUIRE(on.change(200, 50));
+  REQUIRE(on.opened->checkpoint());
+  {
+    const auto writer = on.opened->write();
+    for (unsigned i = 0; i < 5'000; ++i) writer->put(on.where, core::key{}.bytes("5 ").u32(i), "value");
+    REQUIRE(writer->commit());
+  }
+  CHECK(on.format() == 2);
+}
+
+TEST_CASE("an idle store gives back the room of erased keys, also after its map was full") {
+  const bool fills_map = GENERATE(false, true);
+  scattered_store on{level_with_runs, 1, fills_map ? 24ULL << 20U : 256ULL << 20U};
+  for (int round = 0; round < 15; ++round) {
+    REQUIRE(on.change(1'500, 0));
+    REQUIRE(on.opened->checkpoint());
+  }
+  for (std::uint64_t number = 0; fills_map; ++number) {
+    const auto writer = on.opened->write();
+    for (std::uint64_t i = 0; i < 30; ++i)
+      writer->put(core::table::event, core::key{}.u64(number).u64(i), std::string(3'000, 'e'));
+    if (!writer->commit()) break;
+  }
+  const std::uint64_t used_bytes = on.opened->figures().used_bytes;
+  on.erase_all();
+  const std::uint64_t freed_bytes_min = 4ULL << 20U;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{30};
+  while (on.opened->figures().used_bytes + freed_bytes_min > used_bytes) {
+    REQUIRE(std::chrono::steady_clock::now() < deadline);
+    std::this_thread::sleep_for(std::chrono::milliseconds{5});
+  }
+  on.expect_all(*on.opened->read());
+}
+
+TEST_CASE("scattered changes that only the redo log has come back above the sorted runs") {
+  scattered_store on{level_with_runs};
+  for (int round = 0; round < 8; ++round) {
+    REQUIRE(on.change(1'500, 30));
+    REQUIRE(on.opened->checkpoint());
+  }
+  on.opened.reset();
+  const pid_t child = ::fork();
+  REQUIRE(child >= 0);
+  if (child == 0) {
+    on.reopen();
+    ::_exit(on.change(1'500, 30) ? 0 : 1);
+  }
+  int status = -1;
+  REQUIRE(::waitpid(child, &status, 0) == child);
+  REQUIRE(status == 0);
+  core::memory_tables same_changes = on.model;
+  on.change(same_changes, 1'500, 30);
+  on.reopen();
+  on.expect_all(*on.opened->read());
+}
+
+}  // namespace hive::persistence
