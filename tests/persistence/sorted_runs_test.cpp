@@ -188,7 +188,7 @@ TEST_CASE("an idle store gives back the room of erased keys, also after its map 
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{30};
   while (on.opened->figures().used_bytes + freed_bytes_min > used_bytes) {
     REQUIRE(std::chrono::steady_clock::now() < deadline);
-    std::this_thread::sleep_for(std::chrono::milliseconds{5});
+    std::this_thread::sleep_for(std::chrono::milliseconds{5});  // sleep-allowed: polls until a deadline
   }
   on.expect_all(*on.opened->read());
 }
