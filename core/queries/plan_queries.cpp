@@ -27,6 +27,7 @@ namespace {
 constexpr std::uint32_t critical_path_names_max = 1000;
 constexpr int needs_shown_max = 10'000;
 constexpr int unmet_shown_max = 1000;
+constexpr std::uint64_t counted_rows_min = 256;
 constexpr std::uint64_t plans_looked_at_max = 100'000;
 
 // The tasks that workers hold, in order.
@@ -40,19 +41,34 @@ std::vector<std::uint64_t> held_tasks(const table_reader& tables) {
   return held;
 }
 
-std::uint32_t count_indexed(const table_reader& tables, v1::TaskState state, std::uint64_t first, std::uint64_t end) {
+/// Stops at `count_max`.
+std::uint32_t count_indexed(const table_reader& tables, v1::TaskState state, std::uint64_t first, std::uint64_t end,
+                            std::uint64_t count_max) {
   std::uint32_t count = 0;
   tables.scan(table::task_by_state, key{}.u8(static_cast<std::uint8_t>(state)).u64(first),
               [&](std::string_view entry, std::string_view) {
                 if (static_cast<unsigned char>(entry[0]) != state || read_u64(entry, 1) >= end) return false;
-                ++count;
-                return true;
+                return ++count < count_max;
               });
   return count;
 }
 
-// Final steps are counted in the plan's status; those that wait, through their index; those that are held, through the
-// leases (collected at the first need, for all plans of a call). What is left is queued.
+/// Nothing if the ready index has more than `rows_max` rows. An array among the `held` tasks has a row there, too.
+std::optional<std::uint32_t> count_queued(const table_reader& tables, std::uint64_t first, std::uint64_t end,
+                                          const std::vector<std::uint64_t>& held, std::uint64_t rows_max) {
+  std::uint32_t count = 0;
+  std::uint64_t rows = 0;
+  tables.scan(table::ready, "", [&](std::string_view entry, std::string_view) {
+    const std::uint64_t id = read_u64(entry, 8);
+    if (id >= first && id < end && !std::binary_search(held.begin(), held.end(), id)) ++count;
+    return ++rows <= rows_max;
+  });
+  return rows <= rows_max ? std::optional{count} : std::nullopt;
+}
+
+// Final steps are counted in the plan's status; scheduled ones, through their index; those that are held, through the
+// leases (collected at the first need, for all plans of a call). The rest are blocked or queued. Either kind can be
+// very many, so both are counted with a growing budget until one count ends.
 void count_steps(const table_reader& tables, v1::Plan& plan, std::optional<std::vector<std::uint64_t>>& held) {
   auto& counts = *plan.mutable_steps_by_state();
   counts.Resize(v1::TaskState_ARRAYSIZE, 0);
@@ -65,12 +81,23 @@ void count_steps(const table_reader& tables, v1::Plan& plan, std::optional<std::
   if (status.steps_final() >= total) return;
   const auto first = plan.spec().first_step_task_id();
   const auto end = first + total;
-  for (const auto state : {v1::TASK_STATE_SCHEDULED, v1::TASK_STATE_BLOCKED}) {
-    counts[state] = count_indexed(tables, state, first, end);
-  }
-  const std::uint32_t waiting = counts[v1::TASK_STATE_SCHEDULED] + counts[v1::TASK_STATE_BLOCKED];
   std::uint32_t rest = total - status.steps_final();
-  rest -= std::min(rest, waiting);
+  const auto set_count = [&](v1::TaskState state, std::uint32_t count) {
+    counts[state] = count;
+    rest -= std::min(rest, count);
+  };
+  set_count(v1::TASK_STATE_SCHEDULED, count_indexed(tables, v1::TASK_STATE_SCHEDULED, first, end, total));
+  std::uint64_t budget = counted_rows_min;
+  std::uint32_t blocked = count_indexed(tables, v1::TASK_STATE_BLOCKED, first, end, budget);
+  std::optional<std::uint32_t> queued;
+  while (blocked == budget) {
+    if (!held) held = held_tasks(tables);
+    queued = count_queued(tables, first, end, *held, budget);
+    if (queued) break;
+    budget *= 4;
+    blocked = count_indexed(tables, v1::TASK_STATE_BLOCKED, first, end, budget);
+  }
+  set_count(queued ? v1::TASK_STATE_QUEUED : v1::TASK_STATE_BLOCKED, queued.value_or(blocked));
   if (rest == 0) return;
   if (!held) held = held_tasks(tables);
   for (auto task = std::lower_bound(held->begin(), held->end(), first); task != held->end() && *task < end; ++task) {
@@ -79,7 +106,7 @@ void count_steps(const table_reader& tables, v1::Plan& plan, std::optional<std::
     ++counts[step->state()];
     rest -= std::min(rest, 1U);
   }
-  counts[v1::TASK_STATE_QUEUED] = rest;
+  counts[queued ? v1::TASK_STATE_BLOCKED : v1::TASK_STATE_QUEUED] = rest;
 }
 
 std::optional<v1::Plan> read_visible_plan(const table_reader& tables, std::uint64_t id) {

@@ -2,8 +2,10 @@
 #include <cstdio>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "core/queries/queries.hpp"
+#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;
@@ -164,4 +166,38 @@ TEST_CASE("no command walks a whole plan") {
   CHECK(on.tables.size(table::plan_edge) == 0);
   show("dearest command or tick", width, dearest);
   CHECK(dearest.writes < 10ULL * limits.sweep_steps_max);
+}
+
+TEST_CASE("the status of a plan counts its steps without reading all that are blocked") {
+  constexpr int length = 6'000;
+  const int width = GENERATE(3, 600);
+  plan_fixture on;
+  on.is_checking = false;
+  v1::Command raise;
+  raise.mutable_raise_rules()->set_level(rules_level_max);
+  on.applied(raise);
+  on.create(plan_fixture::document({{"of another plan"}}));
+  std::vector<plan_fixture::step> steps = plan_fixture::chain(length);
+  for (int i = 0; i < width; ++i) steps.push_back({"free" + std::to_string(i)});
+  v1::PlanDocument document = plan_fixture::document(steps);
+  v1::FanOut& items = *document.mutable_steps(length)->mutable_task()->mutable_fan_out();
+  items.set_range_first(1);
+  items.set_range_last(5);
+  document.mutable_steps(length + 1)->mutable_task()->set_delay_ms(60'000);
+  on.create(document);
+  while (on.rules.next_due_unix_ms(on.tables) <= on.now) on.tick();
+  REQUIRE(on.lease(3) == std::vector<std::string>{"of another plan", "s0", "free0[0]"});
+  on.complete("s0");
+  on.rules.flush(on.tables);
+
+  std::vector<std::uint32_t> expected(v1::TaskState_ARRAYSIZE);
+  for (const plan_fixture::step& step : steps) ++expected[static_cast<std::size_t>(on.status(step.name).state())];
+  REQUIRE(expected[v1::TASK_STATE_BLOCKED] == length - 2);
+  v1::GetPlanStatusRequest request;
+  request.set_plan_id(on.plan);
+  on.tables.reset();
+  const auto found = get_plan_status(on.tables, request);
+  const auto& counts = found->plan().steps_by_state();
+  CHECK(std::vector<std::uint32_t>(counts.begin(), counts.end()) == expected);
+  CHECK(on.tables.reads < 300 + 4 * static_cast<std::uint64_t>(width));
 }
