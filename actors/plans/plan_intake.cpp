@@ -14,6 +14,7 @@
 #include "base/syntax_scope.hpp"
 #include "core/definitions/step_defaults.hpp"
 #include "core/plan_validation/gate_warnings.hpp"
+#include "core/plan_validation/packed_validation.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/queries.hpp"
@@ -217,15 +218,10 @@ void create_whole(intake_pointer self) {
   });
 }
 
-}  // namespace
-
-result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::core_limits& limits,
-                                   const core::table_reader* queue_defaults) {
-  plan_commands prepared;
-  auto& begin = prepared.begin;
+/// Sets what the request says beside its document.
+result<void> begin_commands(v1::CreatePlanRequest& request, const core::core_limits& limits, v1::BeginPlan& begin) {
   begin.set_parent_task_id(request.parent_task_id());
   begin.set_idempotency_key(request.idempotency_key());
-  if (!request.idempotency_key().empty()) begin.set_content_hash(core::content_hash_of(request));
   if (request.parent_task_id() == 0) {
     auto& parent = *begin.mutable_parent_spec();
     parent = std::move(*request.mutable_parent_spec());
@@ -234,44 +230,100 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
     if (parent.type().empty()) parent.set_type("plan");
     if (auto checked = core::normalize_spec(parent, limits, "parent_spec."); !checked) return checked.failure();
   }
-  v1::PlanDocument& asked = *request.mutable_document();
-  for (int i = 0; queue_defaults != nullptr && i < asked.steps_size(); ++i) {
-    auto& step = *asked.mutable_steps(i);
-    const v1::RetryPolicy retry = step.task().retry();
-    if (core::takes_queue_defaults(step)) core::take_queue_defaults(*queue_defaults, retry, *step.mutable_task());
+  return {};
+}
+
+void give_queue_defaults(const core::table_reader& tables, v1::PlanStepSpec& step) {
+  const v1::RetryPolicy retry = step.task().retry();
+  if (core::takes_queue_defaults(step)) core::take_queue_defaults(tables, retry, *step.mutable_task());
+}
+
+packed_plan with_queue_defaults(const core::table_reader& tables, const packed_plan& steps) {
+  packed_plan changed;
+  v1::PlanStepSpec step;
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    steps.read_step(i, step);
+    give_queue_defaults(tables, step);
+    changed.add(step);
   }
-  for (std::string& line : core::find_gate_warnings(asked)) prepared.warnings.Add(std::move(line));
-  for (std::string& line : core::find_result_warnings(asked)) prepared.warnings.Add(std::move(line));
-  const google::protobuf::RepeatedPtrField<v1::LimitUse> held = asked.limits();
-  auto validated = core::validate_plan(std::move(*request.mutable_document()), limits);
-  if (!validated) return validated.failure();
+  return changed;
+}
+
+void complete_commands(const v1::PlanDocument& head, core::validated_plan validated, plan_commands& prepared) {
+  auto& begin = prepared.begin;
   auto& document = *begin.mutable_document();
-  document.set_name(request.document().name());
-  document.set_failure_policy(request.document().failure_policy());
-  document.set_deadline_ms(request.document().deadline_ms());
-  document.set_arguments(std::move(validated->arguments));
-  *document.mutable_number_spellings() = std::move(validated->number_spellings);
-  document.set_result(request.document().result());
-  document.set_max_parallel(request.document().max_parallel());
-  document.set_finally_timeout_ms(request.document().finally_timeout_ms());
-  document.set_description(request.document().description());
-  document.set_is_strict(request.document().is_strict());
-  *document.mutable_no_cache() = request.document().no_cache();
-  *document.mutable_labels() = request.document().labels();
-  *document.mutable_limits() = held;
-  *document.mutable_outputs() = request.document().outputs();
+  document.set_name(head.name());
+  document.set_failure_policy(head.failure_policy());
+  document.set_deadline_ms(head.deadline_ms());
+  document.set_arguments(std::move(validated.arguments));
+  *document.mutable_number_spellings() = std::move(validated.number_spellings);
+  document.set_result(head.result());
+  document.set_max_parallel(head.max_parallel());
+  document.set_finally_timeout_ms(head.finally_timeout_ms());
+  document.set_description(head.description());
+  document.set_is_strict(head.is_strict());
+  *document.mutable_no_cache() = head.no_cache();
+  *document.mutable_labels() = head.labels();
+  *document.mutable_limits() = head.limits();
+  *document.mutable_outputs() = head.outputs();
   // Below level 20 a schedule must not store the parameters here. Sub-plans are refused by the level check.
-  const bool has_documents = validated->documents.has_head() && has_second_edition();
-  if (has_documents || !validated->documents.plans().empty())
-    *begin.mutable_documents() = std::move(validated->documents);
-  begin.set_step_count(static_cast<std::uint32_t>(validated->steps.size()));
-  begin.set_edge_count(validated->edge_count);
-  prepared.steps = std::move(validated->steps);
+  const bool has_documents = validated.documents.has_head() && has_second_edition();
+  if (has_documents || !validated.documents.plans().empty())
+    *begin.mutable_documents() = std::move(validated.documents);
+  begin.set_step_count(static_cast<std::uint32_t>(validated.steps.size()));
+  begin.set_edge_count(validated.edge_count);
+  prepared.steps = std::move(validated.steps);
   const std::string& trace = begin.parent_spec().trace_parent();
   for (std::size_t i = 0; !trace.empty() && i < prepared.steps.size(); ++i) {
     prepared.steps[i].mutable_task()->set_trace_parent(trace);
     prepared.steps[i].mutable_task()->set_trace_state(begin.parent_spec().trace_state());
   }
+}
+
+result<plan_commands> prepare_intake(plan_origin& origin, v1::CreatePlanRequest&& request,
+                                     const core::core_limits& limits, const core::table_reader* queue_defaults) {
+  if (origin.rerun) return std::move(*origin.rerun);
+  if (!origin.uploaded_steps) return prepare_plan(std::move(request), limits, queue_defaults);
+  return prepare_uploaded_plan(std::move(request), std::move(*origin.uploaded_steps), limits, queue_defaults);
+}
+
+}  // namespace
+
+result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::core_limits& limits,
+                                   const core::table_reader* queue_defaults) {
+  plan_commands prepared;
+  if (!request.idempotency_key().empty()) prepared.begin.set_content_hash(core::content_hash_of(request));
+  if (auto begun = begin_commands(request, limits, prepared.begin); !begun) return begun.failure();
+  v1::PlanDocument& asked = *request.mutable_document();
+  for (int i = 0; queue_defaults != nullptr && i < asked.steps_size(); ++i)
+    give_queue_defaults(*queue_defaults, *asked.mutable_steps(i));
+  for (std::string& line : core::find_gate_warnings(asked)) prepared.warnings.Add(std::move(line));
+  for (std::string& line : core::find_result_warnings(asked)) prepared.warnings.Add(std::move(line));
+  auto validated = core::validate_plan(std::move(*request.mutable_document()), limits);
+  if (!validated) return validated.failure();
+  complete_commands(request.document(), *std::move(validated), prepared);
+  return prepared;
+}
+
+result<plan_commands> prepare_uploaded_plan(v1::CreatePlanRequest&& request, packed_plan steps,
+                                            const core::core_limits& limits, const core::table_reader* queue_defaults) {
+  v1::PlanStepSpec step;
+  const core::step_source step_at = [&](std::size_t index) -> const v1::PlanStepSpec& {
+    steps.read_step(index, step);
+    return step;
+  };
+  plan_commands prepared;
+  if (!request.idempotency_key().empty())
+    prepared.begin.set_content_hash(core::content_hash_of(request, steps.size(), step_at));
+  if (auto begun = begin_commands(request, limits, prepared.begin); !begun) return begun.failure();
+  if (queue_defaults != nullptr) steps = with_queue_defaults(*queue_defaults, steps);
+  const v1::PlanDocument& head = request.document();
+  for (std::string& line : core::find_gate_warnings(steps.size(), step_at)) prepared.warnings.Add(std::move(line));
+  for (std::string& line : core::find_result_warnings(head, steps.size(), step_at))
+    prepared.warnings.Add(std::move(line));
+  auto validated = core::validate_packed_plan(head, std::move(steps), limits);
+  if (!validated) return validated.failure();
+  complete_commands(head, *std::move(validated), prepared);
   return prepared;
 }
 
@@ -301,8 +353,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 const large_arguments_scope sizes{has_feature(node.rules_level, core::feature::large_arguments)};
                 const edition_scope of_cluster{node.rules_level >= core::level_20 ? edition::second : edition::first};
                 const auto& rerun = self->state.origin.rerun;
-                auto prepared = rerun ? result<plan_commands>{std::move(*rerun)}
-                                      : prepare_plan(std::move(*request), node.limits, snapshot.get());
+                auto prepared = prepare_intake(self->state.origin, std::move(*request), node.limits, snapshot.get());
                 if (!prepared) {
                   self->quit();
                   return make_error(prepared.failure());

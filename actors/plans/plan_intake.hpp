@@ -11,6 +11,7 @@
 
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
+#include "base/packed_plan.hpp"
 
 namespace hive {
 
@@ -38,19 +39,23 @@ struct plan_commands {
 /// has none. `queue_defaults`: where settings of queues stand; nullptr: none has any for its tasks.
 result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::core_limits& limits,
                                    const core::table_reader* queue_defaults);
+/// The same for a request whose steps were uploaded in parts.
+result<plan_commands> prepare_uploaded_plan(v1::CreatePlanRequest&& request, packed_plan steps,
+                                            const core::core_limits& limits, const core::table_reader* queue_defaults);
 
 /// Refuses in a dry run what the rules would refuse for the plan's scope, which may be null.
 result<void> check_dry_run_scope(const v1::TaskScope* scope, const v1::BeginPlan& begin,
                                  const std::vector<v1::PlannedStep>& steps);
 
-/// The definition that a plan is started from, or the plan that it runs again; empty for other plans.
+/// The definition that a plan is started from, the plan that it runs again, or its upload; empty for other plans.
 struct plan_origin {
   std::string definition;
   std::uint32_t version = 0;
-  std::uint64_t content_hash = 0;             // of the request to run it, which the idempotency key stands for
-  std::shared_ptr<plan_commands> rerun = {};  // takes the place of the request
-  std::string rerun_revision = {};            // of the plan that it runs again
-  bool replaces_earlier_plan = false;         // as in CommitPlan
+  std::uint64_t content_hash = 0;                    // of the request to run it, which the idempotency key stands for
+  std::shared_ptr<plan_commands> rerun = {};         // takes the place of the request
+  std::string rerun_revision = {};                   // of the plan that it runs again
+  bool replaces_earlier_plan = false;                // as in CommitPlan
+  std::shared_ptr<packed_plan> uploaded_steps = {};  // take the place of the request's steps
 };
 
 struct plan_intake_state {

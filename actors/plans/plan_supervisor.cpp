@@ -13,7 +13,7 @@ namespace hive {
 namespace {
 
 // Larger plans are validated on a thread of their own.
-constexpr int inline_steps_max = 2'000;
+constexpr std::size_t inline_steps_max = 2'000;
 constexpr std::uint32_t intakes_max = 1'000;
 constexpr std::chrono::seconds tick_interval{10};
 
@@ -35,11 +35,12 @@ result<v1::CheckDependenciesResponse> check_dependencies(const core::table_reade
 
 // Hands a whole plan to an intake actor; `to_response` turns its answer into what the caller waits for.
 template <class Response, class Convert>
-caf::result<Response> take_in(plan_supervisor_state& state, v1::CreatePlanRequest&& request, Convert to_response) {
+caf::result<Response> take_in(plan_supervisor_state& state, v1::CreatePlanRequest&& request, plan_origin origin,
+                              Convert to_response) {
   const askers who(state.self, *state.context, request);
   auto promise = state.self->template make_response_promise<Response>();
   state.start_intake(
-      std::move(request), who, {},
+      std::move(request), who, std::move(origin),
       [promise, to_response](v1::CreatePlanResponse&& plan) mutable { promise.deliver(to_response(std::move(plan))); },
       [promise](caf::error failure) mutable { promise.deliver(std::move(failure)); });
   return promise;
@@ -60,8 +61,9 @@ void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const 
   request.add_on_behalf_of(who.of());
   if (who.call()) *request.mutable_call_identity() = *who.call();
   if (who.caller()) *request.mutable_caller() = *who.caller();
-  const bool is_large =
-      request.document().steps_size() > inline_steps_max || are_large_arguments(request.document().arguments().size());
+  const std::size_t step_count =
+      origin.uploaded_steps ? origin.uploaded_steps->size() : static_cast<std::size_t>(request.document().steps_size());
+  const bool is_large = step_count > inline_steps_max || are_large_arguments(request.document().arguments().size());
   auto intake = is_large ? self->spawn<caf::detached>(plan_intake, context, writer, std::move(origin))
                          : self->spawn(plan_intake, context, writer, std::move(origin));
   const std::uint64_t number = next_intake++;
@@ -81,7 +83,7 @@ void plan_supervisor_state::start_intake(v1::CreatePlanRequest&& request, const 
 }
 
 caf::result<v1::CreatePlanResponse> plan_supervisor_state::serve(v1::CreatePlanRequest& request) {
-  return take_in<v1::CreatePlanResponse>(*this, std::move(request),
+  return take_in<v1::CreatePlanResponse>(*this, std::move(request), {},
                                          [](v1::CreatePlanResponse&& response) { return std::move(response); });
 }
 
@@ -98,15 +100,19 @@ caf::result<v1::UploadPlanPartResponse> plan_supervisor_state::serve(v1::UploadP
     response.set_next_part(uploads->next_part(upload_id));
     return response;
   }
-  *(*whole)->mutable_call_identity() = call;
+  auto& [request, steps] = **whole;
+  *request.mutable_call_identity() = call;
   // The head has not been checked, but any scope that it names can only limit the plan.
-  if (caller.has_scope()) *(*whole)->mutable_caller() = caller;
-  return take_in<v1::UploadPlanPartResponse>(*this, std::move(**whole), [part_number](v1::CreatePlanResponse&& plan) {
-    v1::UploadPlanPartResponse response;
-    response.set_next_part(part_number + 1);
-    response.mutable_plan()->Swap(&plan);
-    return response;
-  });
+  if (caller.has_scope()) *request.mutable_caller() = caller;
+  plan_origin origin;
+  origin.uploaded_steps = std::make_shared<packed_plan>(std::move(steps));
+  return take_in<v1::UploadPlanPartResponse>(*this, std::move(request), std::move(origin),
+                                             [part_number](v1::CreatePlanResponse&& plan) {
+                                               v1::UploadPlanPartResponse response;
+                                               response.set_next_part(part_number + 1);
+                                               response.mutable_plan()->Swap(&plan);
+                                               return response;
+                                             });
 }
 
 caf::result<v1::ControlPlanResponse> plan_supervisor_state::serve(v1::ControlPlanRequest& request) {

@@ -4,7 +4,7 @@
 
 namespace hive {
 
-result<std::optional<v1::CreatePlanRequest>> plan_upload_table::add(v1::UploadPlanPartRequest&& part, time_point now) {
+result<std::optional<uploaded_plan>> plan_upload_table::add(v1::UploadPlanPartRequest&& part, time_point now) {
   expire(now);
   if (part.upload_id() == 0) return error{errc::invalid_argument, "must be a random number, not 0", "upload_id"};
   if (part.part() == 0) {
@@ -15,8 +15,8 @@ result<std::optional<v1::CreatePlanRequest>> plan_upload_table::add(v1::UploadPl
           "this node accepts at most " + std::to_string(limits_.uploads_max) + " plan uploads at a time; try again",
           ""};
     }
-    uploads_[part.upload_id()].request = std::move(*part.mutable_head());
-    uploads_[part.upload_id()].request.mutable_document()->clear_steps();
+    uploads_[part.upload_id()].plan.request = std::move(*part.mutable_head());
+    uploads_[part.upload_id()].plan.request.mutable_document()->clear_steps();
   }
   const auto entry = uploads_.find(part.upload_id());
   if (entry == uploads_.end()) {
@@ -31,13 +31,13 @@ result<std::optional<v1::CreatePlanRequest>> plan_upload_table::add(v1::UploadPl
   }
   target.touched = now;
   if (part.part() == target.next_part) {
-    if (part.continues_last_step() && (part.steps().empty() || target.request.document().steps().empty())) {
+    if (part.continues_last_step() && (part.steps().empty() || !target.last_step)) {
       return error{errc::invalid_argument, "there is no previous step to continue", "continues_last_step"};
     }
     ++target.next_part;
     target.bytes += part.ByteSizeLong();
-    auto& steps = *target.request.mutable_document()->mutable_steps();
-    const auto step_count = static_cast<std::size_t>(steps.size() + part.steps_size()) -
+    packed_plan& steps = target.plan.steps;
+    const auto step_count = steps.size() + (target.last_step ? 1U : 0U) + static_cast<std::size_t>(part.steps_size()) -
                             static_cast<std::size_t>(part.continues_last_step());
     if (target.bytes > limits_.upload_bytes_max || step_count > limits_.steps_max) {
       const bool is_bytes = target.bytes > limits_.upload_bytes_max;
@@ -50,15 +50,19 @@ result<std::optional<v1::CreatePlanRequest>> plan_upload_table::add(v1::UploadPl
     }
     int first = 0;
     if (part.continues_last_step()) {
-      auto& needs = *steps[steps.size() - 1].mutable_needs();
+      auto& needs = *target.last_step->mutable_needs();
       needs.Reserve(needs.size() + part.steps(0).needs_size());
       for (auto& need : *part.mutable_steps(0)->mutable_needs()) *needs.Add() = std::move(need);
       first = 1;
     }
-    for (int i = first; i < part.steps_size(); ++i) *steps.Add() = std::move(*part.mutable_steps(i));
+    for (int i = first; i < part.steps_size(); ++i) {
+      if (target.last_step) steps.add(*target.last_step);
+      target.last_step = std::move(*part.mutable_steps(i));
+    }
   }
-  if (!part.is_last()) return std::optional<v1::CreatePlanRequest>{};
-  std::optional<v1::CreatePlanRequest> whole{std::move(target.request)};
+  if (!part.is_last()) return std::optional<uploaded_plan>{};
+  if (target.last_step) target.plan.steps.add(*target.last_step);
+  std::optional<uploaded_plan> whole{std::move(target.plan)};
   uploads_.erase(entry);
   return whole;
 }

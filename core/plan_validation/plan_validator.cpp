@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/nearest_name.hpp"
+#include "core/plan_validation/checked_plan.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/plan_validation/expression_check.hpp"
 #include "core/plan_validation/matrix_rules.hpp"
@@ -47,6 +48,8 @@ struct step_graph {
 struct sorted_steps {
   step_graph graph;
   std::vector<position> order;  // positions, each behind those that it needs
+  std::vector<bool> is_finally;
+  std::vector<bool> has_sub_plan;
 };
 
 result<void> check_count(std::size_t steps, const core_limits& limits) {
@@ -111,8 +114,7 @@ std::optional<error> check_rules(const v1::PlanStepSpec& step) {
 result<step_index> check_steps(plan_steps& steps, const core_limits& limits) {
   step_index index;
   index.positions.reserve(steps.size());
-  for (position at = 0; at < steps.size(); ++at) {
-    v1::PlanStepSpec& step = steps.step(at);
+  const auto changed = steps.change_each([&](position at, v1::PlanStepSpec& step) -> result<void> {
     if (const auto [known, is_new] = index.positions.emplace(steps.name(at), at); !is_new) {
       return invalid(step_path(at) + ".name",
                      "duplicate step name " + in_quotes(step.name()) + ", first at " + step_path(known->second));
@@ -122,7 +124,9 @@ result<step_index> check_steps(plan_steps& steps, const core_limits& limits) {
     index.has_items.push_back(step.task().has_fan_out());
     index.has_sub_plan.push_back(step.has_sub_plan());
     for (const v1::OutputSpec& output : step.task().outputs()) index.outputs[at].push_back(output.name());
-  }
+    return {};
+  });
+  if (!changed) return changed.failure();
   return index;
 }
 
@@ -236,19 +240,20 @@ result<sorted_steps> check_all(plan_steps& steps, const core_limits& limits) {
   if (steps.head().is_strict()) {
     if (auto made = make_steps_strict(steps, limits); !made) return made.failure();
   }
-  return sorted_steps{*std::move(graph), std::move(order)};
+  return sorted_steps{*std::move(graph), std::move(order), index->is_finally, index->has_sub_plan};
 }
 
 /// By position: whether a target needs the step, or is it. `finally` steps always run.
-result<std::vector<bool>> find_targeted(const v1::PlanDocument& document, const step_graph& graph) {
+result<std::vector<bool>> find_targeted(const plan_steps& steps, const sorted_steps& sorted) {
+  const v1::PlanDocument& document = steps.head();
+  const step_graph& graph = sorted.graph;
   std::vector<bool> is_targeted(graph.needs.size(), document.targets().empty());
   if (document.targets().empty()) return is_targeted;
   std::unordered_map<std::string_view, position> positions;
   std::vector<std::string> names;
   for (position at = 0; at < graph.needs.size(); ++at) {
-    const auto& step = document.steps(static_cast<int>(at));
-    is_targeted[at] = step.is_finally();
-    positions.emplace(step.name(), at);
+    is_targeted[at] = sorted.is_finally[at];
+    positions.emplace(steps.name(at), at);
   }
   std::vector<position> open;
   for (int i = 0; i < document.targets_size(); ++i) {
@@ -318,42 +323,52 @@ result<void> check_plan(const packed_plan& plan, const core_limits& limits) {
   return sorted ? result<void>{} : sorted.failure();
 }
 
-result<validated_plan> validate_document(v1::PlanDocument&& document, const core_limits& limits) {
-  plan_steps steps{document};
+result<checked_plan> check_document(plan_steps& steps, const core_limits& limits) {
   auto sorted = check_all(steps, limits);
   if (!sorted) return sorted.failure();
-  auto& [graph, order] = *sorted;
-  auto arguments = resolve_arguments(document, limits);
+  steps.drop_earlier_versions();
+  auto arguments = resolve_arguments(steps.head(), limits);
   if (!arguments) return arguments.failure();
-
-  const auto is_targeted = find_targeted(document, graph);
+  auto is_targeted = find_targeted(steps, *sorted);
   if (!is_targeted) return is_targeted.failure();
+  return checked_plan{std::move(sorted->graph.needs), sorted->graph.edge_count,        std::move(sorted->order),
+                      *std::move(is_targeted),        std::move(sorted->has_sub_plan), *std::move(arguments)};
+}
 
+validated_plan unpack_plan(plan_steps& steps, checked_plan checked) {
+  const std::vector<position>& order = checked.order;
   std::vector<position> index_of(order.size());
   for (position index = 0; index < order.size(); ++index) index_of[order[index]] = index;
   validated_plan plan;
-  plan.edge_count = graph.edge_count;
-  plan.arguments = std::move(arguments->json);
-  plan.number_spellings = std::move(arguments->number_spellings);
+  plan.edge_count = checked.edge_count;
+  plan.arguments = std::move(checked.arguments.json);
+  plan.number_spellings = std::move(checked.arguments.number_spellings);
   plan.steps.resize(order.size());
   for (position index = 0; index < order.size(); ++index) {
     const position at = order[index];
-    v1::PlanStepSpec& from = *document.mutable_steps(static_cast<int>(at));
+    v1::PlanStepSpec& from = steps.step(at);
     v1::PlanStep& step = *plan.steps[index].mutable_step();
     if (has_rules(from)) step = rules_of(from);
     add_zone_offsets(step);
     step.set_needs_no_worker(is_no_work(from));
-    step.set_is_left_out(!(*is_targeted)[at]);
+    step.set_is_left_out(!checked.is_targeted[at]);
     step.set_name(std::move(*from.mutable_name()));
     step.set_position(at);
-    std::vector<position>& needs = graph.needs[at];
+    std::vector<position>& needs = checked.needs[at];
     for (position& need : needs) need = index_of[need];
     // Ascending: the state machine proves that there are no repetitions without a set.
     std::sort(needs.begin(), needs.end());
     step.mutable_needs()->Add(needs.begin(), needs.end());
-    *plan.steps[index].mutable_task() = std::move(*from.mutable_task());
+    plan.steps[index].set_allocated_task(from.release_task());
   }
   return plan;
+}
+
+result<validated_plan> validate_document(v1::PlanDocument&& document, const core_limits& limits) {
+  plan_steps steps{document};
+  auto checked = check_document(steps, limits);
+  if (!checked) return checked.failure();
+  return unpack_plan(steps, *std::move(checked));
 }
 
 }  // namespace hive::core

@@ -57,10 +57,11 @@ result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits) {
 
 result<void> make_steps_strict(plan_steps& steps, const core_limits& limits) {
   const expr::type_lookup types = types_of_names(steps.head());
-  for (std::uint32_t at = 0; at < steps.size(); ++at) {
-    if (auto made = make_step_strict(steps.step(at), steps.head(), types, limits); !made)
-      return within("steps" + index_path(at) + ".", made.failure());
-  }
+  auto changed = steps.change_each([&](std::uint32_t at, v1::PlanStepSpec& step) -> result<void> {
+    const auto made = make_step_strict(step, steps.head(), types, limits);
+    return made ? made : within("steps" + index_path(at) + ".", made.failure());
+  });
+  if (!changed) return changed;
   const auto gates = find_gate_warnings(steps.size(), [&](std::size_t at) -> const v1::PlanStepSpec& {
     return steps.step(static_cast<std::uint32_t>(at));
   });

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "base/nearest_name.hpp"
+#include "core/plan_validation/checked_plan.hpp"
+#include "core/plan_validation/packed_validation.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/validation/text_rules.hpp"
@@ -46,6 +48,27 @@ class document_collector {
     }
     note_unused(document, scopes);
     return {};
+  }
+
+  /// The same for the outermost plan while its steps are packed. Returns their numbers by position.
+  result<std::vector<std::uint32_t>> number_packed_steps(plan_steps& steps, const checked_plan& checked) {
+    const name_scopes scopes{&steps.head()};
+    std::vector<std::uint32_t> numbers(steps.size());
+    for (const std::uint32_t place : checked.order) {
+      if (!checked.has_sub_plan[place]) continue;
+      v1::SubPlan& written = *steps.step(place).mutable_sub_plan();
+      const auto [known, is_new] = unpacked_.try_emplace(written.SerializeAsString());
+      auto& [sub_plan, number] = known->second;
+      if (is_new) {
+        sub_plan = std::move(written);
+        const auto added = add(sub_plan, scopes, 1);
+        if (!added) return within("steps" + index_path(place) + ".", added.failure());
+        number = *added;
+      }
+      numbers[place] = number;
+    }
+    note_unused(steps.head(), scopes);
+    return numbers;
   }
 
   /// Validates the documents that no step runs, because definitions and schedules store and return them too.
@@ -152,8 +175,19 @@ class document_collector {
   std::map<const v1::NamedPlan*, std::uint32_t> numbers_of_named_;  // 0 while it is being validated
   std::set<const v1::PlanDocument*> validated_;
   std::vector<unused_document> unused_;
+  std::map<std::string, std::pair<v1::SubPlan, std::uint32_t>> unpacked_;  // by content; the two above point into it
   std::uint64_t bytes_ = 0;
 };
+
+/// Adds the parameters and the calls to the documents of a plan whose steps have their numbers.
+result<void> complete_documents(const v1::PlanDocument& head, validated_plan& plan) {
+  v1::PlanDocuments& documents = plan.documents;
+  if (!head.parameters().empty()) *documents.mutable_head()->mutable_parameters() = head.parameters();
+  if (documents.plans().empty()) return {};
+  list_sub_plan_calls(plan.steps, documents);
+  if (auto wrong = check_document_bounds(0, documents.ByteSizeLong())) return *wrong;
+  return {};
+}
 
 }  // namespace
 
@@ -181,15 +215,29 @@ result<validated_plan> validate_plan(v1::PlanDocument&& document, const core_lim
   auto plan = validate_document(std::move(document), limits);
   if (!plan) return plan;
   // NOLINTBEGIN(bugprone-use-after-move)
-  v1::PlanDocuments& documents = plan->documents;
-  document_collector collector{limits, documents};
+  document_collector collector{limits, plan->documents};
   if (auto numbered = collector.number_steps(document, plan->steps, {}, 0); !numbered) return numbered.failure();
   if (auto checked = collector.check_unused(); !checked) return checked.failure();
-  if (!document.parameters().empty()) *documents.mutable_head()->mutable_parameters() = document.parameters();
+  if (auto completed = complete_documents(document, *plan); !completed) return completed.failure();
   // NOLINTEND(bugprone-use-after-move)
-  if (documents.plans().empty()) return plan;
-  list_sub_plan_calls(plan->steps, documents);
-  if (auto wrong = check_document_bounds(0, documents.ByteSizeLong())) return *wrong;
+  return plan;
+}
+
+result<validated_plan> validate_packed_plan(const v1::PlanDocument& head, packed_plan packed,
+                                            const core_limits& limits) {
+  plan_steps steps{head, std::move(packed)};
+  auto checked = check_document(steps, limits);
+  if (!checked) return checked.failure();
+  v1::PlanDocuments documents;
+  document_collector collector{limits, documents};
+  const auto numbers = collector.number_packed_steps(steps, *checked);
+  if (!numbers) return numbers.failure();
+  if (auto unused = collector.check_unused(); !unused) return unused.failure();
+  validated_plan plan = unpack_plan(steps, *std::move(checked));
+  for (v1::PlannedStep& planned : plan.steps)
+    planned.mutable_step()->set_sub_plan((*numbers)[planned.step().position()]);
+  plan.documents = std::move(documents);
+  if (auto completed = complete_documents(head, plan); !completed) return completed.failure();
   return plan;
 }
 

@@ -114,6 +114,13 @@ std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& a
 }
 
 std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
+  const auto& steps = request.document().steps();
+  return content_hash_of(request, static_cast<std::size_t>(steps.size()),
+                         [&steps](std::size_t i) -> const v1::PlanStepSpec& { return steps[static_cast<int>(i)]; });
+}
+
+std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t step_count,
+                              const std::function<const v1::PlanStepSpec&(std::size_t)>& step_at) {
   content_hash hash;
   std::string scratch;
   hash.add(std::to_string(request.parent_task_id()));
@@ -126,7 +133,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request) {
   hash.add(document.name());
   hash.add(std::to_string(static_cast<int>(document.failure_policy())));
   hash.add(std::to_string(document.deadline_ms()));
-  for (const v1::PlanStepSpec& step : document.steps()) add_step(hash, step, scratch);
+  for (std::size_t i = 0; i < step_count; ++i) add_step(hash, step_at(i), scratch);
   v1::PlanDocument rest;
   *rest.mutable_parameters() = document.parameters();
   rest.set_arguments(document.arguments());

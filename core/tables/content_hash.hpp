@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include "hive/v1/api.pb.h"
@@ -35,5 +37,8 @@ std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& a
 
 /// Of a plan as it came: parent, document and steps.
 std::uint64_t content_hash_of(const v1::CreatePlanRequest& request);
+/// The same if its steps are apart from it. A step must stay valid until the next one is asked for.
+std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t step_count,
+                              const std::function<const v1::PlanStepSpec&(std::size_t)>& step_at);
 
 }  // namespace hive::core

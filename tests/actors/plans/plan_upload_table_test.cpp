@@ -28,9 +28,9 @@ TEST_CASE("a plan is whole with its last part, steps in order") {
   CHECK_FALSE(table.add(part_of(9, 1, 2), start)->has_value());
   const auto whole = table.add(part_of(9, 2, 1, true), start);
   REQUIRE(whole->has_value());
-  CHECK((*whole)->document().name() == "large");
-  REQUIRE((*whole)->document().steps_size() == 5);
-  CHECK((*whole)->document().steps(4).name() == "s2-0");
+  CHECK((*whole)->request.document().name() == "large");
+  REQUIRE((*whole)->steps.size() == 5);
+  CHECK((*whole)->steps.name(4) == "s2-0");
   CHECK(table.size() == 0);
 }
 
@@ -40,7 +40,7 @@ TEST_CASE("a part that is sent again is taken once") {
   CHECK(table.add(part_of(9, 1, 2), start));
   CHECK(table.add(part_of(9, 1, 2), start));
   CHECK(table.next_part(9) == 2);
-  CHECK((*table.add(part_of(9, 2, 0, true), start))->document().steps_size() == 4);
+  CHECK((*table.add(part_of(9, 2, 0, true), start))->steps.size() == 4);
 }
 
 TEST_CASE("needs that do not fit into one part go on in the next") {
@@ -54,7 +54,8 @@ TEST_CASE("needs that do not fit into one part go on in the next") {
   next.mutable_steps(0)->add_needs("b");
   const auto whole = table.add(std::move(next), start);
   REQUIRE(whole->has_value());
-  const auto& steps = (*whole)->document().steps();
+  const v1::PlanDocument document = (*whole)->steps.document();
+  const auto& steps = document.steps();
   REQUIRE(steps.size() == 3);
   REQUIRE(steps[1].needs_size() == 2);
   CHECK(steps[1].needs(1) == "b");
@@ -84,7 +85,7 @@ TEST_CASE("part 0 starts an upload over") {
   plan_upload_table table{{}};
   CHECK(table.add(part_of(9, 0, 2), start));
   CHECK(table.add(part_of(9, 0, 3), start));
-  CHECK((*table.add(part_of(9, 1, 1, true), start))->document().steps_size() == 4);
+  CHECK((*table.add(part_of(9, 1, 1, true), start))->steps.size() == 4);
 }
 
 TEST_CASE("a missing part, an unknown upload and the number 0 are refused") {

@@ -88,6 +88,32 @@ TEST_CASE("hivectl takes at most ten times the size of a plan's file in memory")
   }
 }
 
+TEST_CASE("a node takes less than 500 bytes for each small step of a plan that it refuses") {
+  constexpr int steps = 100'000;
+  node server;
+  const auto client = server.connect();
+  const auto peak_after_refusal = [&](int count) {
+    v1::PlanDocument document;
+    for (int i = 0; i < count; ++i) add_step(document, "s" + std::to_string(i), {}, task_of("noop"));
+    document.add_targets("missing");
+    const auto refused = client->submit_plan(std::move(document));
+    REQUIRE_FALSE(refused);
+    CHECK(refused.failure().field == "targets[0]");
+    std::ifstream status{"/proc/" + std::to_string(server.hived().pid()) + "/status"};
+    std::string word;
+    while (status >> word && word != "VmHWM:") continue;
+    std::size_t kib = 0;
+    REQUIRE(status >> kib);
+    return kib * 1024;
+  };
+  const std::size_t by_itself = peak_after_refusal(1);
+  const std::size_t bytes_per_step = (peak_after_refusal(steps) - by_itself) / steps;
+  WARN(bytes_per_step << " bytes per step");
+#if !defined(__SANITIZE_ADDRESS__)
+  CHECK(bytes_per_step < 500);
+#endif
+}
+
 TEST_CASE("10,000 parallel steps between a fork and a join complete") {
   v1::PlanDocument document;
   add_step(document, "fork", {}, task_of("noop"));
