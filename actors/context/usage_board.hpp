@@ -1,6 +1,9 @@
 #pragma once
 
+#include <cstddef>
 #include <mutex>
+#include <string>
+#include <vector>
 
 #include "core/views/usage_summary.hpp"
 
@@ -16,6 +19,14 @@ class usage_board {
   [[nodiscard]] core::usage_report report() const {
     const std::lock_guard lock(mutex_);
     return summary_.report();
+  }
+  [[nodiscard]] std::vector<core::usage_figures> queues_after(const std::string& after, std::size_t count) const {
+    const std::lock_guard lock(mutex_);
+    return summary_.queues_after(after, count);
+  }
+  [[nodiscard]] std::vector<core::usage_figures> limits_after(const std::string& after, std::size_t count) const {
+    const std::lock_guard lock(mutex_);
+    return summary_.limits_after(after, count);
   }
 
  private:

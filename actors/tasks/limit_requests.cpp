@@ -1,11 +1,13 @@
 // Limits, queues, holds and bulk changes: each change is one command.
 #include <algorithm>
+#include <functional>
 
 #include "actors/front/ledger_facade.hpp"
 #include "actors/tasks/change_one.hpp"
 #include "actors/tasks/task_manager.hpp"
 #include "base/label_search.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/usage_lists.hpp"
 #include "core/records/limit_table.hpp"
 
 namespace hive {
@@ -121,7 +123,9 @@ caf::result<v1::StopBulkChangeResponse> task_manager_state::serve(v1::StopBulkCh
 }
 
 caf::result<v1::ListLimitsResponse> task_manager_state::serve(v1::ListLimitsRequest& request) {
-  return searches.answer(*this, request, core::list_limits);
+  return searches.answer(*this, request, [board = context->usage](const auto& tables, const auto& asked) {
+    return core::list_limits(tables, asked, std::bind_front(&usage_board::limits_after, board));
+  });
 }
 
 caf::result<v1::GetLimitResponse> task_manager_state::serve(v1::GetLimitRequest& request) {
@@ -129,7 +133,9 @@ caf::result<v1::GetLimitResponse> task_manager_state::serve(v1::GetLimitRequest&
 }
 
 caf::result<v1::ListQueuesResponse> task_manager_state::serve(v1::ListQueuesRequest& request) {
-  return searches.answer(*this, request, core::list_queues);
+  return searches.answer(*this, request, [board = context->usage](const auto& tables, const auto& asked) {
+    return core::list_queues(tables, asked, std::bind_front(&usage_board::queues_after, board));
+  });
 }
 
 caf::result<v1::ListHoldsResponse> task_manager_state::serve(v1::ListHoldsRequest& request) {

@@ -35,6 +35,7 @@ ready_place place_of(std::int32_t priority, task_id id) {
 
 /// Of one without limits.
 void look_for_room(machine_state& state, entry& one) {
+  unshelve_lines(state, one.queue(), one.record.id());
   state.signatures.note_change(one);
   const bool has_room = one.find_room();
   if (has_room == one.has_room) return;
@@ -51,10 +52,10 @@ void reconsider(machine_state& state, limited_key& key) {
 }
 
 void count_used(machine_state& state, limited_key& key, std::uint64_t delta) {
-  key.used += delta;
   limit_table& limits = state.signatures.limits();
+  if (is_limit_row(key.row)) return limits.count_used(key, delta);
+  key.used += delta;
   if (key.row.front() == '\0') limits.note_usage(key);
-  if (is_limit_row(key.row)) limits.count_usage(std::string_view{key.row}.substr(0, key.row.find('\0')), 0, delta);
 }
 
 /// Most changes make no difference to anybody.
@@ -106,7 +107,7 @@ void count_waiting(machine_state& state, entry& one, std::uint64_t delta) {
   state.signatures.note_change(beside);
   if (one.has_limits()) {
     beside.limited_queued += delta;
-    count_limit_waiters(state, one.record, delta);
+    count_limit_waiters(state, one, delta);
   } else if (one.has_room) {
     count_startable(state, one, delta);
   }
@@ -172,11 +173,13 @@ void count_items(context& on, std::uint32_t signature, std::uint32_t before, std
   if (on.has_level_20() && delta != 0) on.state.counters.add(items_counter(one.record.type()), delta);
 }
 
-void count_limit_waiters(machine_state& state, const v1::Signature& signature, std::uint64_t delta) {
-  if (signature.has_kept_units()) return;
+void count_limit_waiters(machine_state& state, const entry& signature, std::uint64_t delta) {
+  if (signature.record.has_kept_units()) return;
   std::string_view counted;
-  for (const v1::LimitUse& use : signature.limits()) {  // sorted by name
-    if (std::exchange(counted, use.name()) != use.name()) state.signatures.limits().count_usage(use.name(), delta, 0);
+  auto asked = signature.asks.begin();                         // its queue, then its limits
+  for (const v1::LimitUse& use : signature.record.limits()) {  // sorted by name
+    const bool is_first_key = std::exchange(counted, use.name()) != use.name();
+    state.signatures.limits().count_waiting(*(++asked)->key, delta, is_first_key);
   }
 }
 
@@ -226,7 +229,7 @@ void take_units(context& on, const v1::TaskStatus& status) {
   if (status.is_array() || status.is_plan_parent() || status.has_sub_plan()) return;
   change_borrowed(on.state, one, 1);
   begin_turn(on, one.queue());
-  on.state.signatures.update_turn(one.queue());
+  note_turn(on.state, one.queue());
   charge_in_advance(on, one);
 }
 
@@ -240,7 +243,7 @@ void free_units(context& on, const v1::TaskStatus& status) {
   }
   if (!is_run) return;
   end_turn(on, one.queue(), status.leased_unix_ms());
-  on.state.signatures.update_turn(one.queue());
+  note_turn(on.state, one.queue());
   charge_time(on, one, status.leased_unix_ms());
 }
 

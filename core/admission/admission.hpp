@@ -25,7 +25,7 @@ bool erase_ready(context& on, std::uint32_t signature, std::int32_t priority, ta
 /// The items of an array of this signature that a worker could take were `before`, and are `after` now.
 void count_items(context& on, std::uint32_t signature, std::uint32_t before, std::uint32_t after);
 /// Adds to the waiting tasks, or plans, of each limit that the signature names.
-void count_limit_waiters(machine_state& state, const v1::Signature& signature, std::uint64_t delta);
+void count_limit_waiters(machine_state& state, const signature_table::entry& signature, std::uint64_t delta);
 
 /// A task is about to become ready: from now on it has the signature that asks for its limits. Does not store.
 void ask_for_limits(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec* spec);

@@ -1,5 +1,6 @@
 #include "core/admission/cached_wakings.hpp"
 
+#include "core/admission/lines.hpp"
 #include "core/admission/worker_room.hpp"
 
 namespace hive::core {
@@ -35,8 +36,9 @@ void forget_cached_waking(machine_state& state, task_id id) {
 worker_id find_caching_worker(machine_state& state, std::uint32_t signature) {
   const cached_waking_hints& hints = state.cached_wakings;
   if (!hints.by_signature.contains(signature)) return {};
-  state.signatures.current_index();
   const signature_table::entry& tasks = state.signatures.at(signature);
+  unshelve_lines(state, tasks.queue(), signature);
+  state.signatures.current_index();
   if (!tasks.listed.head || !tasks.needs.empty() || state.signatures.preferring().contains(signature)) return {};
   const auto found = hints.by_task.find(tasks.listed.head->place.task);
   return found == hints.by_task.end() ? worker_id{} : found->second.worker;

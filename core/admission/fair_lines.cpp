@@ -7,10 +7,42 @@ namespace {
 
 using entry = signature_table::entry;
 
-void show_group(machine_state& state, limited_key& key, std::uint32_t worker_signature, fair_group& group) {
-  auto first = first_of(group.bundles);
+/// A fairness key with at most so many groups shelves none.
+constexpr std::size_t visited_groups_max = 4;
+
+void show_turn(machine_state& state, std::uint32_t worker_signature, std::optional<turn>& shown,
+               const std::optional<turn>& wanted) {
+  if (shown == wanted) return;
+  entry& beside = state.signatures.change(worker_signature);
+  relist(beside.turns, shown, wanted);
+  if (beside.unkeyed->rivals->turns) state.signatures.note_change(beside);
+}
+
+std::optional<turn> first_with_use(const std::set<turn>& bundles, const limited_key& key) {
+  auto first = first_of(bundles);
   if (first) first->use = key.next_turn();
-  relist(state.signatures.change(worker_signature).turns, group.shown, first);
+  return first;
+}
+
+void show_group(machine_state& state, limited_key& key, std::uint32_t worker_signature, fair_group& group) {
+  show_turn(state, worker_signature, group.shown, first_with_use(group.bundles, key));
+}
+
+void show_shelf(turn_index& index, const limited_key& key) {
+  const auto shelf = index.shelves.find(&key);
+  if (shelf == index.shelves.end()) return;
+  relist(index.shelved, shelf->second.shown, first_with_use(shelf->second.firsts, key));
+  if (shelf->second.groups.empty()) index.shelves.erase(shelf);
+}
+
+void shelve_groups(machine_state& state, turn_index& index, limited_key& key) {
+  turn_index::group_shelf& shelf = index.shelves[&key];
+  for (auto& [worker_signature, group] : key.groups) {
+    show_turn(state, worker_signature, group.shown, std::nullopt);
+    shelf.firsts.insert(*group.bundles.begin());
+    index.shelved_groups.emplace(worker_signature, &key);
+  }
+  shelf.groups.merge(key.groups);
 }
 
 /// `one`: any signature of the bundle.
@@ -21,6 +53,7 @@ void unlist_bundle(machine_state& state, const entry& one, const fair_bundle& bu
     one.fair->parked.erase({bundle.listed.use, bundle.listed.signature});
     return show_parked(state, line);
   }
+  unshelve_group(state, *one.fair, line.id.worker_signature);
   const auto group = one.fair->groups.find(line.id.worker_signature);
   group->second.bundles.erase(bundle.listed);
   show_group(state, *one.fair, group->first, group->second);
@@ -37,6 +70,7 @@ void list_bundle(machine_state& state, const entry& one, fair_bundle& bundle, st
     one.fair->parked.emplace(bundle.listed.use, bundle.listed.signature);
     return show_parked(state, line);
   }
+  unshelve_group(state, *one.fair, line.id.worker_signature);
   fair_group& group = one.fair->groups[line.id.worker_signature];
   group.bundles.insert(bundle.listed);
   show_group(state, *one.fair, line.id.worker_signature, group);
@@ -70,11 +104,34 @@ void leave_bundle(machine_state& state, const entry& one) {
 }
 
 void show_parked(machine_state& state, signature_line& line) {
-  relist(state.signatures.change(line.id.worker_signature).turns, line.shown_parked,
-         line.is_open ? first_of(line.parked) : std::nullopt);
+  show_turn(state, line.id.worker_signature, line.shown_parked, line.is_open ? first_of(line.parked) : std::nullopt);
+}
+
+void unshelve_group(machine_state& state, limited_key& key, std::uint32_t worker_signature) {
+  std::optional<turn_index>& index = key.rivals->turns;
+  if (!index || index->shelved_groups.erase({worker_signature, &key}) == 0) return;
+  turn_index::group_shelf& shelf = index->shelves.at(&key);
+  fair_group& group = key.groups.insert(shelf.groups.extract(worker_signature)).position->second;
+  shelf.firsts.erase(*group.bundles.begin());
+  show_shelf(*index, key);
+  show_group(state, key, worker_signature, group);
+}
+
+void unshelve_groups(machine_state& state, const entry& beside) {
+  const std::optional<turn_index>& index = beside.unkeyed->rivals->turns;
+  const std::uint32_t id = beside.record.id();
+  while (index) {
+    const auto next = index->shelved_groups.lower_bound({id, nullptr});
+    if (next == index->shelved_groups.end() || next->first != id) return;
+    unshelve_group(state, *next->second, id);
+  }
 }
 
 void give_new_turns(machine_state& state, limited_key& key) {
+  if (std::optional<turn_index>& index = key.rivals->turns) {
+    if (key.groups.size() > visited_groups_max && index->requests.empty()) shelve_groups(state, *index, key);
+    show_shelf(*index, key);
+  }
   for (auto& [worker_signature, group] : key.groups) show_group(state, key, worker_signature, group);
   // An advance was taken back. The settled use only grows, so a bundle that is parked under it need not move again.
   while (!key.parked.empty() && key.parked.rbegin()->first > key.next_turn()) {

@@ -15,6 +15,10 @@
 ///
 /// A bundle that comes first for the wrong reason moves to the other place. The result is always the exact first turn,
 /// so it does not depend on where bundles happen to be listed, and a reloaded machine chooses the same task.
+///
+/// A fairness key has a group for each worker signature. In a queue with a turn_index, a key with many groups shelves
+/// them when its use changes, and shows only the first one in that index. A group comes back when it changes, or when a
+/// search could reach it.
 namespace hive::core {
 
 /// The turn of the first ready task of `one`, if its fairness key has used `use`.
@@ -29,7 +33,12 @@ void show_parked(machine_state& state, signature_line& line);
 /// Call when a fairness key's use or advance has changed.
 void give_new_turns(machine_state& state, limited_key& key);
 
-/// The first turn among the signatures with fairness keys beside this one whose tasks limits let start.
+/// Brings back one shelved group, if there is one; or all of those beside a worker signature.
+void unshelve_group(machine_state& state, limited_key& key, std::uint32_t worker_signature);
+void unshelve_groups(machine_state& state, const signature_table::entry& beside);
+
+/// The first turn among the signatures with fairness keys beside this one whose tasks limits let start. Leaves out
+/// shelved groups.
 std::optional<turn> find_first_turn(machine_state& state, const signature_table::entry& beside);
 
 }  // namespace hive::core

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/admission/lines.hpp"
 #include "core/admission/share_clock.hpp"
 #include "core/tables/scans.hpp"
 
@@ -66,7 +67,7 @@ bool catch_up_queue(context& on, limited_key& queue) {
   if (queue.used == 0 || !is_passed_over(queue, queue.next_turn(), clock)) return false;
   catch_up(on, queue, clock);
   store_share(on, queue);
-  on.state.signatures.update_turn(queue);
+  note_turn(on.state, queue);
   return true;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/admission/fair_lines.hpp"
+#include "core/admission/lines.hpp"
 
 namespace hive::core {
 namespace {
@@ -65,7 +66,7 @@ void forget_share(context& on, const std::string& row) {
   known->use = known->starts = 0;
   known->caught_up_unix_ms = 0;
   if (known->is_fair) return give_new_turns(on.state, *known);
-  on.state.signatures.update_turn(*known);
+  note_turn(on.state, *known);
 }
 
 }  // namespace hive::core

@@ -34,7 +34,7 @@ void put_plan_line(context& on, task_id parent, const v1::TaskStatus& status) {
   on.tables.put(table::plan_line, plan_line_key(place), {});
   const signature_table::entry& signature = on.state.signatures.at(status.signature_id());
   stand_at_keys(signature, place);
-  count_limit_waiters(on.state, signature.record, 1);
+  count_limit_waiters(on.state, signature, 1);
 }
 
 void erase_plan_line(context& on, task_id parent, const v1::TaskStatus& status) {
@@ -43,7 +43,7 @@ void erase_plan_line(context& on, task_id parent, const v1::TaskStatus& status) 
   const signature_table::entry& signature = on.state.signatures.at(status.signature_id());
   for (const signature_table::ask& one : signature.asks) one.key->plans.erase(place);
   remove_waiter(signature, place);
-  count_limit_waiters(on.state, signature.record, ~std::uint64_t{0});
+  count_limit_waiters(on.state, signature, ~std::uint64_t{0});
   cancel_reservations(on, signature, parent);
 }
 
@@ -51,7 +51,7 @@ void load_plan_line(machine_state& state, const table_reader& tables) {
   state.opened_keys.clear();
   for_each_waiting_plan(state, tables, [&](const signature_table::entry& signature, const ready_place& place) {
     stand_at_keys(signature, place);
-    count_limit_waiters(state, signature.record, 1);
+    count_limit_waiters(state, signature, 1);
   });
 }
 

@@ -255,7 +255,7 @@ const std::vector<worker_id>& machine::changed_workers() const { return state_->
 
 bool machine::has_queue_defaults() const { return state_->signatures.limits().has_defaults(); }
 
-std::uint64_t machine::startable() const { return state_->startable; }
+std::uint64_t machine::startable() const { return state_->startable + state_->signatures.shelves().startable(); }
 
 std::int64_t machine::next_due_unix_ms(const table_reader& tables) const { return next_timer_due(tables).value_or(-1); }
 

@@ -4,10 +4,12 @@
 
 #include "base/task_scope.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/usage_lists.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/views/limit_usage.hpp"
+#include "core/views/usage_summary.hpp"
 
 namespace hive::core {
 
@@ -78,22 +80,14 @@ std::vector<std::string> take_page(const std::set<std::string>& names, const std
   return page;
 }
 
-std::set<std::string> names_of_queues(const limit_usage& usage) {
-  std::set<std::string> names{std::string{default_queue}};
-  usage.settings().for_each_queue([&](const v1::Queue& set) { names.insert(set.name()); });
-  for (const auto& [row, used] : usage.keys()) {
-    if (row.front() == '\0') names.emplace(key_part(row));
-  }
-  return names;
-}
-
-std::set<std::string> names_of_limits(const limit_usage& usage) {
-  std::set<std::string> names;
-  usage.settings().for_each_limit([&](const v1::Limit& set) { names.insert(set.name()); });
-  for (const auto& [row, used] : usage.keys()) {
-    if (is_limit_row(row)) names.emplace(limit_part(row));
-  }
-  return names;
+/// The same for the figures of queues or limits.
+std::vector<usage_figures> take_page(const usage_pages& pages, const std::string& after, std::uint32_t count,
+                                     std::string& next) {
+  std::vector<usage_figures> page = pages(after, count + 1);
+  if (page.size() <= count) return page;
+  page.pop_back();
+  next = page.back().name;
+  return page;
 }
 
 }  // namespace
@@ -117,14 +111,25 @@ result<v1::ListHoldsResponse> list_holds(const table_reader& tables, const v1::L
   return response;
 }
 
-result<v1::ListLimitsResponse> list_limits(const table_reader& tables, const v1::ListLimitsRequest& request) {
+result<v1::ListLimitsResponse> list_limits(const table_reader& tables, const v1::ListLimitsRequest& request,
+                                           const usage_pages& limits) {
   const auto limit = checked_limit(request.limit(), page_default, page_max);
   if (!limit) return limit.failure();
-  const limit_usage usage{tables};
   v1::ListLimitsResponse response;
-  for (const std::string& name :
-       take_page(names_of_limits(usage), request.after_name(), *limit, *response.mutable_next_after_name()))
-    *response.add_limits() = make_view(usage, name);
+  for (const usage_figures& usage :
+       take_page(limits, request.after_name(), *limit, *response.mutable_next_after_name())) {
+    v1::LimitView& view = *response.add_limits();
+    if (auto set = read_record<v1::Limit>(tables, table::limit, limit_settings_row(usage.name))) {
+      *view.mutable_limit() = *std::move(set);
+      view.set_is_set(true);
+    }
+    view.mutable_limit()->set_name(usage.name);
+    view.set_keys_in_use(usage.keys_in_use);
+    view.set_used(usage.used);
+    view.set_waiting(usage.waiting);
+    const auto total = read_record<v1::LimitKey>(tables, table::limit_key, total_row(usage.name));
+    if (total && total->has_reservation()) *view.mutable_total_reservation() = total->reservation();
+  }
   return response;
 }
 
@@ -157,25 +162,22 @@ result<v1::GetLimitResponse> get_limit(const table_reader& tables, const v1::Get
   return response;
 }
 
-result<v1::ListQueuesResponse> list_queues(const table_reader& tables, const v1::ListQueuesRequest& request) {
+result<v1::ListQueuesResponse> list_queues(const table_reader& tables, const v1::ListQueuesRequest& request,
+                                           const usage_pages& queues) {
   const auto limit = checked_limit(request.limit(), page_default, page_max);
   if (!limit) return limit.failure();
-  const limit_usage usage{tables};
   const auto workers = active_workers(tables);
-  const auto oldest = usage.oldest_queued();
   v1::ListQueuesResponse response;
-  for (const std::string& name :
-       take_page(names_of_queues(usage), request.after_name(), *limit, *response.mutable_next_after_name())) {
+  for (const usage_figures& usage :
+       take_page(queues, request.after_name(), *limit, *response.mutable_next_after_name())) {
+    const std::string& name = usage.name;
     v1::QueueView& view = *response.add_queues();
-    if (const auto* const set = usage.settings().queue(name)) *view.mutable_queue() = *set;
+    if (auto set = read_record<v1::Queue>(tables, table::limit, queue_settings_row(name)))
+      *view.mutable_queue() = *std::move(set);
     view.mutable_queue()->set_name(name);
-    const auto used = usage.keys().find(queue_row(name));
-    if (used != usage.keys().end()) {
-      view.set_waiting(used->second.waiting);
-      view.set_running(used->second.used);
-    }
-    const auto since = oldest.find(queue_row(name));
-    if (since != oldest.end()) view.set_oldest_queued_unix_ms(since->second);
+    view.set_waiting(usage.waiting);
+    view.set_running(usage.used);
+    view.set_oldest_queued_unix_ms(find_oldest_queued(tables, usage));
     v1::Signature asked;
     asked.set_queue(name);
     view.set_workers(

@@ -83,11 +83,8 @@ v1::ListTokensResponse list_tokens(const table_reader& tables);
 /// Without secrets, by name. not_found for a name that none has.
 result<v1::ListWebhooksResponse> list_webhooks(const table_reader& tables, const v1::ListWebhooksRequest& request);
 
-/// Limits and queues: as set, and what tasks hold of them and wait for. O(signatures + tasks that workers have).
-result<v1::ListLimitsResponse> list_limits(const table_reader& tables, const v1::ListLimitsRequest& request);
-/// not_found for a limit that nobody has set and no task asks for.
+/// not_found for a limit that nobody has set and no task asks for. O(signatures + tasks that workers have).
 result<v1::GetLimitResponse> get_limit(const table_reader& tables, const v1::GetLimitRequest& request);
-result<v1::ListQueuesResponse> list_queues(const table_reader& tables, const v1::ListQueuesRequest& request);
 /// Types that have tasks, or are paused, by name.
 /// What the queue of a new task says of retries and time-outs, where the task says nothing. `asked`: its retry policy
 /// as it came; that of the spec may have the node's defaults in the place of what is missing.

@@ -139,12 +139,12 @@ void limit_table::load(const table_reader& tables) {
 
 void limit_table::set(const v1::Limit& limit) {
   limits_.insert_or_assign(limit.name(), limit);
-  count_usage(limit.name(), 0, 0);
+  change_sums(limit.name());
 }
 
 void limit_table::erase_limit(const std::string& name) {
   limits_.erase(name);
-  count_usage(name, 0, 0);
+  change_sums(name);
 }
 
 void limit_table::set(const v1::Queue& queue) {
@@ -278,13 +278,26 @@ limit_bounds limit_table::bounds_of_row(std::string_view row) const {
   return bounds;
 }
 
-void limit_table::count_usage(std::string_view limit, std::uint64_t waiting, std::uint64_t used) {
+limit_table::limit_sums& limit_table::change_sums(std::string_view limit) {
   auto found = sums_.find(limit);
   if (found == sums_.end()) found = sums_.emplace(limit, limit_sums{}).first;
-  limit_sums& sums = found->second;
-  sums.waiting += waiting;
-  sums.used += used;
-  if (!std::exchange(sums.is_changed, true)) changed_limits_.push_back(found->first);
+  if (!std::exchange(found->second.is_changed, true)) changed_limits_.push_back(found->first);
+  return found->second;
+}
+
+limit_table::limit_sums& limit_table::count_key(limited_key& key, std::uint64_t waiting, std::uint64_t used) {
+  limit_sums& sums = change_sums(std::string_view{key.row}.substr(0, key.row.find('\0')));
+  if (key.waiting != 0 || key.used != 0) --sums.keys_in_use;
+  key.waiting += waiting;
+  key.used += used;
+  if (key.waiting != 0 || key.used != 0) ++sums.keys_in_use;
+  return sums;
+}
+
+void limit_table::count_used(limited_key& key, std::uint64_t delta) { count_key(key, 0, delta).used += delta; }
+
+void limit_table::count_waiting(limited_key& key, std::uint64_t delta, bool is_first_key) {
+  count_key(key, delta, 0).waiting += is_first_key ? delta : 0;
 }
 
 void limit_table::note_usage(limited_key& queue) {
@@ -294,7 +307,8 @@ void limit_table::note_usage(limited_key& queue) {
 void limit_table::take_usage(usage_changes& changes) {
   for (const std::string& name : std::exchange(changed_limits_, {})) {
     const auto sums = sums_.find(name);
-    changes.limits.push_back({name, sums->second.waiting, sums->second.used, limit(name) != nullptr, {}, 0});
+    changes.limits.push_back(
+        {name, sums->second.waiting, sums->second.used, limit(name) != nullptr, {}, 0, sums->second.keys_in_use});
     sums->second.is_changed = false;
     if (sums->second.waiting == 0 && sums->second.used == 0) sums_.erase(sums);
   }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/records/signature_line.hpp"
+#include "core/records/turn_index.hpp"
 #include "core/records/usage_changes.hpp"
 #include "core/tables/table.hpp"
 #include "hive/v1/limit.pb.h"
@@ -52,6 +53,7 @@ struct fair_queue {
   std::set<std::pair<std::uint64_t, std::string>> active;
   std::set<std::pair<std::uint64_t, std::string>> idle;  // have used more than a new key would start with
   share_clock clock;
+  std::optional<turn_index> turns;  // once the queue has had many worker signatures
 };
 
 /// The place of a queue when queues have weights: the smallest goes first.
@@ -71,12 +73,13 @@ struct limited_key {
   std::string row;  // see key_row
   limit_bounds bounds;
   std::uint64_t used = 0;              // units that tasks hold
-  std::uint64_t waiting = 0;           // of a queue and of a key of fairness: ready tasks
+  std::uint64_t waiting = 0;           // ready tasks; of a limit's key also plans
   std::uint32_t units_max = 1;         // that one signature asks for
   bool is_closed = false;              // its rate is used up, or somebody holds it: a timer opens it
   bool is_held = false;                // somebody holds it
   std::set<std::uint32_t> signatures;  // of a queue: whose room depends on it; of a loan: whose units
   std::map<line_id, signature_line> lines;
+  std::map<line_id, signature_line> shelved_lines;
   std::set<ready_place> plans;   // that wait for it as a whole
   std::uint32_t references = 0;  // signatures that ask for it
 
@@ -99,7 +102,7 @@ struct limited_key {
   fair_queue* rivals = nullptr;
   bool is_fair = false;
   bool is_active = false;                                    // something of it is ready or held
-  std::map<std::uint32_t, fair_group> groups;                // by worker signature
+  std::map<std::uint32_t, fair_group> groups;                // by worker signature; without shelved ones
   std::set<std::pair<std::uint64_t, std::uint32_t>> parked;  // listed use and first signature of its parked bundles
   std::uint64_t advance = 0;                                 // what those under way are taken for
   std::uint64_t use = 0;                                     // time of slots that ended attempts have had, by weight
@@ -232,8 +235,10 @@ class limit_table {
   [[nodiscard]] std::size_t queue_count() const { return queues_.size(); }
   [[nodiscard]] limit_bounds bounds_of_row(std::string_view row) const;
 
-  /// Adds to the figures of all keys of a limit. Unsigned arithmetic wraps back.
-  void count_usage(std::string_view limit, std::uint64_t waiting, std::uint64_t used);
+  /// Adds to the figures of one key of a limit, and to those of the limit. Unsigned arithmetic wraps back. A task that
+  /// waits for several keys of a limit counts for the limit only with its first key.
+  void count_used(limited_key& key, std::uint64_t delta);
+  void count_waiting(limited_key& key, std::uint64_t delta, bool is_first_key);
   /// Call when the figures of a queue have changed.
   void note_usage(limited_key& queue);
   /// Adds the queues and limits whose figures have changed since the last call.
@@ -256,8 +261,12 @@ class limit_table {
   struct limit_sums {
     std::uint64_t waiting = 0;
     std::uint64_t used = 0;
+    std::uint32_t keys_in_use = 0;
     bool is_changed = false;
   };
+  limit_sums& change_sums(std::string_view limit);
+  limit_sums& count_key(limited_key& key, std::uint64_t waiting, std::uint64_t used);
+
   std::map<std::string, limit_sums, std::less<>> sums_;
   std::vector<std::string> changed_limits_;
   std::set<std::string, std::less<>> changed_queues_;

@@ -84,7 +84,8 @@ struct fair_group {
 struct signature_line {
   limited_key* key = nullptr;
   line_id id;
-  bool is_open = false;             // the key has room
+  bool is_open = false;             // the key has room, and the line is not shelved
+  bool is_shelved = false;          // see core/admission/lines.hpp
   std::set<ready_head> heads;       // not empty
   std::uint64_t ready = 0;          // tasks of them all
   std::optional<ready_head> shown;  // the first one, while it is open

@@ -105,6 +105,22 @@ std::uint32_t units_of(const v1::Signature& signature, const std::string& limit)
   return units;
 }
 
+void list_turns(turn_index& index, const signature_table::entry& beside) {
+  const std::uint32_t id = beside.record.id();
+  turn_index::listing wanted;
+  if (beside.has_room) {
+    wanted = {first_of(beside.limited), first_of(beside.turns)};
+    if (beside.first && (!wanted.unkeyed || *beside.first < wanted.unkeyed->place))
+      wanted.unkeyed = {*beside.first, id};
+  }
+  index.list(id, wanted);
+  if (beside.listed.has_request && beside.listed.head) {
+    index.requests.insert(id);
+  } else {
+    index.requests.erase(id);
+  }
+}
+
 /// Of those with limits; as many stay without tasks, so that the next task of the same key need not make one anew.
 constexpr std::size_t idle_limited_max = 1'000;
 
@@ -315,6 +331,7 @@ void signature_table::apply_changes() {
     if (one->record.has_needs() && head.has_value() != one->listed.head.has_value())
       note_listing(*one, head.has_value());
     index_.list(one->queue(), one->listed, head);
+    if (auto& turns = one->unkeyed->rivals->turns) list_turns(*turns, *one);
     const auto own = static_cast<std::uint64_t>(one->ready->value);
     const std::uint64_t held_up = one->limited_queued + (one->has_room ? 0 - one->limited_ready : own);
     if (held_up == one->held_up) continue;
@@ -335,6 +352,11 @@ usage_changes signature_table::take_usage() {
   usage_changes changes;
   changes.is_complete = !std::exchange(is_usage_taken_, true);
   limits_.take_usage(changes);
+  // Their signatures count all shelved tasks as held up.
+  for (const auto& [type, delta] : shelves_.take_startable_changes()) {
+    held_up_[type] -= delta;
+    changed_types_.insert(type);
+  }
   for (const std::string& type : std::exchange(changed_types_, {})) {
     changes.held_up.emplace_back(type, held_up_[type]);
     if (changes.held_up.back().second == 0) held_up_.erase(type);
@@ -344,6 +366,7 @@ usage_changes signature_table::take_usage() {
 
 void signature_table::clear() {
   index_ = {};
+  shelves_ = {};
   changed_.clear();
   newly_listed_.clear();
   preferring_.clear();

@@ -12,6 +12,7 @@
 
 #include "base/resources.hpp"
 #include "core/records/limit_table.hpp"
+#include "core/records/line_shelves.hpp"
 #include "core/records/ready_index.hpp"
 #include "core/tables/counter_table.hpp"
 #include "core/tables/table.hpp"
@@ -76,7 +77,7 @@ class signature_table {
     std::set<ready_head> fairs;
     std::set<turn> turns;              // those of `fairs` by their turns: see core/admission/fair_lines.hpp
     std::uint64_t limited_ready = 0;   // ready tasks in these lines
-    std::uint64_t limited_queued = 0;  // the same with those in closed lines
+    std::uint64_t limited_queued = 0;  // the same with those in closed and shelved lines
     std::uint32_t limited_in_use = 0;  // those with limits that have tasks
     ready_index::listing listed;
     std::uint64_t held_up = 0;  // as counted for its type
@@ -147,6 +148,7 @@ class signature_table {
   [[nodiscard]] entry& change(std::uint32_t id);
   [[nodiscard]] limit_table& limits() { return limits_; }
   [[nodiscard]] const limit_table& limits() const { return limits_; }
+  [[nodiscard]] line_shelves& shelves() { return shelves_; }
   [[nodiscard]] std::uint32_t size() const { return static_cast<std::uint32_t>(entries_.size()); }
 
   /// Counts the look-ups of signatures, as a measure of work in memory.
@@ -189,6 +191,7 @@ class signature_table {
   std::set<std::uint32_t> idle_limited_;  // of those with limits
 
   ready_index index_;
+  line_shelves shelves_;
   std::vector<entry*> changed_;
   std::set<std::uint32_t> newly_listed_;
   std::set<std::uint32_t> preferring_;

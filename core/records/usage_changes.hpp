@@ -16,6 +16,7 @@ struct usage_figures {
   // Of a queue: the signatures whose first ready tasks were created earliest, and the earliest of these tasks.
   std::vector<std::uint32_t> oldest_signatures;
   std::uint64_t oldest_task = 0;
+  std::uint32_t keys_in_use = 0;  // of a limit: those that tasks hold or wait for
 };
 
 /// The current figures of the queues, limits and task types that commands have touched.

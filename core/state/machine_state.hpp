@@ -93,7 +93,7 @@ struct machine_state {
   std::map<std::uint32_t, std::set<std::uint64_t>> reserved_workers;
   cached_waking_hints cached_wakings;         // not rebuilt from the tables
   std::vector<worker_id> changed_workers;     // in this command: their records or leases
-  std::uint64_t startable = 0;                // ready tasks that no limit and no queue holds up
+  std::uint64_t startable = 0;                // ready tasks that no limit or queue holds up, unless shelved
   std::uint64_t startable_requests = 0;       // those of them that ask for resources
   std::set<std::string> opened_keys;          // of limits for which plans wait, and which have got room in this command
   std::optional<std::int64_t> next_schedule;  // first row of table::schedule_due, -1 for none; not set: read it anew

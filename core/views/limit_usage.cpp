@@ -9,7 +9,6 @@
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/tables/features.hpp"
-#include "core/views/usage_summary.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -83,8 +82,7 @@ limit_usage::limit_usage(const table_reader& tables, bool counts_waiting) : tabl
   });
   if (!counts_waiting) return;
   scan_prefix(tables, table::counter, "r", [this](std::string_view name, std::string_view value) {
-    ready_signatures_.push_back(read_u32(name, 1));
-    count_waiting(signature_of(ready_signatures_.back()), read_u64(value, 0), false);
+    count_waiting(signature_of(read_u32(name, 1)), read_u64(value, 0), false);
   });
   tables.scan(table::plan_line, {}, [this](std::string_view at, std::string_view) {
     if (const auto parent = read_status(tables_, read_u64(at, 4)))
@@ -310,17 +308,6 @@ std::vector<obstacle> limit_usage::full_limits(const v1::Signature& signature, b
                                     to_string(task_id{reservation.task_id()}) + ".");
   }
   return found;
-}
-
-std::map<std::string, std::int64_t, std::less<>> limit_usage::oldest_queued() const {
-  std::map<std::string, std::int64_t, std::less<>> oldest;
-  for (const std::uint32_t id : ready_signatures_) {
-    const auto since = find_oldest_queued(tables_, id);
-    if (!since) continue;
-    std::int64_t& known = oldest.try_emplace(queue_row(signature_of(id).queue()), *since).first->second;
-    known = std::min(known, *since);
-  }
-  return oldest;
 }
 
 }  // namespace hive::core::views

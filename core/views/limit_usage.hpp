@@ -56,8 +56,6 @@ class limit_usage {
   /// How many of the signature's `count` ready tasks its queue, limits and holds would let start. They count as running
   /// from then on.
   std::uint64_t take_room(const v1::Signature& signature, std::uint64_t count);
-  /// By the row of a queue: when the longest-waiting one became ready of those that are first of their priority.
-  [[nodiscard]] std::map<std::string, std::int64_t, std::less<>> oldest_queued() const;
 
  private:
   struct ask {
@@ -76,8 +74,7 @@ class limit_usage {
   const table_reader& tables_;
   limit_table settings_;
   mutable std::map<std::uint32_t, v1::Signature> signatures_;  // those read so far
-  std::vector<std::uint32_t> ready_signatures_;
-  std::map<std::string, std::uint64_t> borrowed_;  // by loan_row
+  std::map<std::string, std::uint64_t> borrowed_;              // by loan_row
   std::map<std::string, key_usage, std::less<>> keys_;
   std::map<std::string, std::uint64_t> waiting_;  // by the limit's name
 };

@@ -42,6 +42,13 @@ std::vector<usage_figures> usage_summary::ranking::busiest() const {
   return named;
 }
 
+std::vector<usage_figures> usage_summary::ranking::page(const std::string& after, std::size_t count) const {
+  std::vector<usage_figures> found;
+  for (auto at = figures_.upper_bound(after); at != figures_.end() && found.size() < count; ++at)
+    found.push_back(at->second);
+  return found;
+}
+
 void usage_summary::apply(const usage_changes& changes) {
   if (changes.is_complete) {
     *this = {};
@@ -79,6 +86,15 @@ std::optional<std::int64_t> views::find_oldest_queued(const table_reader& tables
   return oldest;
 }
 
+std::int64_t views::find_oldest_queued(const table_reader& tables, const usage_figures& queue) {
+  std::int64_t oldest = 0;
+  for (const std::uint32_t signature : queue.oldest_signatures) {
+    const auto since = find_oldest_queued(tables, signature);
+    if (since && (oldest == 0 || *since < oldest)) oldest = *since;
+  }
+  return oldest;
+}
+
 void views::add_usage(const table_reader& tables, const usage_report& report, v1::StatusResponse& status) {
   for (v1::TypeCounts& counts : *status.mutable_tasks()) {
     const auto found = report.held_up.find(counts.type());
@@ -91,11 +107,7 @@ void views::add_usage(const table_reader& tables, const usage_report& report, v1
     counts.set_name(queue.name);
     counts.set_waiting(queue.waiting);
     counts.set_running(queue.used);
-    for (const std::uint32_t signature : queue.oldest_signatures) {
-      const auto since = find_oldest_queued(tables, signature);
-      if (since && (counts.oldest_queued_unix_ms() == 0 || *since < counts.oldest_queued_unix_ms()))
-        counts.set_oldest_queued_unix_ms(*since);
-    }
+    counts.set_oldest_queued_unix_ms(find_oldest_queued(tables, queue));
   }
   for (const usage_figures& limit : report.limits) {
     v1::LimitCounts& counts = *status.add_limits();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -30,6 +31,13 @@ class usage_summary {
   /// Changes must arrive in the order in which they were taken.
   void apply(const usage_changes& changes);
   [[nodiscard]] usage_report report() const;
+  /// The first `count` whose names come after `after`, of those that have settings or tasks.
+  [[nodiscard]] std::vector<usage_figures> queues_after(const std::string& after, std::size_t count) const {
+    return queues_.page(after, count);
+  }
+  [[nodiscard]] std::vector<usage_figures> limits_after(const std::string& after, std::size_t count) const {
+    return limits_.page(after, count);
+  }
 
  private:
   class ranking {
@@ -37,6 +45,7 @@ class usage_summary {
     /// Replaces the figures of that name. One without settings and usage is dropped, unless `is_kept`.
     void set(const usage_figures& figures, bool is_kept);
     [[nodiscard]] std::vector<usage_figures> busiest() const;
+    [[nodiscard]] std::vector<usage_figures> page(const std::string& after, std::size_t count) const;
 
    private:
     using by_name = std::map<std::string, usage_figures>;
@@ -58,6 +67,8 @@ namespace views {
 
 /// When the longest-waiting task of a signature became ready, of those that are the first of their priority.
 std::optional<std::int64_t> find_oldest_queued(const table_reader& tables, std::uint32_t signature);
+/// The same for a queue's `oldest_signatures`; 0 if no task waits.
+std::int64_t find_oldest_queued(const table_reader& tables, const usage_figures& queue);
 
 /// Adds the report to a status whose counts by type are filled in.
 void add_usage(const table_reader& tables, const usage_report& report, v1::StatusResponse& status);

@@ -1,6 +1,7 @@
-// How the node's CPU time per task and per status request grows with the number of keys, queues and other things.
+// How the node's CPU time per task, status request and list grows with the number of keys, queues and other things.
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <deque>
 #include <future>
 #include <random>
@@ -10,6 +11,8 @@
 
 #include "apps/hive-bench/load/http_client.hpp"
 #include "apps/hive-bench/load/load.hpp"
+#include "apps/hive-bench/nodes/load_processes.hpp"
+#include "client/worker.hpp"
 
 namespace hive::bench {
 namespace {
@@ -33,7 +36,12 @@ std::vector<growth_case> growth_cases(bool is_short) {
                              {"limit_keys", "one_fair_key", "one_limit"},
                              {"fair_keys", "one_limit"},
                              {"queues", "one_limit"},
-                             {"workers", "one_limit"}});
+                             {"weighted_queues", "one_limit"},
+                             {"workers", "one_limit"},
+                             {"types"},
+                             {"types", "one_limit"},
+                             {"types", "one_fair_key"},
+                             {"types", "fair_keys"}});
   for (std::size_t first = 0; first < growing_things.size(); ++first) {
     for (std::size_t second = first + 1; second < growing_things.size(); ++second) {
       const growth_case pair{growing_things[first], growing_things[second]};
@@ -78,6 +86,7 @@ struct growth_costs {
   double task_us = 0;
   double status_us = 0;
   double metrics_us = 0;
+  double lists_us = 0;  // the first page of the queues and of the limits
 };
 
 /// One case at one size, on a node of its own.
@@ -93,7 +102,9 @@ class growth_run {
     costs.task_us = cpu_us([this] { create_tasks(); });
     costs.status_us = request_us(cluster_.node(0).http_port(), "/api/v1/status");
     costs.metrics_us = request_us(cluster_.node(0).metrics_port(), "/metrics");
-    costs.task_us += cpu_us([this] { run_tasks(); });
+    for (const char* const list : {"/api/v1/queues", "/api/v1/limits"})
+      costs.lists_us += request_us(cluster_.node(0).http_port(), list);
+    costs.task_us += cpu_us([this] { has("types") ? run_typed_tasks() : run_tasks(); });
     costs.task_us /= static_cast<double>(options_.count);
     return costs;
   }
@@ -143,7 +154,7 @@ class growth_run {
   /// Each key, queue and limit is drawn by itself, so a pair gives nearly every task a combination of its own.
   v1::TaskSpec next_task() {
     const auto any = [this] { return std::to_string(random_() % size_); };
-    v1::TaskSpec spec = task_of("noop", {}, options_.payload_bytes);
+    v1::TaskSpec spec = task_of(has("types") ? "type-" + any() : "noop", {}, options_.payload_bytes);
     const auto ask_for = [&spec](const std::string& name, const std::string& key) {
       v1::LimitUse& use = *spec.add_limits();
       use.set_name(name);
@@ -177,6 +188,27 @@ class growth_run {
     }
   }
 
+  /// The benchmark's workers name their types, so this starts one that takes any. It counts the tasks itself, because
+  /// a status lists every type.
+  void run_typed_tasks() {
+    std::atomic<std::uint64_t> left{options_.count};
+    std::promise<void> done;
+    const std::future<void> ended = done.get_future();
+    worker_options settings;
+    settings.name = "any-type";
+    settings.slots = options_.slots;
+    settings.connection = bench_client_config(cluster_.endpoints());
+    settings.install_signal_handling = false;
+    worker runner{settings};
+    runner.on_any([&](task_context&) {
+      if (--left == 0) done.set_value();
+      return task_output{};
+    });
+    if (const auto started = runner.start(); !started) throw std::runtime_error(to_string(started.failure()));
+    if (ended.wait_for(end_patience) != std::future_status::ready)
+      throw std::runtime_error("the tasks did not complete in time");
+  }
+
   const bench_options& options_;
   growth_case things_;
   unsigned size_;
@@ -202,6 +234,7 @@ figures run_growth(const bench_options& options, const progress& tell) {
     taken[name + "_task_ratio"] = many.task_us / few.task_us;
     taken[name + "_status_ratio"] = many.status_us / few.status_us;
     taken[name + "_metrics_ratio"] = many.metrics_us / few.metrics_us;
+    taken[name + "_lists_ratio"] = many.lists_us / few.lists_us;
   }
   return taken;
 }

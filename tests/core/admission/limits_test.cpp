@@ -5,6 +5,7 @@
 
 #include "core/queries/queries.hpp"
 #include "tests/core/admission/limit_fixture.hpp"
+#include "tests/core/sharing/counted_usage.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -367,15 +368,13 @@ TEST_CASE("limits are listed with what is used and who waits, set or not") {
   for (const char* key : {"api:a", "api:a", "api:b", "unset"}) hive.created(limit_fixture::asking({key}));
   const auto leases = hive.leased(hive.worker, 10);
   REQUIRE(leases.size() == 3);
-  hive.rules.flush(hive.tables);
-  const auto all = list_limits(hive.tables, {});
-  REQUIRE(all);
-  REQUIRE(all->limits_size() == 2);
-  CHECK(all->limits(0).limit().name() == "api");
-  CHECK(all->limits(0).is_set());
-  CHECK(all->limits(0).used() == 2);
-  CHECK(all->limits(0).waiting() == 1);
-  CHECK_FALSE(all->limits(1).is_set());
+  const auto all = all_limits(hive);
+  REQUIRE(all.size() == 2);
+  CHECK(all[0].limit().name() == "api");
+  CHECK(all[0].is_set());
+  CHECK(all[0].used() == 2);
+  CHECK(all[0].waiting() == 1);
+  CHECK_FALSE(all[1].is_set());
   v1::GetLimitRequest wanted;
   wanted.set_name("api");
   const auto one = get_limit(hive.tables, wanted);

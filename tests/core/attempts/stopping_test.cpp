@@ -5,6 +5,7 @@
 #include "tests/core/admission/limit_fixture.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 #include "tests/core/schedules/schedule_fixture.hpp"
+#include "tests/core/sharing/counted_usage.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -303,7 +304,7 @@ TEST_CASE("an attempt that a client ends keeps its limit unit until its worker h
   pass(hive, default_grace_ms - 1);
   CHECK_FALSE(is_ok(hive.confirm_cancel(other, slow).status()));
   CHECK(hive.leased(other).empty());
-  CHECK(list_limits(hive.tables, {})->limits(0).used() == 1);
+  CHECK(all_limits(hive).at(0).used() == 1);
 
   if (end == "report") CHECK(is_ok(hive.confirm_cancel(hive.worker, slow).status()));
   if (end == "grace") pass(hive, 1);

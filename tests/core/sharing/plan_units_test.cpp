@@ -58,7 +58,11 @@ struct units_fixture : plan_fixture {
     command.mutable_hold_tasks()->set_is_held(is_held);
     applied(command);
   }
-  std::uint64_t used() { return list_limits(tables, {})->limits(0).used(); }
+  std::uint64_t used() {
+    v1::GetLimitRequest request;
+    request.set_name("gpu");
+    return get_limit(tables, request)->limit().used();
+  }
   std::string summary(std::uint64_t id) {
     return explain_task(tables, task_id{id}, now, [](worker_id) { return worker_liveness{}; })->summary();
   }

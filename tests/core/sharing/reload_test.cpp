@@ -8,6 +8,7 @@
 #include "tests/core/model/random_source.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 #include "tests/core/sharing/busy_fixture.hpp"
+#include "tests/core/sharing/counted_usage.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -58,11 +59,10 @@ class reloaded_life {
     for (const auto& one : status.limits()) told["limit " + one.name()] = {one.waiting(), one.used()};
     for (const auto& one : status.queues()) told["queue " + one.name()] = {one.waiting(), one.running()};
     std::map<std::string, std::vector<std::uint64_t>> stored;
-    const auto limits = list_limits(hive_.tables, {});
-    const auto queues = list_queues(hive_.tables, {});
-    for (const auto& one : limits->limits()) stored["limit " + one.limit().name()] = {one.waiting(), one.used()};
-    for (const auto& one : queues->queues()) stored["queue " + one.queue().name()] = {one.waiting(), one.running()};
+    for (const auto& one : all_limits(hive_)) stored["limit " + one.limit().name()] = {one.waiting(), one.used()};
+    for (const auto& one : all_queues(hive_)) stored["queue " + one.queue().name()] = {one.waiting(), one.running()};
     CHECK(told == stored);
+    check_usage_lists(hive_);
     std::uint64_t not_held_up = 0;
     for (const auto& type : status.tasks()) not_held_up += type.by_state(v1::TASK_STATE_QUEUED) - type.held_up();
     CHECK(not_held_up == hive_.rules.startable());
