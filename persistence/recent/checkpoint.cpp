@@ -73,7 +73,10 @@ class checkpoint_writer {
       const recent_row* last = later_ == nullptr ? nullptr : find_row(later_->root(where), row.key());
       if (last != nullptr && last->is_erased) continue;
       if (!runs && run_table_index(where)) runs.emplace(file_, *transaction_, where);
-      if (runs) portion_count_ += runs->remove(row.key());  // each block is a page, as a row may be
+      const auto blocks = runs ? runs->remove(row.key()) : 0;
+      // Each block is a page, as a row may be. A whole checkpoint counts only rows, because a commit that is written
+      // through must fit into one portion.
+      if (which != kind::all) portion_count_ += blocks;
       if (row.is_erased) {
         transaction_->erase(where, row.key());
       } else if (row.key() > last_key) {

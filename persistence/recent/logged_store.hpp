@@ -90,6 +90,7 @@ class logged_store final : public store {
   layer logged_;                         // while that has changes: the newer rows as they were before the first of them
   std::atomic<bool> is_writing_ = false;
   std::atomic<std::uint64_t> commits_ = 0;
+  std::atomic<unsigned> copies_ = 0;               // that are being made
   std::atomic<bool> has_failed_for_room_ = false;  // the last commit found the disk full
 
   std::mutex commit_mutex_;     // while a transaction is committed or the memtables change; before mutex_

@@ -26,7 +26,10 @@ result<void> logged_store::checkpoint() {
 
 result<void> logged_store::copy_to(const std::filesystem::path& target) {
   if (auto written = checkpoint(); !written) return written;
-  return file_->copy_to(target);
+  ++copies_;
+  auto copied = file_->copy_to(target);
+  --copies_;
+  return copied;
 }
 
 /// The newer rows as far as a crash leaves them. What only memory has must not reach the data file: a part of a commit
@@ -102,9 +105,10 @@ result<void> logged_store::freeze() {
 }
 
 /// Gives the sorted runs the time in which there is nothing to write. Without that, an idle store would keep the rows
-/// that a large purge has erased.
+/// that a large purge has erased. While a copy is made, no page is reused, so a merge would only grow the file.
 void logged_store::keep_up_runs(std::unique_lock<std::mutex>& lock) {
-  while (runs_.has_work() && !is_stopping_ && recent_.older.table == nullptr && recent_.newer.rows.changes == 0) {
+  while (runs_.has_work() && copies_ == 0 && !is_stopping_ && recent_.older.table == nullptr &&
+         recent_.newer.rows.changes == 0) {
     lock.unlock();
     set_keeping_up(true);
     const auto done = runs_.work();

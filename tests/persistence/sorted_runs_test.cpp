@@ -98,6 +98,14 @@ class scattered_store {
       REQUIRE((scanned(tables, {}, is_ascending, SIZE_MAX) == scanned(model, {}, is_ascending, SIZE_MAX)));
     REQUIRE(tables.size(where) == model.size(where));
   }
+  /// The id of LMDB's latest transaction.
+  [[nodiscard]] std::size_t last_transaction() const {
+    auto env = lmdb::env::create();
+    env.open(options_.folder.c_str(), MDB_RDONLY | MDB_NOLOCK, 0600);
+    MDB_envinfo info{};
+    lmdb::env_info(env, &info);
+    return info.me_last_txnid;
+  }
   /// Closes the store.
   std::uint32_t format() {
     opened.reset();
@@ -155,6 +163,31 @@ TEST_CASE("scattered keys rewrite few pages from rules level 21, and keep the ol
   const std::uint64_t replaced_pages = on.opened->figures().free_pages;
   CHECK((has_runs ? replaced_pages < 30 : replaced_pages > 600));
   CHECK(on.format() == (has_runs ? 3 : 2));
+}
+
+TEST_CASE("a large value that is written through stays one transaction when keys leave the sorted runs") {
+  scattered_store on{level_with_runs};
+  const auto commit = [&on](const auto& change) {
+    const auto writer = on.opened->write();
+    change(*writer);
+    REQUIRE(writer->commit());
+  };
+  commit([](core::table_transaction& tables) {
+    for (unsigned i = 1; i < scattered_store::key_count; i += 20)
+      tables.put(scattered_store::where, scattered_store::key_of(i), "new");
+  });
+  REQUIRE(on.opened->checkpoint());
+  const std::size_t before = on.last_transaction();
+  // Just under the rows of one portion of a checkpoint.
+  commit([](core::table_transaction& tables) {
+    for (unsigned i = 0; i < 200; ++i) tables.erase(scattered_store::where, scattered_store::key_of(1 + 20 * i));
+    for (std::uint64_t i = 0; i < 49'700; ++i) tables.put(core::table::task_result, core::key{}.u64(i), "");
+  });
+  REQUIRE(on.last_transaction() == before);
+  commit([](core::table_transaction& tables) {
+    tables.put(core::table::task_payload, core::key{}.u64(1), std::string(1U << 20U, 'x'));
+  });
+  CHECK(on.last_transaction() == before + 1);
 }
 
 TEST_CASE("ascending keys, and a few scattered ones, make no sorted run") {
