@@ -1,12 +1,15 @@
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "base/task_scope.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/usage_lists.hpp"
+#include "core/records/oldest_signatures.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/tables/scans.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/views/limit_usage.hpp"
 #include "core/views/usage_summary.hpp"
@@ -90,6 +93,35 @@ std::vector<usage_figures> take_page(const usage_pages& pages, const std::string
   return page;
 }
 
+/// When the longest-waiting task of each queue became ready.
+class oldest_tasks {
+ public:
+  explicit oldest_tasks(const table_reader& tables) : tables_(tables) {}
+
+  /// The figures name only a few signatures. For a queue that may have more, all signatures are visited, once.
+  std::int64_t of(const usage_figures& queue) {
+    if (queue.oldest_signatures.size() < oldest_signatures_max) return find_oldest_queued(tables_, queue);
+    if (!by_queue_) read_all();
+    return (*by_queue_)[queue_row(queue.name)];
+  }
+
+ private:
+  void read_all() {
+    by_queue_.emplace();
+    scan_prefix(tables_, table::counter, "r", [this](std::string_view name, std::string_view) {
+      const std::uint32_t id = read_u32(name, 1);
+      const auto since = find_oldest_queued(tables_, id);
+      if (!since) return;
+      const std::string row = queue_row(read_signature(tables_, id).value_or(v1::Signature{}).queue());
+      std::int64_t& known = by_queue_->try_emplace(row, *since).first->second;
+      known = std::min(known, *since);
+    });
+  }
+
+  const table_reader& tables_;
+  std::optional<std::map<std::string, std::int64_t>> by_queue_;
+};
+
 }  // namespace
 
 result<v1::ListHoldsResponse> list_holds(const table_reader& tables, const v1::ListHoldsRequest& request) {
@@ -167,6 +199,7 @@ result<v1::ListQueuesResponse> list_queues(const table_reader& tables, const v1:
   const auto limit = checked_limit(request.limit(), page_default, page_max);
   if (!limit) return limit.failure();
   const auto workers = active_workers(tables);
+  oldest_tasks oldest{tables};
   v1::ListQueuesResponse response;
   for (const usage_figures& usage :
        take_page(queues, request.after_name(), *limit, *response.mutable_next_after_name())) {
@@ -177,7 +210,7 @@ result<v1::ListQueuesResponse> list_queues(const table_reader& tables, const v1:
     view.mutable_queue()->set_name(name);
     view.set_waiting(usage.waiting);
     view.set_running(usage.used);
-    view.set_oldest_queued_unix_ms(find_oldest_queued(tables, usage));
+    view.set_oldest_queued_unix_ms(oldest.of(usage));
     v1::Signature asked;
     asked.set_queue(name);
     view.set_workers(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/records/oldest_signatures.hpp"
 #include "core/records/record_reader.hpp"
 
 namespace hive::core {
@@ -15,9 +16,6 @@ constexpr std::int64_t span_us_max = 100LL * 366 * 24 * 3600 * 1'000'000;
 constexpr std::int64_t ahead_us_min = 10 * us_a_ms;
 
 constexpr std::int64_t reserve_after_ms_default = 10'000;
-
-/// So many signatures of a queue are searched for its longest-waiting task.
-constexpr std::size_t oldest_signatures_max = 16;
 
 template <class Settings>
 std::int64_t reserve_after_ms_of(const Settings& settings) {

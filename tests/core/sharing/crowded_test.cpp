@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "tests/core/sharing/counted_usage.hpp"
 #include "tests/core/sharing/crowded_history.hpp"
@@ -51,4 +52,23 @@ TEST_CASE("with many queues and types, a follower that restarts writes the same 
       check_usage_lists(hive);
     }
   }
+}
+
+TEST_CASE("the list of queues finds the longest wait among many task types") {
+  limit_fixture hive;
+  constexpr std::int64_t delay_ms = 60'000;
+  v1::TaskSpec spec = limit_fixture::asking({});
+  spec.set_delay_ms(delay_ms);
+  for (int i = 0; i < 20; ++i) {
+    spec.set_type("delayed-" + std::to_string(i));
+    hive.created(spec);
+  }
+  spec.set_type("waiting");
+  spec.clear_delay_ms();
+  const std::int64_t since = hive.status(hive.created(spec)).queued_unix_ms();
+  hive.now += delay_ms;
+  hive.tick();
+  const v1::QueueView queue = all_queues(hive).front();
+  CHECK(queue.waiting() == 21);
+  CHECK(queue.oldest_queued_unix_ms() == since);
 }
