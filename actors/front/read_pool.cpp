@@ -17,7 +17,9 @@ constexpr std::size_t ahead_bytes_max = 4U << 20U;
 void await_network_turn(caf::actor_system& system) {
   const auto turn = std::make_shared<std::promise<void>>();
   const auto taken = turn->get_future();
-  system.middleman().backend().post([turn] { turn->set_value(); });
+  // A turn sends, and notes congestion, after its jobs. The second job belongs to the next turn.
+  auto& loop = system.middleman().backend();
+  loop.post([&loop, turn] { loop.post([turn] { turn->set_value(); }); });
   taken.wait_for(std::chrono::seconds{1});  // not for ever: it may be the thread that ends this pool
 }
 

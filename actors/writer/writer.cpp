@@ -26,13 +26,13 @@ class write_mark {
   service_context& context_;
 };
 
-/// Whether sending what these entries cause takes less time than waking the network thread for it would.
+/// Whether sending what these entries cause takes less time than waking the network thread for it would. Publishing a
+/// second entry can write to the log, and the first one's messages must not wait for that.
 bool is_quick_to_send(const std::vector<entry_result>& entries) {
   constexpr std::size_t items_max = 8;
-  std::size_t items = 0;
-  for (const entry_result& entry : entries)
-    items += entry.commands + entry.effects.assignments.size() + entry.effects.revocations.size();
-  return items <= items_max;
+  if (entries.size() != 1) return false;
+  const entry_result& entry = entries.front();
+  return entry.commands + entry.effects.assignments.size() + entry.effects.revocations.size() <= items_max;
 }
 
 /// Throws nothing: the neighbours wait for their answers.

@@ -161,8 +161,6 @@ requester::request_number requester::request(const caf::strong_actor_ptr& to, ca
 }
 
 void requester::send(const caf::strong_actor_ptr& to, caf::message content) {
-  std::optional<send_scope> sending;
-  if (to->home_system != runtime_->host_system()) sending.emplace();
   enqueue(to, caf::make_message_id(), std::move(content));
 }
 

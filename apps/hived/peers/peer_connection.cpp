@@ -1,6 +1,7 @@
 #include "apps/hived/peers/peer_connection.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include <caf/actor_cast.hpp>
@@ -10,6 +11,7 @@
 #include "actors/context/local_messages.hpp"
 #include "client/network/connect_socket.hpp"
 #include "config/logging.hpp"
+#include "wire/messages/network_loop.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -150,6 +152,10 @@ void peer_connection::report_to(caf::strong_actor_ptr listener) {
 void peer_connection::send(v1::PeerMessage message) {
   // Under the lock, or two messages of two threads could change places.
   const std::lock_guard lock(mutex_);
+  // The network thread serializes a large message, so that the replicator can go on meanwhile.
+  constexpr std::size_t quick_bytes_max = 64U << 10U;
+  std::optional<send_scope> sending;
+  if (message.ByteSizeLong() <= quick_bytes_max) sending.emplace();
   if (receiver_) requester_.send(receiver_, caf::make_message(std::move(message)));
 }
 
