@@ -113,12 +113,13 @@ void keep_history(recording& made) {
     command.mutable_stop_bulk_change()->set_id(change.id());
     if (change.action() == v1::BulkChange::ACTION_PURGE) made.apply(command);
   }
-  const auto queues = core::list_queues(made.history.tables(), {});
-  for (const auto& listed : queues->queues()) {
-    *command.mutable_set_queue()->mutable_queue() = listed.queue();
+  core::limit_table settings;
+  settings.load(made.history.tables());
+  settings.for_each_queue([&](const v1::Queue& queue) {
+    *command.mutable_set_queue()->mutable_queue() = queue;
     command.mutable_set_queue()->mutable_queue()->clear_retention_ms();
-    if (listed.queue().retention_ms() != 0) made.apply(command);
-  }
+    if (queue.retention_ms() != 0) made.apply(command);
+  });
 }
 
 /// Adds an entry whose rule failed on the leader, at a timer that the data can do without. False if there is none.

@@ -1,10 +1,13 @@
 // This version opens the data folder of a release.
 #include <catch2/catch.hpp>
+#include <functional>
 
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
 #include "core/queries/queries.hpp"
+#include "core/queries/usage_lists.hpp"
 #include "core/state/rules_level.hpp"
+#include "core/views/usage_summary.hpp"
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/releases/recorded/recording.hpp"
 
@@ -59,8 +62,12 @@ void check_other_records(const core::table_reader& tables) {
   const auto schedules = core::list_schedules(tables, {});
   CHECK(count_of(schedules->schedules()) == tables.size(table::schedule));
   for (const v1::Schedule& schedule : schedules->schedules()) CHECK(core::get_schedule(tables, schedule.spec().name()));
-  CHECK(core::list_limits(tables, {}));
-  CHECK(core::list_queues(tables, {}));
+  core::machine loaded{core::core_limits{}};
+  REQUIRE(loaded.load(tables));
+  core::usage_summary usage;
+  usage.apply(loaded.take_usage_changes());
+  CHECK(core::list_limits(tables, {}, std::bind_front(&core::usage_summary::limits_after, &usage)));
+  CHECK(core::list_queues(tables, {}, std::bind_front(&core::usage_summary::queues_after, &usage)));
   CHECK(core::list_holds(tables, {}));
   v1::ReadEventsRequest events;
   events.set_after_seq(core::summarize(tables).event_seq_first() - 1);
