@@ -11,9 +11,9 @@ from raw_http import ask, port_of
 
 from hive_orchestration.testing import Server
 
-STEPS = 3_000
+NAMES = [f"{'s' * 100}{i}" for i in range(3_000)]
 DRY_RUN = {
-    "file": {"name": "plan.yaml", "text": "steps:\n" + "".join(f"- {{name: s{i}}}\n" for i in range(STEPS))},
+    "file": {"name": "plan.yaml", "text": "steps:\n" + "".join(f"- {{name: {name}}}\n" for name in NAMES)},
     "is_dry_run": True,
 }
 NUMBERS = list(range(10_000))
@@ -87,5 +87,5 @@ def test_a_small_response_does_not_overtake_a_large_one_on_its_connection(node):
         connection.sendall((large + small).encode())
         with connection.makefile("rb") as responses:
             _, first, second = responses.read().split(b"HTTP/1.1 ")
-    assert f'"s{STEPS - 1}"'.encode() in first
+    assert f'"{NAMES[-1]}"'.encode() in first
     assert b'"operations"' in second
