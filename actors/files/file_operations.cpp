@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "base/store_mark.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/records/uploader_rows.hpp"
 #include "core/state/rules_level.hpp"
 
@@ -26,6 +28,18 @@ static_assert(announced_pieces_max >= tree_bytes_max / piece_bytes_max + tree_pa
 constexpr std::size_t checks_a_page = 1'000;
 constexpr std::chrono::seconds check_page_time{2};
 constexpr std::chrono::seconds announcement_look_time{2};
+
+/// A worker may ask a member that has not applied its lease yet. A refusal would fail its task for good.
+void await_lease(const service_context& context, std::uint64_t task, std::uint32_t attempt) {
+  if (!context.config.cluster.is_on()) return;
+  const auto has_arrived = [&] {
+    const auto status = core::views::read_status(*context.store->read(), task);
+    return status && status->attempt() >= attempt;
+  };
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{2};
+  while (!has_arrived() && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds{5});
+}
 
 error no_file_store() {
   return {errc::failed_precondition,
@@ -227,6 +241,7 @@ result<v1::GetTreeResponse> file_operations::serve(v1::GetTreeRequest& request) 
 }
 
 result<v1::GetTreeResponse> file_operations::serve(v1::GetTaskTreeRequest& request) {
+  await_lease(*context_, request.task_id(), request.attempt());
   const auto tables = context_->store->read();
   if (auto allowed = core::check_task_may_read(*tables, request.task_id(), request.attempt(), request.tree()); !allowed)
     return allowed.failure();
@@ -250,6 +265,7 @@ result<v1::GetPieceResponse> file_operations::serve(v1::GetPieceRequest& request
 }
 
 result<v1::GetPieceResponse> file_operations::serve(v1::GetTaskPieceRequest& request) {
+  await_lease(*context_, request.task_id(), request.attempt());
   const auto allowed =
       core::check_task_may_read(*context_->store->read(), request.task_id(), request.attempt(), request.tree());
   if (!allowed) return allowed.failure();
