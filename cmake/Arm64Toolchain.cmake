@@ -1,5 +1,5 @@
 # Cross-compiles for ARM64 with Debian's GCC, or with Clang if that is named. scripts/build --arm64 sets CMAKE_SYSROOT to
-# the folder of scripts/dev/arm64-root.
+# the folder of scripts/dev/setup/arm64-root.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 if(NOT CMAKE_CXX_COMPILER)

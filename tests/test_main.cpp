@@ -45,7 +45,7 @@ int main(int argc, char** argv) {
   // Catch2 2 returns the number of failed assertions, which could equal the status of a skip.
   if (session.run(argc, argv) != 0) return EXIT_FAILURE;
   if (skipped_tests.empty()) return EXIT_SUCCESS;
-  // scripts/dev/summarize-tests reads these lines.
+  // scripts/dev/suites/summarize-tests reads these lines.
   for (const auto& reason : skip_reasons) std::cout << "Skipped: " << reason << '\n';
   const auto& config = session.config();
   const auto selected = Catch::filterTests(Catch::getAllTestCasesSorted(config), config.testSpec(), config);

@@ -15,7 +15,7 @@ function find(names: string[]): string {
       }
     }
   }
-  throw new Error("there is no chromium on the PATH; scripts/dev/test-dashboard installs it");
+  throw new Error("there is no chromium on the PATH; scripts/dev/suites/test-dashboard installs it");
 }
 
 // Chromium calls its maker's services even with background networking off. With these options every name and address

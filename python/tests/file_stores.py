@@ -35,7 +35,7 @@ class FolderStore:
 
 
 class SeaweedStore:
-    """SeaweedFS on loopback, without telemetry. scripts/dev/test-files installs it."""
+    """SeaweedFS on loopback, without telemetry. scripts/dev/stress/test-files installs it."""
 
     def __init__(self, folder):
         self._folder = folder / "seaweedfs"

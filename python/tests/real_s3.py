@@ -1,4 +1,4 @@
-"""An S3 store on MinIO, with a mock OIDC provider. scripts/dev/test-s3 runs these tests."""
+"""An S3 store on MinIO, with a mock OIDC provider. scripts/dev/services/test-s3 runs these tests."""
 
 import base64
 import hashlib

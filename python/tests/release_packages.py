@@ -40,7 +40,7 @@ TODAY = Packages(ROOT)
 @functools.cache
 def _build_typescript(checkout):
     if checkout == ROOT:
-        subprocess.run([ROOT / "scripts/dev/build-typescript"], check=True)
+        subprocess.run([ROOT / "scripts/dev/setup/build-typescript"], check=True)
         return
     _build_typescript(ROOT)  # installs the compiler
     package = checkout / "typescript"

@@ -1,6 +1,6 @@
 """A pipeline over many files, on a cluster whose leader, a worker and the file store are killed.
 
-scripts/dev/test-files runs it with 2,000 files, and against an S3 server.
+scripts/dev/stress/test-files runs it with 2,000 files, and against an S3 server.
 """
 
 import os

@@ -1,9 +1,9 @@
-"""Code that is generated from the OpenAPI document. scripts/dev/test-generated-client also tests Go and Java."""
+"""Code that is generated from the OpenAPI document. scripts/dev/api/test-generated-client also tests Go and Java."""
 
 import subprocess
 from pathlib import Path
 
-SCRIPTS = Path(__file__).parents[2] / "scripts/dev"
+SCRIPTS = Path(__file__).parents[2] / "scripts/dev/api"
 
 
 def test_a_generated_typescript_client_creates_awaits_and_lists_tasks():

@@ -1,4 +1,4 @@
-"""SIGTERM ends a node with status 0, whatever its clients have asked for. See also scripts/dev/test-stopping."""
+"""SIGTERM ends a node with status 0, whatever its clients have asked for. See also scripts/dev/stress/test-stopping."""
 
 import fcntl
 import hashlib

@@ -57,7 +57,7 @@ def try_post(node):
     ],
 )
 def test_the_standard_webhooks_library_verifies_a_post(node, peer, given, key):
-    from standardwebhooks import Webhook, WebhookVerificationError  # scripts/dev/test-python installs it
+    from standardwebhooks import Webhook, WebhookVerificationError  # scripts/dev/suites/test-python installs it
 
     secret = create(node, peer.url, **({"secret": given} if given else {}))["secret"]
     publish(node, "grüß")

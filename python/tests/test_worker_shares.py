@@ -1,6 +1,6 @@
 """What a task's process gets of its share, on hive-worker and on Python's child processes.
 
-scripts/dev/test-cgroups tests memory limits with a real kernel.
+scripts/dev/services/test-cgroups tests memory limits with a real kernel.
 """
 
 import json

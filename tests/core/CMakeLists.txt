@@ -33,7 +33,7 @@ elseif(HIVE_QUICK)
   target_compile_definitions(core_tests PRIVATE HIVE_PROPERTY_SEQUENCES_DEFAULT=3500)
 endif()
 
-# For scripts/dev/test-arm64: only the recorded digests, which build in a fraction of the time of core_tests.
+# For scripts/dev/releases/test-arm64: only the recorded digests, which build in a fraction of the time of core_tests.
 if(CMAKE_CROSSCOMPILING)
   hive_test_program(digest_tests PRECOMPILED tests SOURCES machine/rules_level_test.cpp LINKS hive_test_main hive_test_model)
 endif()

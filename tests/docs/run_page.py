@@ -143,7 +143,7 @@ def run_page(page: Path, folder: Path) -> None:
 
 if __name__ == "__main__":
     if os.getppid() != 1:
-        sys.exit("run_page.py runs only inside sandbox.py; use scripts/dev/test-docs")
+        sys.exit("run_page.py runs only inside sandbox.py; use scripts/dev/suites/test-docs")
     try:
         run_page(Path(sys.argv[1]), Path(sys.argv[2]))
     except PageError as failure:

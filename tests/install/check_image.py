@@ -1,4 +1,4 @@
-"""Checks that an image's bill of materials and licenses cover its files. scripts/dev/test-images calls it.
+"""Checks that an image's bill of materials and licenses cover its files. scripts/dev/packaging/test-images calls it.
 
 Usage: check_image.py IMAGE.tar BILL.spdx.json
 """

@@ -1,7 +1,7 @@
 """Installs the Python distributions outside the checkout, as a user would, and runs a task with them.
 
 HIVE_BUILD names the folder of the programs to package. With HIVE_TEST_SOURCE_INSTALLS=1, the server is also compiled
-from its sdist and from a git URL; scripts/dev/test-wheels does that.
+from its sdist and from a git URL; scripts/dev/packaging/test-wheels does that.
 """
 
 import hashlib
@@ -30,14 +30,14 @@ def run(*command, folder=None):
 
 def install(folder, *requirements):
     run(sys.executable, "-m", "venv", "--without-pip", folder / "venv")
-    pip = [ROOT / "scripts/dev/tool", "pip", "--python", folder / "venv/bin/python"]
+    pip = [ROOT / "scripts/dev/setup/tool", "pip", "--python", folder / "venv/bin/python"]
     run(*pip, "install", "--quiet", "--no-compile", *requirements, folder=folder)
     return folder / "venv/bin"
 
 
 def source_of(kind, project, folder):
     if kind == "sdist":
-        run(ROOT / "scripts/dev/tool", "pyproject-build", "--sdist", "--no-isolation", "-o", folder, ROOT / project)
+        run(ROOT / "scripts/dev/setup/tool", "pyproject-build", "--sdist", "--no-isolation", "-o", folder, ROOT / project)
         (sdist,) = folder.glob("*.tar.gz")
         return sdist
     run("git", "init", "--quiet", folder)
@@ -55,7 +55,7 @@ def first_result(programs):
 @pytest.fixture(scope="module")
 def packages(tmp_path_factory):
     folder = tmp_path_factory.mktemp("packages")
-    run(ROOT / "scripts/dev/build-wheels", os.environ["HIVE_BUILD"], folder)
+    run(ROOT / "scripts/dev/packaging/build-wheels", os.environ["HIVE_BUILD"], folder)
     return folder
 
 
@@ -114,7 +114,7 @@ def test_the_bills_and_licenses_cover_shared_static_header_only_and_javascript_c
     assert "Boost Software License" in files[f"{boost}.txt"]
     assert {"LGPL-3", "GPL-3"} <= files.keys()
 
-    release = json.loads(run(ROOT / "scripts/dev/sbom", "release", "--version", "1", *packages.iterdir()))
+    release = json.loads(run(ROOT / "scripts/dev/packaging/sbom", "release", "--version", "1", *packages.iterdir()))
     assert inside(release, "hive-orchestration-server") == inside(release, "hive") == found
     checksums = {one["packageFileName"]: one["checksums"] for one in release["packages"] if "checksums" in one}
     assert checksums == {
@@ -125,7 +125,7 @@ def test_the_bills_and_licenses_cover_shared_static_header_only_and_javascript_c
 
 def test_a_debian_package_lists_only_what_its_own_programs_contain(tmp_path):
     options = ["--build", os.environ["HIVE_BUILD"], "--root", tmp_path, "--package", "hive-worker", "--version", "1"]
-    run(ROOT / "scripts/dev/sbom", "embed", *options, "hive-worker")
+    run(ROOT / "scripts/dev/packaging/sbom", "embed", *options, "hive-worker")
     found = inside(json.loads((tmp_path / "usr/share/hive/sbom/hive-worker.spdx.json").read_text()), "hive-worker")
     assert "libcli11-dev" in found
     assert not found & {"libraft-dev", "preact"}

@@ -1,4 +1,4 @@
-"""Run these tests with scripts/dev/test-kubernetes."""
+"""Run these tests with scripts/dev/services/test-kubernetes."""
 
 import itertools
 import subprocess

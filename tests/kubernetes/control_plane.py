@@ -76,7 +76,7 @@ class ControlPlane:
         return self._run([str(KUBERNETES_PROGRAMS / "kubectl"), *arguments], text)
 
     def helm(self, *arguments: str, text: str | None = None) -> subprocess.CompletedProcess[str]:
-        return self._run([str(REPOSITORY / "scripts/dev/tool"), "helm", *arguments], text)
+        return self._run([str(REPOSITORY / "scripts/dev/setup/tool"), "helm", *arguments], text)
 
     def request(self, method: str, path: str, body: object = None) -> Any:
         """Returns None if the object does not exist, or has been replaced."""

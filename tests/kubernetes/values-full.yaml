@@ -1,4 +1,4 @@
-# Values that scripts/dev/check-deploy renders and validates. Some of the text would be syntax if it were not quoted.
+# Values that scripts/dev/checks/check-deploy renders and validates. Some of the text would be syntax if it were not quoted.
 override: {quorum: "a: b", shrink: true}
 files:
   s3: {url: s3://bucket/$(POD), endpoint: "https://s3.example.org", region: "no", secret: "123"}

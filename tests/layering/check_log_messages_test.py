@@ -1,4 +1,4 @@
-"""Feeds scripts/dev/check-log-messages a small tree with violations and compares what it says."""
+"""Feeds scripts/dev/checks/check-log-messages a small tree with violations and compares what it says."""
 
 import pathlib
 import subprocess

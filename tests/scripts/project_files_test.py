@@ -1,4 +1,4 @@
-"""Tests scripts/dev/project_files.py, in a source archive and in a clone without history."""
+"""Tests scripts/dev/checks/project_files.py, in a source archive and in a clone without history."""
 
 import subprocess
 import sys
@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/dev"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/dev/checks"))
 from project_files import OLDER_FILES, missing_older_files, new_files
 
 FILES = {

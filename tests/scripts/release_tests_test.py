@@ -1,11 +1,11 @@
-"""Tests the logic of scripts/dev/test-release, without running a release's tests."""
+"""Tests the logic of scripts/dev/releases/test-release, without running a release's tests."""
 
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/dev"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/dev/releases"))
 from release_tests.public import PythonSurface, prune_python, prune_typescript
 from release_tests.suites import read_report, select_files
 from release_tests.tree import FROM_RELEASE, FROM_TODAY, SetupError, check_versions

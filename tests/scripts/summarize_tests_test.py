@@ -1,4 +1,4 @@
-"""Tests scripts/dev/summarize-tests. Usage: summarize_tests_test.py CTEST PROGRAM (built from outcomes.cpp)"""
+"""Tests scripts/dev/suites/summarize-tests. Usage: summarize_tests_test.py CTEST PROGRAM (built from outcomes.cpp)"""
 
 import os
 import subprocess
@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 CTEST, OUTCOMES = sys.argv[1:]
-SUMMARIZE = Path(__file__).resolve().parents[2] / "scripts/dev/summarize-tests"
+SUMMARIZE = Path(__file__).resolve().parents[2] / "scripts/dev/suites/summarize-tests"
 PASSED = '<testcase classname="a" name="works"/>'
 
 

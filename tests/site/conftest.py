@@ -6,5 +6,5 @@ import pytest
 
 @pytest.fixture(scope="session")
 def site():
-    """The site that scripts/dev/test-site has built."""
+    """The site that scripts/dev/suites/test-site has built."""
     return Path(os.environ["HIVE_SITE"]) / "html"

@@ -28,7 +28,7 @@ def url(site):
 @pytest.fixture(scope="module")
 def browser():
     program = os.environ.get("CHROMIUM") or shutil.which("chromium-headless-shell")
-    assert program, "there is no Chromium on the PATH; scripts/dev/test-site installs it"
+    assert program, "there is no Chromium on the PATH; scripts/dev/suites/test-site installs it"
     expect.set_options(timeout=TIMEOUT_MS)
     with (
         sync_playwright() as playwright,

@@ -100,7 +100,7 @@ def build(folder, pages):
         f"INHERIT: {source}/mkdocs.yml\ndocs_dir: docs\nsite_dir: html\nwatch: []\nhooks: [{source}/hooks.py]\n"
         f"theme: {{custom_dir: {source}/theme}}\n"
     )
-    command = [REPOSITORY / "scripts/dev/tool", "mkdocs", "build", "--strict"]
+    command = [REPOSITORY / "scripts/dev/setup/tool", "mkdocs", "build", "--strict"]
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
 
 

@@ -1,4 +1,4 @@
-// Run by scripts/dev/bench-typescript. One producer and one worker process.
+// Run by scripts/dev/benchmarks/bench-typescript. One producer and one worker process.
 // The systems and the numbers of slots take turns, so that all meet the same load.
 //
 // Throughput: from the first create until no task is unfinished. Dispatch: tasks are due at a fixed rate, and each

@@ -1,4 +1,4 @@
-# hive_instructions: the workload of scripts/dev/count-instructions.
+# hive_instructions: the workload of scripts/dev/benchmarks/count-instructions.
 hive_program(hive_instructions SOURCES instruction_workload.cpp LINKS hive::core hive::persistence)
 set_target_properties(hive_instructions PROPERTIES EXCLUDE_FROM_ALL ON)
 

@@ -86,7 +86,7 @@ def chat(tmp_path):
 @pytest.fixture
 def page():
     program = os.environ.get("CHROMIUM") or shutil.which("chromium-headless-shell")
-    assert program, "there is no Chromium on the PATH; scripts/dev/test-agents installs it"
+    assert program, "there is no Chromium on the PATH; scripts/dev/suites/test-agents installs it"
     expect.set_options(timeout=SECONDS * 1000)
     with (
         sync_playwright() as playwright,

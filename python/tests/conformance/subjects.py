@@ -23,7 +23,7 @@ def cpp_program():
 
 @functools.cache
 def _build_typescript():
-    subprocess.run([ROOT / "scripts/dev/build-typescript"], check=True)
+    subprocess.run([ROOT / "scripts/dev/setup/build-typescript"], check=True)
 
 
 def typescript_program(name):

@@ -1,4 +1,4 @@
-"""Today's HTTP API on a follower whose leader is of release 1.1.0. Run by scripts/dev/test-upgrade."""
+"""Today's HTTP API on a follower whose leader is of release 1.1.0. Run by scripts/dev/releases/test-upgrade."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Release 1.1.0, whose node HIVE_RELEASE_HIVED names, never drops a scope. Run by scripts/dev/test-upgrade."""
+"""Release 1.1.0, whose node HIVE_RELEASE_HIVED names, never drops a scope. Run by scripts/dev/releases/test-upgrade."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs the recipes of the manual. They download packages, so only scripts/dev/test-environments runs this."""
+"""Runs the recipes of the manual. They download packages, so only scripts/dev/services/test-environments runs this."""
 
 import os
 import re

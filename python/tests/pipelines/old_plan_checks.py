@@ -1,4 +1,4 @@
-"""Plans on the node of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by scripts/dev/test-upgrade."""
+"""Plans on the node of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by scripts/dev/releases/test-upgrade."""
 
 import os
 from contextlib import contextmanager

@@ -1,4 +1,4 @@
-"""A cluster with one member of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by scripts/dev/test-upgrade."""
+"""A cluster with one member of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by scripts/dev/releases/test-upgrade."""
 
 import os
 from concurrent.futures import ThreadPoolExecutor

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from urllib.parse import quote
 
-sys.path.append(str(Path(__file__).parents[1]))
+sys.path.append(str(Path(__file__).parents[1] / "checks"))
 from project_files import all_files
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -1,4 +1,4 @@
-// libFuzzer target (scripts/dev/fuzz json): the scanner must agree with nlohmann's parser on any bytes.
+// libFuzzer target (scripts/dev/stress/fuzz json): the scanner must agree with nlohmann's parser on any bytes.
 #include <cstdint>
 #include <cstdlib>
 #include <string>

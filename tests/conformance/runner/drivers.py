@@ -70,7 +70,7 @@ def own_driver(kind: str, hived: Path) -> Driver:
     elif kind.startswith("python-"):
         command = [sys.executable, folder / "python_driver.py", kind.removeprefix("python-")]
     else:
-        if kind == "typescript" and subprocess.call([ROOT / "scripts/dev/build-typescript"], stdout=sys.stderr):
+        if kind == "typescript" and subprocess.call([ROOT / "scripts/dev/setup/build-typescript"], stdout=sys.stderr):
             raise UsageError("the TypeScript package does not build")
         command = ["node", folder / f"{kind}_driver.mjs"]
     return describe(kind, [str(word) for word in command])

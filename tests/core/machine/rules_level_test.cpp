@@ -52,7 +52,7 @@ struct level_digests {
   std::uint64_t grammar = 0;  // of the command grammar: every command, and expressions
 };
 
-/// The digests of a released level never change. scripts/dev/record-release prints a release's own grammar digests.
+/// The digests of a released level never change. scripts/dev/releases/record-release prints a release's own grammar digests.
 level_digests recorded_digests(std::uint32_t level) {
   const std::map<std::uint32_t, level_digests> recorded{
       {5, {0x81c7588c8701cf23, 0x4d96c0bfc9502a12}},

@@ -16,7 +16,7 @@ namespace hive::test {
 
 /// A state machine that is driven by the command grammar, which refers to the machine's own records.
 ///
-/// This class and the grammar are also compiled against released versions (scripts/dev/record-release), so they use
+/// This class and the grammar are also compiled against released versions (scripts/dev/releases/record-release), so they use
 /// only interfaces that every release since storage format 2 has.
 class generated_history {
  public:

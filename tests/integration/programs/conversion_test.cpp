@@ -1,4 +1,4 @@
-// The first start on data of the former format. scripts/dev/test-upgrade does it with the programs of that time.
+// The first start on data of the former format. scripts/dev/releases/test-upgrade does it with the programs of that time.
 #include <lmdb++.h>
 
 #include <catch2/catch.hpp>

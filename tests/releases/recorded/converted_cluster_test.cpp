@@ -1,5 +1,5 @@
 // Members of a 0.1.0 cluster, whose storage format is 1, start on this version. One of them is 50 tasks behind.
-// The folders come from: scripts/dev/test-upgrade 0.1.0 --record tests/releases/recorded/0.1.0-members.tar.gz
+// The folders come from: scripts/dev/releases/test-upgrade 0.1.0 --record tests/releases/recorded/0.1.0-members.tar.gz
 #include <catch2/catch.hpp>
 
 #include "core/state/rules_level.hpp"

@@ -1,4 +1,4 @@
-// Records a log and a data folder with the code of a release. scripts/dev/record-release compiles and runs it.
+// Records a log and a data folder with the code of a release. scripts/dev/releases/record-release compiles and runs it.
 //
 //     record OUTPUT_FOLDER LEVEL
 //

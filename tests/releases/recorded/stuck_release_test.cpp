@@ -1,5 +1,5 @@
 // Release 1.1.0 is stuck on a timer whose rule fails: an array gathers an output that names no stored file.
-// The folders come from: scripts/dev/test-upgrade 1.1.0 --record tests/releases/recorded/1.1.0-stuck.tar.gz
+// The folders come from: scripts/dev/releases/test-upgrade 1.1.0 --record tests/releases/recorded/1.1.0-stuck.tar.gz
 #include <catch2/catch.hpp>
 
 #include "core/state/rules_level.hpp"

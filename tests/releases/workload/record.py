@@ -1,4 +1,4 @@
-"""Leaves unfinished work in a data folder, for resume_test.py. scripts/dev/record-release runs it: record.py FOLDER.
+"""Leaves unfinished work in a data folder, for resume_test.py. scripts/dev/releases/record-release runs it: record.py FOLDER.
 
 HIVED and PYTHONPATH must name the release's node and Python package. FOLDER gets `data`, the folder of the killed node,
 and `work.json`, which has the ids and what the release reported about them.

@@ -1,4 +1,4 @@
-"""Backs up the work that record.py has left. scripts/dev/record-release runs it: record_backup.py FOLDER.
+"""Backs up the work that record.py has left. scripts/dev/releases/record-release runs it: record_backup.py FOLDER.
 
 HIVED and PYTHONPATH must name the release's node and Python package. FOLDER gets `backup.mdb`.
 """

@@ -22,7 +22,7 @@ def unpack(archive, folder):
 
 def prepare_workload(release, folder):
     unpack(f"{release}-workload", folder)
-    subprocess.run([CHECKOUT / "scripts/dev/build-typescript"], check=True)
+    subprocess.run([CHECKOUT / "scripts/dev/setup/build-typescript"], check=True)
     (folder / STEP_RECORD).touch()
 
 

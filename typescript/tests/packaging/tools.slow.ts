@@ -1,4 +1,4 @@
-// Installs the package as users do, and checks it with outside tools. scripts/dev/test-node-tools runs this file.
+// Installs the package as users do, and checks it with outside tools. scripts/dev/packaging/test-node-tools runs this file.
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";

@@ -1,4 +1,4 @@
-// libFuzzer target (scripts/dev/fuzz expression): any bytes as an expression, a template and JSON. What is an
+// libFuzzer target (scripts/dev/stress/fuzz expression): any bytes as an expression, a template and JSON. What is an
 // expression must be the same one after it was written and read again, and its value must have the type that the
 // checker says.
 #include <cstdlib>

@@ -1,4 +1,4 @@
-// libFuzzer target (scripts/dev/fuzz shell) for the scanner of shell scripts. It runs no shell. The input is a value, a
+// libFuzzer target (scripts/dev/stress/fuzz shell) for the scanner of shell scripts. It runs no shell. The input is a value, a
 // byte 0xFF, and a script with a NUL wherever the value goes.
 #include <algorithm>
 #include <cctype>

@@ -1,4 +1,4 @@
-// libFuzzer target of the frame check; scripts/dev/fuzz builds and runs it. The first byte picks roles and the size of
+// libFuzzer target of the frame check; scripts/dev/stress/fuzz builds and runs it. The first byte picks roles and the size of
 // the pieces.
 #include <cstdio>
 #include <cstdlib>

@@ -1,0 +1,32 @@
+"""Reads the list of releases, and their files."""
+
+import dataclasses
+import pathlib
+import subprocess
+from collections.abc import Iterable
+
+ROOT = pathlib.Path(__file__).resolve().parents[4]
+
+
+@dataclasses.dataclass(frozen=True)
+class Release:
+    version: str
+    commit: str
+    storage_format: int
+    rules_level: int  # 0: the release has no rules levels, and its nodes cannot share a cluster with later ones
+
+    @property
+    def has_journals_and_files(self) -> bool:
+        return self.rules_level >= 20
+
+
+def read_releases() -> dict[str, Release]:
+    lines = (ROOT / "tests/releases/releases.txt").read_text(encoding="utf-8").splitlines()
+    rows = [line.split() for line in lines if not line.startswith("#")]
+    return {version: Release(version, commit, int(storage), int(level)) for version, commit, storage, level in rows}
+
+
+def export(release: Release, paths: Iterable[str], folder: pathlib.Path) -> None:
+    """Copies files and folders of the release from git into an existing folder."""
+    archive = subprocess.check_output(["git", "archive", release.commit, *paths], cwd=ROOT)
+    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
