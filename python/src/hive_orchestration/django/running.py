@@ -16,8 +16,7 @@ from ..context import Context
 from ..reports.encoding import to_json
 from ..reports.failures import failure_report, traceback_of
 from ..worker import sentry
-from ..worker.durable_runs import STOPS
-from ..worker.run import TIMED_OUT, Run
+from ..worker.run import STOPS, TIMED_OUT, Run
 from .connections import inner_scope
 from .declared import tasks_to_run
 from .results import error_of, ready_result, set_fields

@@ -28,9 +28,8 @@ from ..messages.records import EAGER_PREFIX
 from ..messages.specs import Spec
 from ..reports.encoding import Report
 from ..reports.failures import as_message
-from .attempts import DEFAULT_ATTEMPTS
 from .eager_store import EagerStore
-from .run import CANCELED, Run
+from .run import CANCELED, DEFAULT_ATTEMPTS, Run
 
 _numbers = itertools.count(1)
 _store = EagerStore()

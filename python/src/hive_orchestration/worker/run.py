@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import functools
 import logging
 import os
 import threading
@@ -12,29 +13,34 @@ from collections.abc import Coroutine
 from contextlib import AsyncExitStack, ExitStack, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
-from ..context import Context, TaskError
+from ..context import Context, TaskError, TaskStoppedError
+from ..durable import branches
+from ..durable.bugs import Fate, is_bug
 from ..durable.creates import FunctionCode
 from ..durable.link import Link, NodeLink, Services
-from ..durable.rules import Rules
-from ..durable.values import failed_number
+from ..durable.rules import Rules, parks
+from ..durable.stalls import stalls
+from ..durable.values import failed_number, members_of, misfit_signal, nearest_failed_number
 from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
-from ..reports.failures import as_message, printable, sendable, traceback_of
-from . import attempts, sentry
-from .durable_runs import STOPS, failure_body, finish, finish_async, is_parking, watch, watch_for_stalls
+from ..reports.failures import as_message, failure_report, printable, sendable, traceback_of
+from . import sentry
 from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, enter_hooks, enter_hooks_async
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
     from ..durable.front import Front
+    from ..durable.journal import Journal
     from ..transport.settings import Settings
 
 _log = logging.getLogger("hive_orchestration.worker")
 
+DEFAULT_ATTEMPTS = 3  # the node's default
 LEASE_POLL_SECONDS = 0.02
+STOPS = (TaskStoppedError, asyncio.CancelledError)
 _SWALLOWED: Any = object()
 
 # Why a task is asked to stop.
@@ -150,9 +156,9 @@ class Run(Context):
             else:
                 with self._function_code():
                     value = self._begin()
-            report = finish(self, value, None) if self.function.may_use_journal else self._completed(value)
+            report = self._finish(value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:  # also SystemExit: it is the task's end, not the worker's
-            report = finish(self, None, failure)
+            report = self._finish(None, failure)
         if self._has_files(report):
             report = self._with_files(report)
         report.source_hash = self._source_hash()
@@ -176,9 +182,9 @@ class Run(Context):
             else:
                 with self._function_code():
                     value = await self._begin()
-            report = await finish_async(self, value, None) if self.function.may_use_journal else self._completed(value)
+            report = await self._finish_async(value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:
-            report = await finish_async(self, None, failure)
+            report = await self._finish_async(None, failure)
         finally:
             self.task = None
         if self._has_files(report):
@@ -252,11 +258,24 @@ class Run(Context):
             if self._files is not None:
                 self._files.close()
 
+    def _max_attempts(self) -> int:
+        return int(self._assignment["spec"].get("retry", {}).get("max_attempts") or DEFAULT_ATTEMPTS)
+
     def _attempts_left_by_node(self) -> int:
-        return attempts.left_by_node(self)
+        """How many more attempts may fail, as the node last said. 0 if a node is older than 1.2.0."""
+        told = self._durable.journal.ledger.attempts_left if self._durable is not None else 0
+        return int(told or self._assignment.get("attempts_left", 0))
 
     def _attempts_left(self) -> int:
-        return attempts.left(self)
+        """The node's number, or else an estimate."""
+        most = self._max_attempts()
+        if self._durable is not None and self._durable.journal.will_reset_failures():
+            return most
+        if told := self._attempts_left_by_node():
+            return told
+        # A durable function's attempt number also counts its suspensions.
+        is_durable = self._durable is not None or has_history(self._assignment)
+        return most if is_durable else most - (self.attempt - 1) % most  # a manual retry starts anew
 
     def node_link(self) -> NodeLink:
         """The way from this attempt to its journal."""
@@ -278,7 +297,7 @@ class Run(Context):
         rules = Rules.local(options) if link.is_local else Rules.of(self._assignment, options)
         journal = Journal(self, link, page, rules._replace(foreseen=self.function.no_retry_on))
         self.function.has_used_journal = self.function.may_use_journal = True
-        watch_for_stalls(self)
+        self._watch_for_stalls()
         front = self._durable = Front(journal, self.function.signature, self.thread_id)
         front.main = self.task
         self.note_cancel = journal.note_cancel
@@ -326,7 +345,9 @@ class Run(Context):
             if has_history(self._assignment):
                 self._front()
         if function.may_use_journal:
-            watch(self)
+            self._watch_for_stalls()
+            if function.is_async:
+                branches.watch(self)
         return function.function(**function.signature.call_arguments(self, self.payload, self._results_of_needs()))
 
     def _lacks_inputs(self) -> bool:
@@ -351,6 +372,88 @@ class Run(Context):
         if self._ends_at is None:
             return self._assignment
         return {**self._assignment, "run_limit_ms": max((self._ends_at - time.monotonic()) * 1000, 1)}
+
+    def _watch_for_stalls(self) -> None:
+        """Does nothing in eager mode, or until the function's type has used a journal."""
+        if self.function.has_used_journal and self.settings is not None:
+            stalls.watch(self)
+
+    def _finish(self, value: object, failure: Optional[BaseException]) -> Report:
+        """The report of a plain function that has returned ``value`` or raised ``failure``, once its work has ended."""
+        stalls.forget(self)
+        if (front := self._durable) is None:
+            return self._completed(value) if failure is None else self.failed(failure)
+        if self._tell is not None:  # a forked process has none of the threads
+            failure = front.finish(failure, functools.partial(self._fate_of, front.journal))
+        return self._last_report(front.journal, value, failure)
+
+    async def _finish_async(self, value: object, failure: Optional[BaseException]) -> Report:
+        """The same for an async function."""
+        try:
+            has_only_returned = failure is None and self._durable is None
+            if has_only_returned and any(map(branches.has_unhandled_error, branches.tasks_of(self))):
+                self._front()
+            stalls.forget(self)
+            if (front := self._durable) is None:
+                return self._completed(value) if failure is None else self.failed(failure)
+            try:
+                failure = await front.finish_async(failure, functools.partial(self._fate_of, front.journal))
+            except asyncio.CancelledError:
+                if failure is None:
+                    raise
+            return self._last_report(front.journal, value, failure)
+        finally:
+            branches.forget(self)
+
+    def _is_parking(self, failure: Optional[BaseException]) -> bool:
+        """Whether this exception parks the task. None stands for a bug that the SDK has found."""
+        function = self.function
+        return parks(self._assignment, function.durable) and (failure is None or is_bug(failure, function.no_retry_on))
+
+    def _failure_body(self, failure: BaseException, traceback_text: str) -> Dict[str, Any]:
+        """The body of the report of a function that has raised ``failure``."""
+        if not isinstance(failure, TaskError):
+            return failure_report(failure, traceback_text, self._is_retryable(failure))
+        body = failure_report(failure, traceback_text, None)
+        if self._durable is not None and failed_number(failure, with_causes=False):  # a step's, kept by raises=
+            body["is_retryable"] = False
+        return body
+
+    def _fate_of(self, journal: Journal, failure: BaseException) -> Fate:
+        """What the node will do with the task after this exception."""
+        if self._is_parking(failure):
+            return Fate.PARKED
+        if journal.ledger.canceled_number or (isinstance(failure, STOPS) and journal.progress.last_withdrawn):
+            return Fate.FINAL
+        is_retried = self._failure_body(failure, "")["is_retryable"] and self._attempts_left() > 1
+        return Fate.RETRIED if is_retried else Fate.FINAL
+
+    def _last_report(self, journal: Journal, value: object, failure: Optional[BaseException]) -> Report:
+        kind, body = journal.ending or ("", {})
+        if kind == "parked" and self.stop_reason:  # the node must learn that a running step may have been cut off
+            kind = "stopped"
+        number, rejected = 0, None
+        if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
+            report = self.failed(failure)
+        elif kind == "stopped" or (not kind and _has_ended_by_cancel(journal, failure)):
+            report = self.stopped()
+        elif kind in ("failed", "parked"):
+            report = self._failed(body, parks=kind == "parked")
+        elif kind:
+            report = Report(kind, body)
+        elif failure is None:
+            report = self._completed(value)
+        else:
+            report, rejected = self.failed(failure), misfit_signal(failure)
+            if report.kind != "parked":
+                is_structured = journal.rules.is_structured
+                number = nearest_failed_number(failure) if is_structured else failed_number(failure, with_causes=True)
+        if report.kind == "parked":
+            journal.recorder.prepare_parking()
+        journal.stop()  # for threads and tasks that the function has left behind
+        rejected = rejected if report.kind in ("failed", "parked") else None
+        report.journal = journal.recorder.last_note(number, rejected, publishes=report.kind != "returned")
+        return report
 
     def _completed(self, value: Any) -> Report:
         if (value is None or value is _SWALLOWED) and self._is_canceled and self._has_seen_stop():
@@ -377,7 +480,7 @@ class Run(Context):
             return self._bad_result(f"the result cannot be serialized as JSON: {failure}")
 
     def _bad_result(self, message: str) -> Report:
-        return self._failed({"message": sendable(message), "is_retryable": False}, parks=is_parking(self, None))
+        return self._failed({"message": sendable(message), "is_retryable": False}, parks=self._is_parking(None))
 
     def refused(self, message: str) -> Report:
         """The report of a failure that another attempt would repeat."""
@@ -403,8 +506,8 @@ class Run(Context):
             self.log(text, "stderr")
         if self.stop_reason == TIMED_OUT or self._has_seen_stop():
             return self.stopped()
-        body = failure_body(self, failure, text)
-        return self._failed(body, failure, is_expected=is_expected, parks=is_parking(self, failure))
+        body = self._failure_body(failure, text)
+        return self._failed(body, failure, is_expected=is_expected, parks=self._is_parking(failure))
 
     def _failed(
         self,
@@ -421,7 +524,7 @@ class Run(Context):
             self._log_error("a workflow has met a bug %s: %s", message, failure)
             return Report("parked", body)
         # Only the node knows what follows a request to stop, or the death of a process that may have used its journal.
-        is_last = failure is not None and 1 in (self._attempts_left_by_node(), attempts.allowed(self))
+        is_last = failure is not None and 1 in (self._attempts_left_by_node(), self._max_attempts())
         self.is_failure_final = not self.stop_reason and (is_last or not body.get("is_retryable"))
         if self.is_failure_final:
             self._log_error("a task failed %s: %s", message, TaskError(message) if failure is None else failure)
@@ -497,3 +600,17 @@ class Run(Context):
                 body: Dict[str, Any] = {"stream": stream, "data": piece, "offset": self._log_bytes, "has_offset": True}
                 self._log_bytes += len(piece.encode())
                 self._tell(self, "log", Report("log", body).encode(self.name))
+
+
+def _has_ended_by_cancel(journal: Journal, failure: Optional[BaseException]) -> bool:
+    """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
+    if not journal.ledger.canceled_number:
+        return False
+    if journal.rules.is_structured:
+        return failure is None or _is_stop(failure)
+    return isinstance(failure, STOPS)
+
+
+def _is_stop(failure: BaseException) -> bool:
+    members = members_of(failure)
+    return all(map(_is_stop, members)) if members else isinstance(failure, STOPS)
