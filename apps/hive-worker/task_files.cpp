@@ -145,6 +145,9 @@ std::optional<task_outcome> task_files::stage_inputs(client& node) {
         "input '" + input.path() + "': " + to_string(got.failure().code) + ": " + got.failure().message;
     // This worker's disk is full, which another's may not be.
     if (got.failure().code == errc::resource_exhausted) return task_returned{why};
+    // The node does not know this lease. Either it is over, or a follower of release 1.1.0 has not applied it yet.
+    if (got.failure().code == errc::permission_denied && got.failure().field == "task_id")
+      return task_returned{why, true};
     return task_failure{why, false, {}, {}};
   }
   if (std::exchange(shows_transfer_, false)) task_.progress(0);
