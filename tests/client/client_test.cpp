@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 
+#include "apps/hive-bench/nodes/free_ports.hpp"
 #include "client/client.hpp"
 #include "tests/client/fake_node.hpp"
 
@@ -269,10 +270,7 @@ TEST_CASE("a task whose text is not UTF-8 is refused by its field, and its neigh
 
 TEST_CASE("calls without a node fail with the reason after the total timeout") {
   config::client_config settings;
-  {
-    test::tcp_relay closed(1);
-    settings.endpoint = "127.0.0.1:" + std::to_string(closed.port());
-  }
+  settings.endpoint = "127.0.0.1:" + std::to_string(bench::free_ports(1).front());
   settings.total_timeout_ms = 300;
   auto hive = connect(settings);
   REQUIRE(hive);

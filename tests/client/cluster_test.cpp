@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <future>
 
+#include "apps/hive-bench/nodes/free_ports.hpp"
 #include "client/client.hpp"
 #include "client/worker.hpp"
 #include "tests/client/fake_node.hpp"
@@ -55,10 +56,7 @@ std::shared_ptr<client> connected_client(const config::client_config& settings) 
   return *made;
 }
 
-std::string closed_endpoint() {
-  test::tcp_relay closed(1);
-  return "127.0.0.1:" + std::to_string(closed.port());
-}
+std::string closed_endpoint() { return "127.0.0.1:" + std::to_string(bench::free_ports(1).front()); }
 
 std::size_t created_at(fake_node& node) {
   std::lock_guard lock(node.script().mutex);

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <stdexcept>
 
+#include "apps/hive-bench/nodes/free_ports.hpp"
 #include "metrics/node_probe.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/metrics/sample_probe.hpp"
@@ -99,7 +100,7 @@ TEST_CASE("the page of the metrics is what the probe says, and the page of a tak
   const auto serve = [&probe](std::uint16_t port) {
     return page_server::open("localhost", port, {{"/metrics", false, [&] { return page_answer{200, probe.text()}; }}});
   };
-  auto server = serve(0);
+  auto server = serve(bench::free_ports(1).front());
   REQUIRE(server);
   const auto port = (*server)->port();
   const auto answer = http_get(port, "/metrics");

@@ -1,9 +1,6 @@
-#include <arpa/inet.h>
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,6 +9,7 @@
 #include <cstdlib>
 #include <fstream>
 
+#include "apps/hive-bench/nodes/free_ports.hpp"
 #include "metrics/page_server.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/metrics/sample_probe.hpp"
@@ -23,25 +21,6 @@ namespace hive::metrics {
 namespace {
 
 constexpr auto deadline = std::chrono::seconds{60};
-
-sockaddr_in loopback(std::uint16_t port) {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(port);
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  return address;
-}
-
-/// A port that nobody uses right now.
-std::uint16_t free_port() {
-  const int descriptor = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  auto address = loopback(0);
-  socklen_t size = sizeof(address);
-  REQUIRE(::bind(descriptor, reinterpret_cast<sockaddr*>(&address), size) == 0);
-  REQUIRE(::getsockname(descriptor, reinterpret_cast<sockaddr*>(&address), &size) == 0);
-  ::close(descriptor);
-  return ntohs(address.sin_port);
-}
 
 /// A `prometheus` server of its own that scrapes one target each second.
 class prometheus_server {
@@ -87,7 +66,7 @@ TEST_CASE("a real Prometheus server scrapes the endpoint and answers a query") {
                                                                        return page_answer{200, probe.text()};
                                                                      }}}));
   const test::temporary_folder folder;
-  const auto port = free_port();
+  const auto port = bench::free_ports(1).front();
   const prometheus_server prometheus{folder.path(), server->port(), port};
   const auto expect = [&](const std::string& query, const std::string& value) {
     std::string answer;

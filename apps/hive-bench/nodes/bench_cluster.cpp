@@ -20,7 +20,6 @@ using namespace std::chrono_literals;
 constexpr auto cluster_start_patience = 60s;
 constexpr auto catch_up_patience = 60s;
 constexpr auto connect_patience = 10s;
-constexpr int start_tries_max = 5;
 
 std::shared_ptr<client> connect_with(const config::client_config& settings) {
   auto connection = hive::connect(settings);
@@ -59,18 +58,6 @@ void bench_cluster::start_alone() {
 }
 
 void bench_cluster::start_members(unsigned count) {
-  for (int tries = 1; !try_members(count); ++tries) {
-    if (tries == start_tries_max) {
-      std::string logs;
-      for (const auto& one : nodes_) logs += one.log();
-      throw std::runtime_error("the cluster did not start: " + logs);
-    }
-  }
-  wait_caught_up(*connect());
-}
-
-bool bench_cluster::try_members(unsigned count) {
-  nodes_.clear();
   const auto ports = free_ports(count);
   std::string peers;
   for (unsigned index = 0; index < count; ++index) {
@@ -81,11 +68,12 @@ bool bench_cluster::try_members(unsigned count) {
     auto settings = node_settings_;
     settings.insert(settings.end(), {"cluster.name=bench", "cluster.node_id=" + number, "cluster.peers=" + peers});
     nodes_.emplace_back(hived_, folder_.path() / ("node-" + number), ports[index], std::move(settings));
-    // The members stand in the data with their ports, so that other ports need other data.
-    nodes_.back().wipe();
     nodes_.back().spawn();
   }
-  return std::all_of(nodes_.begin(), nodes_.end(), [](bench_node& one) { return one.wait_up(); });
+  for (auto& one : nodes_) {
+    if (!one.wait_up()) throw std::runtime_error("the cluster did not start: " + one.log());
+  }
+  wait_caught_up(*connect());
 }
 
 std::string bench_cluster::endpoints() const {

@@ -73,8 +73,6 @@ class bench_cluster {
  private:
   void start_alone();
   void start_members(unsigned count);
-  /// False if one of them could not have its port.
-  bool try_members(unsigned count);
   [[nodiscard]] std::filesystem::path next_file(const std::string& kind);
 
   run_folder folder_;

@@ -54,8 +54,6 @@ void bench_node::kill() {
   hived_.reset();
 }
 
-void bench_node::wipe() { std::filesystem::remove_all(data()); }
-
 std::uint64_t bench_node::memory_bytes() const {
   if (!hived_) return 0;
   std::ifstream status{"/proc/" + std::to_string(hived_->pid()) + "/status"};

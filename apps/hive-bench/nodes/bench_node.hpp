@@ -32,8 +32,6 @@ class bench_node {
   }
   /// SIGKILL; it is gone when this returns.
   void kill();
-  /// Removes its data; it must not run.
-  void wipe();
 
   [[nodiscard]] const std::string& endpoint() const { return endpoint_; }
   /// Of the HTTP API.

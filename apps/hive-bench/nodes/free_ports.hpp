@@ -6,12 +6,9 @@
 
 namespace hive::bench {
 
-/// Keeps a loopback port from being given to other programs, until 32 more have been reserved. A server that names the
-/// port and sets SO_REUSEADDR can still listen on it. Port 0 means any free one. Returns the port, or 0 if it is taken.
-std::uint16_t reserve_port(std::uint16_t port);
-
-/// Reserved loopback ports, all different. For members of a cluster, which must know each other's ports before they
-/// start. Throws std::runtime_error if there are none.
+/// Loopback ports that stay reserved until this process ends. A socket that does not listen stays bound to each, so
+/// Linux chooses it for nobody else and refuses connections to it. A server that names the port and sets SO_REUSEADDR
+/// can listen on it, also after a restart. Throws std::runtime_error if there are none.
 std::vector<std::uint16_t> free_ports(std::size_t count);
 
 }  // namespace hive::bench

@@ -232,7 +232,7 @@ TEST_CASE("every node is started from the given program, with the given settings
   std::size_t count = 0;
   for (std::string line; std::getline(starts, line); ++count)
     CHECK_THAT(line, Catch::Contains("--set tasks.retry_attempts=4 --set tasks.returns_max=5"));
-  CHECK(count >= nodes);  // a cluster starts again if a port was taken
+  CHECK(count == nodes);
 }
 
 TEST_CASE("the benchmark measures a node that runs already and leaves it running") {

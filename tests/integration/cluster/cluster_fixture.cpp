@@ -15,7 +15,6 @@
 namespace hive::test {
 namespace {
 
-constexpr int start_tries_max = 5;
 constexpr std::uint16_t port_of_own_host = 7117;
 
 std::shared_ptr<client> connect_with(const config::client_config& settings) {
@@ -32,38 +31,21 @@ cluster::cluster(std::size_t size, std::vector<std::string> settings, const prep
   for (std::size_t i = 0; i < size; ++i) members_.emplace_back(i + 1, mode::founder);
   if (size == 0) return;
   for (std::size_t i = 0; prepare_ && i < size; ++i) prepare_(i, data_folder(i));
-  for (int tries = 1; !start_founders(); ++tries) {
-    if (tries == start_tries_max) throw std::runtime_error("the cluster did not start:\n" + logs());
+  for (auto& one : members_) one.port = network_.hosts.empty() ? bench::free_ports(1).front() : port_of_own_host;
+  for (std::size_t i = 0; i < size; ++i) spawn(i);
+  for (std::size_t i = 0; i < size; ++i) {
+    if (!has_come_up(i)) throw std::runtime_error("the cluster did not start:\n" + logs());
   }
   wait_leader();
-}
-
-bool cluster::start_founders() {
-  const auto ports = bench::free_ports(members_.size());
-  for (std::size_t i = 0; i < members_.size(); ++i)
-    members_[i].port = network_.hosts.empty() ? ports[i] : port_of_own_host;
-  for (std::size_t i = 0; i < members_.size(); ++i) spawn(i);
-  bool is_up = true;
-  for (std::size_t i = 0; i < members_.size(); ++i) is_up = has_come_up(i) && is_up;
-  if (is_up) return true;
-  // The members stand in the folders with their ports, so that other ports need other folders.
-  for (std::size_t i = 0; i < members_.size(); ++i) {
-    kill(i);
-    wipe(i);
-  }
-  return false;
 }
 
 std::size_t cluster::add(std::uint64_t node_id, mode how) {
   members_.emplace_back(node_id, how);
   const std::size_t i = members_.size() - 1;
   if (prepare_) prepare_(i, data_folder(i));
-  for (int tries = 1;; ++tries) {
-    members_[i].port = network_.hosts.empty() ? bench::free_ports(1).front() : port_of_own_host;
-    spawn(i);
-    if (has_come_up(i)) return i;
-    if (tries == start_tries_max) throw std::runtime_error("a node did not start:\n" + hived(i).output());
-  }
+  members_[i].port = network_.hosts.empty() ? bench::free_ports(1).front() : port_of_own_host;
+  start(i);
+  return i;
 }
 
 std::size_t cluster::add_waiting(std::uint64_t node_id, std::vector<std::string> prefix) {

@@ -108,8 +108,6 @@ class cluster {
     std::vector<std::string> settings;
   };
   std::size_t add(std::uint64_t node_id, mode how);
-  /// False if a node could not have its port.
-  bool start_founders();
   void spawn(std::size_t i);
   [[nodiscard]] bool has_come_up(std::size_t i);
   [[nodiscard]] std::vector<std::string> arguments_of(std::size_t i) const;

@@ -141,8 +141,9 @@ TEST_CASE("a damaged member is told to be replaced, and a backup in its place be
   const std::string data = members.data_folder(lost);
   SECTION("a redo file is missing") { std::filesystem::remove(members.data_folder(lost) / "redo.0"); }
   SECTION("a redo file is empty") { std::filesystem::resize_file(members.data_folder(lost) / "redo.0", 0); }
-  const auto started = run({program("hived"), "--data-dir", data, "--listen", members.endpoint(lost), "--set",
-                            "cluster.name=test", "--set", "cluster.node_id=" + id});
+  const auto started =
+      run({program("hived"), "--data-dir", data, "--listen", members.endpoint(lost), "--metrics-listen", "127.0.0.1:0",
+           "--set", "cluster.name=test", "--set", "cluster.node_id=" + id});
   CHECK(started.status == exit_status(errc::data_loss));
   CHECK_THAT(started.output, Contains("do not restore a backup") && Contains("hivectl cluster replace " + id));
 

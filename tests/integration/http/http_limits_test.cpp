@@ -3,10 +3,7 @@
 
 #include <catch2/catch.hpp>
 #include <fstream>
-#include <functional>
 #include <nlohmann/json.hpp>
-#include <optional>
-#include <tuple>
 
 #include "apps/hive-bench/nodes/free_ports.hpp"
 #include "tests/http_connection.hpp"
@@ -41,18 +38,8 @@ std::pair<json, std::string> start_by_default(const std::string& listen, const s
   return {file.is_open() ? json::parse(file) : json{}, hived.output()};
 }
 
-/// Whether the HTTP API gets the port `distance` behind a free one that `listen_at` gives to something else. Others may
-/// take one of the two meanwhile: then it is tried again.
-bool follows_port(std::uint16_t distance,
-                  const std::function<std::pair<json, std::string>(const std::string&)>& listen_at) {
-  for (int i = 0; i < 20; ++i) {
-    const auto port = bench::free_ports(1).front();
-    const auto [ports, log] = listen_at("127.0.0.1:" + std::to_string(port));
-    if (ports.is_null() || log.find("is taken, so that a free one is used") != std::string::npos) continue;
-    return ports.at("http") == port + distance;
-  }
-  return false;
-}
+/// The endpoint `distance` ports below a reserved one. Its port is not reserved, so it has another loopback address.
+std::string endpoint_below(std::uint16_t port, int distance) { return "127.0.0.2:" + std::to_string(port - distance); }
 
 /// Whether the API refuses the request for that field.
 void check_refused(http_connection& connection, const std::string& path, const json& body, const std::string& field) {
@@ -98,21 +85,17 @@ TEST_CASE("a header that is too long, and a query of too many fields, are refuse
 }
 
 TEST_CASE("where nobody says, the HTTP API has the port after that of the pages") {
-  CHECK(follows_port(1, [](const std::string& at) { return start_by_default("127.0.0.1:0", at); }));
-  CHECK(follows_port(2, [](const std::string& at) { return start_by_default(at, ""); }));
-  // If that is taken: a free one. The port of the pages may be taken as well, by another test.
-  std::optional<silent_listener> other;
-  json ports;
-  std::string log;
-  for (int i = 0; i < 100 && !ports.is_object(); ++i) {
-    other.emplace();
-    std::tie(ports, log) = start_by_default("127.0.0.1:0", "127.0.0.1:" + std::to_string(other->port - 1));
-  }
+  const auto port = bench::free_ports(1).front();
+  CHECK(start_by_default("127.0.0.1:0", endpoint_below(port, 1)).first.at("http") == port);
+  CHECK(start_by_default(endpoint_below(port, 2), "").first.at("http") == port);
+  // If that is taken: a free one.
+  const silent_listener other;
+  const auto [ports, log] = start_by_default("127.0.0.1:0", endpoint_below(other.port, 1));
   INFO(log);
   REQUIRE(ports.is_object());
-  CHECK(ports.at("http") != other->port);
+  CHECK(ports.at("http") != other.port);
   CHECK(ports.at("http") != 0);
-  CHECK(log.find("is taken, so that a free one is used port=" + std::to_string(other->port)) != std::string::npos);
+  CHECK(log.find("is taken, so that a free one is used port=" + std::to_string(other.port)) != std::string::npos);
 }
 
 TEST_CASE("plain.users and plain.trust_loopback let other users of this machine use the API") {

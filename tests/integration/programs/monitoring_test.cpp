@@ -61,8 +61,7 @@ class prometheus {
         << "global: {scrape_interval: 200ms, scrape_timeout: 200ms, evaluation_interval: 200ms}\n"
         << "rule_files: [" << (rules_folder / "hive.rules.yml").string() << "]\n"
         << "scrape_configs: [{job_name: hive, static_configs: [{targets: [" << targets << "]}]}]\n";
-    for (int i = 0; i < 5 && !server_; ++i) start();  // somebody else may take the port
-    if (!server_) FAIL("Prometheus does not start");
+    start();
   }
 
   [[nodiscard]] json ask(const std::string& path, const std::string& form = {}) const {
@@ -97,7 +96,7 @@ class prometheus {
         folder_ / "log");
     const bool is_up =
         eventually([&] { return !server_->is_running() || http_get(port_, "/-/ready").status == 200; }, 30s);
-    if (!is_up || !server_->is_running()) server_.reset();
+    if (!is_up || !server_->is_running()) FAIL("Prometheus does not start: " << server_->output());
   }
 
   std::filesystem::path folder_;

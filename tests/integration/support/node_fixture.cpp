@@ -21,6 +21,7 @@ v1::TaskSpec task_of(const std::string& type, unsigned max_attempts) {
 
 node::node(std::vector<std::string> settings, std::vector<std::string> environment, std::vector<std::string> launcher)
     : settings_(std::move(settings)), launcher_(std::move(launcher)), hived_environment_(std::move(environment)) {
+  client_port_ = bench::free_ports(1).front();
   start();
 }
 
@@ -42,16 +43,11 @@ void node::start() {
   http_port_ = content.at(content.contains("https") ? "https" : "http").get<std::uint16_t>();
 }
 
-void node::kill() {
-  hived_->kill();
-  bench::reserve_port(client_port_);  // for a restart
-}
+void node::kill() { hived_->kill(); }
 
 int node::stop(std::chrono::milliseconds patience) {
   hived_->signal(SIGTERM);
-  const int status = hived_->wait(patience);
-  bench::reserve_port(client_port_);  // for a restart
-  return status;
+  return hived_->wait(patience);
 }
 
 std::shared_ptr<client> node::connect() const {

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "apps/hive-bench/nodes/free_ports.hpp"
 #include "tests/apps/hived/outgoing/receiver.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
 
@@ -48,11 +49,10 @@ void create(const node& server, int count) {
 
 TEST_CASE("a webhook gets every event in order, though its receiver is away and the node is killed") {
   node server(private_webhooks);
-  std::uint16_t port = 0;
+  const auto port = bench::free_ports(1).front();
   std::vector<http::request> before;
   {
-    receiver first;
-    port = first.port();
+    receiver first(port);
     const auto made = ask(server, {"webhook", "create", "chat", first.url(), "--event", "task.created"});
     CHECK_THAT(made.at("secret").get<std::string>(), Contains("whsec_"));
     create(server, 250);
