@@ -2,6 +2,7 @@
 #include <array>
 #include <catch2/catch.hpp>
 #include <chrono>
+#include <future>
 #include <string>
 #include <vector>
 
@@ -29,7 +30,7 @@ timed_run run(const std::string& endpoint, const std::vector<std::string>& argum
   payload.argv = {std::string{HIVE_PROGRAM_FOLDER} + "/hivectl", "--endpoint", endpoint};
   payload.argv.insert(payload.argv.end(), arguments.begin(), arguments.end());
   payload.env = {{"HIVE_CONFIG", ""}};
-  payload.time_limit_ms = 60'000;
+  payload.time_limit_ms = 50'000;  // less than a call's default timeout
   const auto begin = std::chrono::steady_clock::now();
   const auto outcome = executor::run_process(test::shared_workplace(), payload, {}, {}, {});
   if (!outcome) FAIL(outcome.failure().message);
@@ -74,29 +75,26 @@ TEST_CASE("a cluster without a leader is waited for as long as --timeout says") 
   CHECK(waited.outcome.stderr_text.find("HIVE_CLIENT_PREFER=any") != std::string::npos);
 }
 
-TEST_CASE("a short --timeout is kept whatever does not answer") {
-  SECTION("a node that is not there") {
-    const auto ended = run("127.0.0.1:1", {"--timeout", "300ms", "status"});
-    CHECK(ended.outcome.exit_code == exit_status(errc::unavailable));
-    CHECK(ended.took < 2'500ms);
+TEST_CASE("hivectl gives up on a node that does not answer, and a short --timeout makes it give up sooner") {
+  const test::silent_listener silent;
+  const full_listener full;
+  const std::string closed = "127.0.0.1:1";
+  auto usual = std::async(std::launch::async, [&] { return run(closed, {"status"}).outcome; });
+  // Two runs that waited for the default timeout of connecting would outlast the run without --timeout.
+  const auto run_twice = [](const std::string& endpoint) {
+    run(endpoint, {"--timeout", "100ms", "status"});
+    return run(endpoint, {"--timeout", "100ms", "status"}).outcome;
+  };
+  std::vector<std::future<executor::process_outcome>> impatient;
+  for (const auto& endpoint : {closed, loopback(silent.port), loopback(full.inner.port)})
+    impatient.push_back(std::async(std::launch::async, run_twice, endpoint));
+  for (auto& one : impatient) {
+    const auto outcome = one.get();
+    INFO(outcome.stderr_text);
+    CHECK(outcome.exit_code == exit_status(errc::unavailable));
+    CHECK(usual.wait_for(0ms) == std::future_status::timeout);
   }
-  SECTION("something that takes connections and says nothing") {
-    const test::silent_listener nobody;
-    const auto ended = run(loopback(nobody.port), {"--timeout", "300ms", "status"});
-    CHECK(ended.outcome.exit_code == exit_status(errc::unavailable));
-    CHECK(ended.took < 2'500ms);
-  }
-  SECTION("a machine that does not answer") {
-    const full_listener nobody;
-    const auto ended = run(loopback(nobody.inner.port), {"--timeout", "300ms", "status"});
-    CHECK(ended.outcome.exit_code == exit_status(errc::unavailable));
-    CHECK(ended.took < 2'500ms);
-  }
-}
-
-TEST_CASE("without --timeout a node that is not there is given up after seconds, with the reason") {
-  const auto ended = run("127.0.0.1:1", {"status"});
-  CHECK(ended.outcome.exit_code == exit_status(errc::unavailable));
-  CHECK(ended.outcome.stderr_text.find("Connection refused") != std::string::npos);
-  CHECK(ended.took < 20s);
+  const auto ended = usual.get();
+  CHECK(ended.exit_code == exit_status(errc::unavailable));
+  CHECK(ended.stderr_text.find("Connection refused") != std::string::npos);
 }

@@ -2,7 +2,6 @@
 
 #include <catch2/catch.hpp>
 
-#include <chrono>
 #include <fstream>
 #include <random>
 #include <sstream>
@@ -216,15 +215,15 @@ TEST_CASE("times ascend, and as many are counted as come one by one") {
   }
 }
 
-TEST_CASE("the next time is found in microseconds, however far it is") {
+TEST_CASE("the next time is found without visiting the minutes before it") {
   const cron::calendar rare = calendar_of(spec_of("Europe/Berlin", "0 0 29 2 *"));
   const cron::calendar dense = calendar_of(spec_of("Europe/Berlin", "* * * * *"));
   const std::int64_t now = time_of("2026-05-05T00:00:00Z");
-  const auto begin = std::chrono::steady_clock::now();
-  std::int64_t sum = 0;
-  for (int i = 0; i < 10'000; ++i) sum += *rare.next(now + i) - *dense.next(now + i * 60'000);
-  const auto taken = std::chrono::steady_clock::now() - begin;
-  CHECK(sum != 0);
-  CHECK(taken < std::chrono::seconds(5));  // 500 us a pair: without optimisation, on a busy machine
+  const std::int64_t leap_day = time_of("2028-02-28T23:00:00Z");
+  // Minute by minute, these would be 10^10 steps, and the test would time out.
+  int wrong = 0;
+  for (int i = 0; i < 10'000; ++i) wrong += *rare.next(now + i) == leap_day ? 0 : 1;
+  CHECK(wrong == 0);
+  CHECK(*dense.next(now) == now + 60'000);
   CHECK(dense.count(now, now + 3650 * day_ms, 1) > 5'000'000);
 }

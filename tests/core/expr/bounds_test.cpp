@@ -1,5 +1,5 @@
 // What would take for ever, or gigabytes, ends with the bound named.
-#include <chrono>
+#include <ctime>
 #include <string>
 
 #include <catch2/catch.hpp>
@@ -132,11 +132,11 @@ TEST_CASE("regular expressions take linear time") {
 TEST_CASE("the search for a text takes linear time") {
   // 300,000 * 150,000 comparisons would take a minute.
   const std::string names = "{\"x\": " + quoted(300'000) + ", \"y\": " + quoted(150'000) + "}";
-  const auto begin = std::chrono::steady_clock::now();
+  const auto begin = std::clock();
   CHECK(evaluated("x.contains(y + 'b')", names) == "false");
   CHECK(evaluated("x.contains('b' + y)", names) == "false");
   CHECK(evaluated("x.split(y + 'b').size()", names) == "1");
-  CHECK(std::chrono::steady_clock::now() - begin < std::chrono::seconds{10});
+  CHECK(std::clock() - begin < 10 * CLOCKS_PER_SEC);  // processor time, to which other programs add nothing
 }
 
 TEST_CASE("JSON that becomes larger than 4 MiB is refused while it is read") {

@@ -1,7 +1,7 @@
 #include "core/plan_validation/plan_validator.hpp"
 
 #include <catch2/catch.hpp>
-#include <chrono>
+#include <ctime>
 #include <functional>
 #include <set>
 #include <string>
@@ -210,11 +210,11 @@ TEST_CASE("a fork and join of 100,000 steps is checked in time that grows with i
   add_step(document, "join");
   auto* join = document.mutable_steps(width + 1);
   for (int i = 0; i < width; ++i) join->add_needs("s" + std::to_string(i));
-  const auto start = std::chrono::steady_clock::now();
+  const auto start = std::clock();
   const auto plan = validate_plan(std::move(document), {});
-  const auto took = std::chrono::steady_clock::now() - start;
+  const auto took = std::clock() - start;
   REQUIRE(plan);
   CHECK(plan->edge_count == 2 * width);
   CHECK(plan->steps.back().step().needs_size() == width);
-  CHECK(took < std::chrono::seconds{10});  // quadratic work would need minutes
+  CHECK(took < 30 * CLOCKS_PER_SEC);  // quadratic work would need minutes of processor time
 }

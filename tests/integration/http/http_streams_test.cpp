@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <chrono>
+#include <fstream>
 #include <future>
 #include <list>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/node_fixture.hpp"
@@ -54,6 +56,19 @@ struct event_stream {
 
   http_connection connection;
 };
+
+/// Whether a connection to this port has bytes that are on their way or unread.
+bool has_unread_bytes(std::uint16_t port) {
+  std::ostringstream hexadecimal;
+  hexadecimal << std::hex << std::uppercase << port << ' ';
+  std::ifstream sockets("/proc/net/tcp");
+  for (std::string line; std::getline(sockets, line);) {
+    const auto state = line.find(" 01 ");  // established; the addresses come before it, and the queues after it
+    if (state == std::string::npos || line.find(hexadecimal.str()) > state) continue;
+    if (line.find(" 01 00000000:00000000 ") != state) return true;
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -152,27 +167,21 @@ TEST_CASE("a list with an idempotency key is created once") {
 }
 
 TEST_CASE("a request that takes long to read holds up no others") {
-  using clock = std::chrono::steady_clock;
   const node server;
   std::string plan = R"({"document": {"name": "p", "steps": [)";
   for (int i = 0; i < 200'000; ++i)
     plan += R"({"name": "s)" + std::to_string(i) + R"(", "task": {"type": "t", "payload": {"a": [1, 2, 3]}}}, )";
   plan += R"({"unknown": 1}]}})";  // so that reading it is all there is to do
-  const auto begun = clock::now();
-  auto slow = std::async(std::launch::async, [&] {
-    const auto answer = http_connection(server.http_port(), 120).ask("POST", base + "/plans", plan);
-    return std::pair{answer.status, clock::now() - begun};
-  });
+  http_connection slow(server.http_port(), 120);
+  REQUIRE(slow.send("POST " + base + "/plans HTTP/1.1\r\nHost: localhost\r\nContent-Length: " +
+                    std::to_string(plan.size() + 1) + "\r\n\r\n" + plan));
+  REQUIRE(eventually([&] { return !has_unread_bytes(server.http_port()); }));
+  REQUIRE(slow.send(" "));  // the last byte, at which the node starts to parse
+  auto status = std::async(std::launch::async, [&] { return slow.receive().status; });
   http_connection other(server.http_port(), 120);
-  clock::duration longest{0};
-  while (slow.wait_for(std::chrono::milliseconds{10}) != std::future_status::ready) {
-    const auto asked = clock::now();
+  for (int i = 0; i < 3; ++i) {
     CHECK(other.get(base + "/status").status == 200);
-    longest = std::max(longest, clock::now() - asked);
+    CHECK(status.wait_for(std::chrono::milliseconds{5}) == std::future_status::timeout);
   }
-  const auto [status, whole] = slow.get();
-  CHECK(status == 400);
-  INFO("the longest of the others took " << longest.count() / 1'000'000 << " of " << whole.count() / 1'000'000
-                                         << " ms");
-  CHECK(longest * 4 < whole);
+  CHECK(status.get() == 400);
 }

@@ -73,7 +73,7 @@ TEST_CASE("a worker that goes on with a canceled task is told again to stop it")
   const auto claim = [&] { return ask(server, "POST", session + "/claim?wait=5s", running).at("cancel"); };
   REQUIRE(claim().size() == 1);  // as if this answer had been lost
   CHECK(claim().size() == 1);
-  CHECK(eventually([&] { return ask(server, "POST", session + "/heartbeat", running).at("cancel").size() == 1; }, 5s));
+  CHECK(eventually([&] { return ask(server, "POST", session + "/heartbeat", running).at("cancel").size() == 1; }));
 }
 
 TEST_CASE("a worker whose claim breaks has the whole grace to come back") {

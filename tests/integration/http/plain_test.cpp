@@ -291,13 +291,12 @@ TEST_CASE("a node does not start with a user that does not exist, or with a toke
 
 TEST_CASE("hivectl knows the port of the pages for what it is") {
   const node server;
-  const auto begin = std::chrono::steady_clock::now();
-  const auto told =
-      run({program("hivectl"), "--endpoint", "127.0.0.1:" + std::to_string(server.metrics_port()), "status"});
+  // If hivectl kept trying until its timeout, run() would give up first.
+  const auto told = run({program("hivectl"), "--endpoint", "127.0.0.1:" + std::to_string(server.metrics_port()),
+                         "--timeout", "10m", "status"});
   INFO(told.output);
   CHECK(told.status == exit_status(errc::failed_precondition));
   CHECK(told.output.find("is an HTTP port") != std::string::npos);
   CHECK(told.output.find("node.metrics_listen") != std::string::npos);
   CHECK(told.output.find("task get") == std::string::npos);
-  CHECK(std::chrono::steady_clock::now() - begin < 4s);
 }

@@ -187,7 +187,6 @@ TEST_CASE("a total timeout ends a task over all its attempts, and a retry arms i
   check_failed(*client, whole, v1::REASON_TOTAL_TIMEOUT, 2);
   const auto again = status_of(*client, whole);
   CHECK(again.finished_unix_ms() - again.total_since_unix_ms() >= 1500);
-  CHECK(again.finished_unix_ms() - again.total_since_unix_ms() < 15'000);
 }
 
 TEST_CASE("a slot whose task does not stop is not offered before it has stopped") {

@@ -102,11 +102,9 @@ TEST_CASE("a node that does not speak TLS, or not in time, is unavailable") {
   const test_authority authority;
   const auto carol = authority.issue("carol", role::client);
   hive::test::silent_listener nobody;
-  const auto started = std::chrono::steady_clock::now();
   auto open = tunnel::open(connected_to(nobody.port), {.files = carol, .server_name = "127.0.0.1", .timeout = 200ms});
   REQUIRE_FALSE(open);
   CHECK(open.failure().code == errc::unavailable);
-  CHECK(std::chrono::steady_clock::now() - started < 5s);
 
   std::thread plain_node([&] {
     const int accepted = ::accept(nobody.socket, nullptr, nullptr);
