@@ -1,7 +1,8 @@
-"""The Python and TypeScript packages of this tree and of release 1.1.0, for tests that start workers of both."""
+"""The Python and TypeScript packages of this tree and of each release, for tests that run programs with several."""
 
 import fcntl
 import functools
+import json
 import os
 import shutil
 import subprocess
@@ -12,7 +13,6 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-RELEASE = "1.1.0"
 
 
 @dataclass(frozen=True)
@@ -46,26 +46,29 @@ def _build_typescript(checkout):
     package = checkout / "typescript"
     with open(package / "package.json") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (package / "dist").exists():
-            tools = ROOT / "typescript/node_modules"
-            options = ["--noCheck", "--declaration", "false", "--typeRoots", tools / "@types", "--outDir", "part"]
-            subprocess.run([tools / ".bin/tsc", "-p", "tsconfig.build.json", *options], cwd=package, check=True)
-            (package / "part").rename(package / "dist")
+        if not (package / "built").exists():
+            (package / "node_modules").unlink(missing_ok=True)
+            (package / "node_modules").symlink_to(ROOT / "typescript/node_modules")
+            config = json.loads((package / "tsconfig.build.json").read_text())
+            config["compilerOptions"]["noCheck"] = True
+            (package / "tsconfig.build.json").write_text(json.dumps(config))
+            subprocess.run(["npm", "run", "--silent", "build"], cwd=package, check=True)
+            (package / "built").touch()
 
 
-def released():
+def released(release):
     """Takes the release's packages from git, once. Skips the test in a clone without that commit."""
     rows = [line.split() for line in (ROOT / "tests/releases/releases.txt").read_text().splitlines()]
-    (commit,) = (row[1] for row in rows if row[:1] == [RELEASE])
-    checkout = ROOT / "build-releases" / f"{RELEASE}-packages"
+    (commit,) = (row[1] for row in rows if row[:1] == [release])
+    checkout = ROOT / "build-releases" / f"{release}-packages"
     checkout.parent.mkdir(exist_ok=True)
     with open(__file__) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not checkout.exists():
-            export = ["git", "archive", commit, "python/src", "typescript"]
+            export = ["git", "archive", commit, "python/src", *(["typescript"] if release != "1.0.0" else [])]
             archive = subprocess.run(export, cwd=ROOT, capture_output=True, check=False)
             if archive.returncode != 0:
-                pytest.skip(f"this clone does not have release {RELEASE}; run git fetch --unshallow")
+                pytest.skip(f"this clone does not have release {release}; run git fetch --unshallow")
             part = checkout.with_suffix(".part")
             shutil.rmtree(part, ignore_errors=True)
             part.mkdir()

@@ -49,7 +49,7 @@ def test_no_effect_is_doubled_lost_or_swapped(language, first, tmp_path):
 def test_the_same_edits_double_or_swap_calls_with_release_1_1(language, tmp_path):
     """Shows that the test above can fail. The unedited programs show that the edits are the cause."""
     cases = [generate(seed, "task", "free" if seed % 4 else "none", is_tame=True) for seed in range(1, 41)]
-    runs = Scene(language, {"old": released(), "new": released()}, tmp_path).play(cases, kills=0)
+    runs = Scene(language, {"old": released("1.1.0"), "new": released("1.1.0")}, tmp_path).play(cases, kills=0)
     assert not any(doubled_or_swapped(run) for run in runs if run.case.edit == "none")
     found = [f"seed {run.case.seed}: {problem}" for run in runs for problem in doubled_or_swapped(run)]
     print("\n".join(found))
@@ -59,5 +59,5 @@ def test_the_same_edits_double_or_swap_calls_with_release_1_1(language, tmp_path
 @languages
 def test_plain_tasks_move_between_workers_of_release_1_1_and_of_today(language, tmp_path):
     cases = [generate(seed, "task", "none", is_tame=True) for seed in SEEDS[: len(SEEDS) // 4 + 1]]
-    runs = Scene(language, {"old": released(), "new": TODAY}, tmp_path).play(cases, kills=0)
+    runs = Scene(language, {"old": released("1.1.0"), "new": TODAY}, tmp_path).play(cases, kills=0)
     assert_sound(runs)

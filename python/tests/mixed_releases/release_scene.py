@@ -41,7 +41,7 @@ class Scene(ExitStack):
         self.node = node.start()
 
     def start_worker(self, name):
-        packages = released() if name == "old" else TODAY
+        packages = released("1.1.0") if name == "old" else TODAY
         arguments = [self.language, name, self.folder]
         worker = packages.start(WORKER, self.language, arguments, self.node.url, self.folder / f"{name}.log")
         self._workers[name] = self.enter_context(worker)
