@@ -1,30 +1,18 @@
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { delimiter, join } from "node:path";
-import { accessSync, constants } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { chromium, type Browser, type Page } from "playwright-core";
 
-function find(names: string[]): string {
-  for (const folder of (process.env.PATH ?? "").split(delimiter)) {
-    for (const name of names) {
-      try {
-        accessSync(join(folder, name), constants.X_OK);
-        return join(folder, name);
-      } catch {
-        // the next one
-      }
-    }
-  }
-  throw new Error("there is no chromium on the PATH; scripts/dev/suites/test-dashboard installs it");
-}
+const findChromium = () => execFileSync(fileURLToPath(new URL("../../scripts/dev/setup/find-chromium", import.meta.url)), { encoding: "utf8" }).trim();
 
 // Chromium calls its maker's services even with background networking off. With these options every name and address
 // except 127.0.0.1 fails inside the browser, before any DNS query.
 const loopbackOnly = ["--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server"];
 
-// The headless shell is the same engine without the browser's own windows, which cost a second for each new page.
 export const launch = (): Promise<Browser> =>
-  chromium.launch({ executablePath: process.env.CHROMIUM ?? find(["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"]), args: ["--disable-background-networking", "--disable-component-update", "--disable-gpu", "--disable-sync", "--disable-quic", "--no-first-run", ...loopbackOnly] });
+  chromium.launch({ executablePath: findChromium(), args: ["--disable-background-networking", "--disable-component-update", "--disable-gpu", "--disable-sync", "--disable-quic", "--no-first-run", ...loopbackOnly] });
 
 /** HIVE_PAGE names the output of `vite build`, which is then served in place of the page inside hived. */
 async function serveBuild(page: Page, folder: string) {

@@ -6,4 +6,6 @@ add_test(NAME "scripts: the summary counts passed, failed and skipped tests"
                  $<TARGET_FILE:hive_test_outcomes>)
 add_test(NAME "scripts: a release's tests are pruned and judged"
          COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/release_tests_test.py)
+add_test(NAME "scripts: any Chromium is accepted"
+         COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/find_chromium_test.py)
 hive_test_program(hive_test_outcomes PRECOMPILED tests SOURCES outcomes.cpp LINKS hive_test_main)

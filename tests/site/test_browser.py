@@ -3,7 +3,6 @@
 import functools
 import os
 import re
-import shutil
 import threading
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
@@ -27,8 +26,8 @@ def url(site):
 
 @pytest.fixture(scope="module")
 def browser():
-    program = os.environ.get("CHROMIUM") or shutil.which("chromium-headless-shell")
-    assert program, "there is no Chromium on the PATH; scripts/dev/suites/test-site installs it"
+    program = os.environ.get("CHROMIUM")
+    assert program, "CHROMIUM is not set; scripts/dev/suites/test-site sets it"
     expect.set_options(timeout=TIMEOUT_MS)
     with (
         sync_playwright() as playwright,

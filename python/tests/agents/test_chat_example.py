@@ -3,7 +3,6 @@
 import contextlib
 import importlib
 import os
-import shutil
 import socket
 import subprocess
 import sys
@@ -85,8 +84,8 @@ def chat(tmp_path):
 
 @pytest.fixture
 def page():
-    program = os.environ.get("CHROMIUM") or shutil.which("chromium-headless-shell")
-    assert program, "there is no Chromium on the PATH; scripts/dev/suites/test-agents installs it"
+    program = os.environ.get("CHROMIUM")
+    assert program, "CHROMIUM is not set; scripts/dev/suites/test-agents sets it"
     expect.set_options(timeout=SECONDS * 1000)
     with (
         sync_playwright() as playwright,
