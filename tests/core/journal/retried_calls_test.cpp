@@ -19,7 +19,7 @@ struct retried_calls_fixture : handles_fixture {
   void check_refused(std::uint64_t id, const std::string& why) {
     const v1::Outcome outcome = retry_task(id);
     CHECK(code_of(outcome) == errc::failed_precondition);
-    CHECK_THAT(outcome.status().message(), Catch::Matchers::Contains(why));
+    CHECK_THAT(outcome.status().message(), Catch::Contains(why));
   }
   void run_again(std::uint64_t id) {
     REQUIRE(retry_task(id).status().message() == std::string{});
@@ -179,7 +179,7 @@ TEST_CASE_METHOD(retried_calls_fixture, "the retry of a plan ends a workflow aga
   CHECK(leases_after_retry() == 0);
   CHECK(plan_state() == v1::PLAN_STATE_FAILED);
   CHECK(task(flow).reason() == v1::REASON_HANDLER_ERROR);
-  CHECK_THAT(task(flow).reason_text(), Catch::Matchers::Contains("retry " + to_string(task_id{child}) + " first"));
+  CHECK_THAT(task(flow).reason_text(), Catch::Contains("retry " + to_string(task_id{child}) + " first"));
   run_again(child);
   finish(child, "7");
   CHECK(leases_after_retry() == 1);

@@ -5,7 +5,7 @@
 
 namespace hive::core {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 TEST_CASE_METHOD(run_fixture, "a plain task gets new keys only if every worker for its type knows them") {
   v1::WorkerSpec other = older("other");

@@ -7,7 +7,7 @@
 
 namespace hive::core {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 TEST_CASE_METHOD(run_fixture, "a run stays with the version that began it, until it restarts") {
   join(newer("two", "v2"));

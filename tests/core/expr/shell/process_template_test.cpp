@@ -87,7 +87,7 @@ TEST_CASE("a value with shell syntax is passed as text, and reported") {
 
 TEST_CASE("a here-document gets another end marker if a value contains its own") {
   CHECK_THAT(filled_run("cat <<'EOF'\n@V\nEOF\nb", "a\nEOF\nc"),
-             Catch::Matches("cat <<'EOF'(_[0-9]+)\na\nEOF\nc\nEOF\\1\nb"));
+             Catch::Matchers::Matches("cat <<'EOF'(_[0-9]+)\na\nEOF\nc\nEOF\\1\nb"));
 }
 
 TEST_CASE("raw() and the expression's own strings are code") {
