@@ -37,10 +37,13 @@ set(hive_actor_tests_links hive_catch spdlog::spdlog)
 # models of their own that run millions of times.
 set(hive_tests_options -O0)
 set(hive_actor_tests_options -O0)
-# The rules and their property tests take three times as long without any.
-if(HIVE_QUICK)
+if(HIVE_QUICK AND HIVE_OPTIMIZE_RULES)
   set(hive_rules_options -O1)
   set(hive_property_tests_options -O1)
+elseif(HIVE_QUICK)
+  # With equal flags, one header serves both.
+  set(hive_rules_alias base)
+  set(hive_property_tests_alias tests)
 endif()
 
 # Gives it to sources of other targets, which must be built with the same flags.
@@ -86,6 +89,9 @@ function(hive_precompiled target)
   set(name base)
   if(ARGN)
     set(name ${ARGN})
+  endif()
+  if(hive_${name}_alias)
+    set(name ${hive_${name}_alias})
   endif()
   if(TARGET hive_precompiled_${name})
     target_precompile_headers(${target} REUSE_FROM hive_precompiled_${name})

@@ -14,7 +14,9 @@ set_property(GLOBAL PROPERTY USE_FOLDERS ON)
 option(HIVE_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(HIVE_SANITIZE_THREADS "Build with ThreadSanitizer" OFF)
 option(HIVE_QUICK "Build without optimisation, for the next try of a change" OFF)
-# Not for who only wants to use it: every version of a compiler has warnings of its own. scripts/build --quick turns it on, so that CI sees them.
+# Optimized rules take three times as long to compile. Only the many seeds of the long tests repay that.
+option(HIVE_OPTIMIZE_RULES "In the quick build, optimize the rules and their property tests" OFF)
+# Only CI turns this on, because every version of a compiler has warnings of its own.
 option(HIVE_WERROR "Warnings are errors" OFF)
 # Messages are allocated in one thread and freed in another: glibc's allocator costs a third of the node's rate.
 option(HIVE_JEMALLOC "The programs use jemalloc" ON)
