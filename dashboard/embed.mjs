@@ -12,7 +12,7 @@ const types = {
 
 const literal = (text) => {
   if (text.includes(')--page--"')) throw new Error("the end of a literal stands in the page");
-  return `R"--page--(${text})--page--"`;
+  return `R"--page--(${text})--page--"sv`;
 };
 
 const list = (at) =>
@@ -43,6 +43,9 @@ writeFileSync(
 #pragma GCC diagnostic ignored "-Woverlength-strings"
 
 namespace hive::dashboard {
+
+// Without the suffix sv, the compiler spends seconds on counting the characters.
+using namespace std::string_view_literals;
 
 static const std::array<file, ${rows.length}> files{{
 ${rows.join("\n")}
