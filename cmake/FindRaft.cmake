@@ -20,8 +20,8 @@ if(RAFT_INCLUDE_DIR)
     set(RAFT_VERSION "before 0.18")
   endif()
   if(NOT RAFT_VERSION IN_LIST hive_raft_versions)
-    message(FATAL_ERROR "hive needs libraft ${hive_raft_versions} (package libraft-dev; scripts/bootstrap gets it); "
-                        "found ${RAFT_VERSION} in ${RAFT_INCLUDE_DIR}")
+    message(SEND_ERROR "hive needs libraft ${hive_raft_versions} (package libraft-dev; scripts/bootstrap gets it); "
+                       "found ${RAFT_VERSION} in ${RAFT_INCLUDE_DIR}")
   endif()
 endif()
 include(FindPackageHandleStandardArgs)
