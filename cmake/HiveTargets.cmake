@@ -1,7 +1,7 @@
 # hive_library(NAME SOURCES ... LINKS ... [PRECOMPILED base|rules|commands|actors]): a static library hive_NAME (alias hive::NAME) of one folder.
 # hive_program(NAME SOURCES ... LINKS ... [PRECOMPILED ...]): an executable in build/bin.
 # hive_test(NAME SOURCES ... LINKS ... [PRECOMPILED tests|actor_tests|property_tests]): the Catch2 program of one folder. Each
-#   test case is a ctest, except those with the tag [slow], which the folder adds with hive_discover_tests.
+#   test case is a ctest. tests/lengths/lengths.cmake says which ones belong to the long run.
 # hive_test_library(NAME SOURCES ... LINKS ... [PRECOMPILED ...]): code that tests share.
 # hive_test_program(NAME SOURCES ... LINKS ...): a program that tests start, in build/tests.
 
@@ -80,14 +80,10 @@ function(hive_test name)
   if(ARG_PRECOMPILED STREQUAL "property_tests")  # they allocate a lot
     target_link_libraries(${name} PRIVATE $<TARGET_NAME_IF_EXISTS:hive_allocator>)
   endif()
-  hive_discover_tests(${name} "~[slow]~[.]" TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
-endfunction()
-
-# hive_discover_tests(PROGRAM SPEC PROPERTY VALUE...): a ctest for each test case that the Catch2 test spec selects.
-function(hive_discover_tests name spec)
   # Catch2 2 succeeds when a name matches no test, as happens to a name that CMake has split at a semicolon.
   if(Catch2_VERSION_MAJOR EQUAL 2)
     set(options EXTRA_ARGS --warn NoTests)
   endif()
-  catch_discover_tests(${name} TEST_SPEC ${spec} TEST_PREFIX "${name}: " ${options} PROPERTIES SKIP_RETURN_CODE 4 ${ARGN})
+  catch_discover_tests(${name} TEST_SPEC "~[.]" TEST_PREFIX "${name}: " ${options}
+                       PROPERTIES SKIP_RETURN_CODE 4 TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
 endfunction()

@@ -53,7 +53,3 @@ add_dependencies(cluster_integration hive_test_next_hived)
 target_compile_definitions(faults_integration PRIVATE HIVE_TEST_FAULT_POINTS="$<TARGET_FILE:hive_test_fault_points>")
 add_dependencies(faults_integration hive_test_fault_points)
 add_dependencies(programs_integration hive-bench greeter)
-
-# These take the longest, so they begin first and the others run beside them.
-hive_discover_tests(cluster_integration "[slow]" TIMEOUT 900 LABELS slow COST 1000)
-hive_discover_tests(http_integration "[slow]" TIMEOUT 900 LABELS slow COST 500)

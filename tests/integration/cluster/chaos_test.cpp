@@ -102,7 +102,7 @@ void live_through(unsigned long seed, clock_type::time_point end, counts& done) 
 
 }  // namespace
 
-TEST_CASE("chaos: a cluster lives through every fault under load and plans, and loses nothing", "[slow]") {
+TEST_CASE("chaos: a cluster lives through every fault under load and plans, and loses nothing") {
   const auto end =
       clock_type::now() + std::chrono::minutes(number_from("HIVE_CHAOS_MINUTES", default_duration.count()));
   auto seed = number_from("HIVE_CHAOS_SEED", std::random_device{}());

@@ -130,7 +130,7 @@ std::size_t count_sockets(pid_t pid) {
 
 }  // namespace
 
-TEST_CASE("each part of a request to the HTTP API has its time, and so has an answer's way to the client", "[slow]") {
+TEST_CASE("each part of a request to the HTTP API has its time, and so has an answer's way to the client") {
   constexpr std::size_t log_bytes = 8'000'000;  // more than the kernel keeps on the way
   node server({"--set", "tasks.log_bytes_max=8388608"});
   const std::string tasks = "/api/v1/tasks";
@@ -168,7 +168,7 @@ TEST_CASE("each part of a request to the HTTP API has its time, and so has an an
   CHECK(not_reading.rest().size() < log_bytes);
 }
 
-TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connections", "[slow]") {
+TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connections") {
   if (!raise_descriptor_limit(2 * http_stalled_count + 1'000)) {
     report_skipped("too few file descriptors are allowed here");
     return;
@@ -193,7 +193,7 @@ TEST_CASE("an honest client of the HTTP API does not notice 5,000 stalled connec
   });
 }
 
-TEST_CASE("2,000 stalled connections cost the node little processor time and keep no honest client out", "[slow]") {
+TEST_CASE("2,000 stalled connections cost the node little processor time and keep no honest client out") {
   if (!raise_descriptor_limit(stalled_count + 200)) {
     report_skipped("too few file descriptors are allowed here");
     return;
