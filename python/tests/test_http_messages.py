@@ -2,7 +2,6 @@
 
 import itertools
 import json
-import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 
@@ -259,9 +258,11 @@ def test_open_streams_and_waits_do_not_delay_a_stop():
         wait = f"GET {API}/published?unique_key=k&wait=10m HTTP/1.0\r\n\r\n"
         with RawConnection(port_of(server.url), wait):
             ask(server, "GET", "/status")
-            began = time.monotonic()
+            process = server._process
             server.stop()
-            assert time.monotonic() - began < 4  # a single read waits for 5 s
+            # A single read waits for longer than a stopping node waits for its threads.
+            assert "exiting without waiting" not in server.log()
+            assert process.returncode == 0
         events.wait_until_closed()
 
 

@@ -47,7 +47,8 @@ def test_an_http_worker_keeps_its_task_when_its_follower_stalls():
         assert "worker lost" not in leader.log()
 
 
-def test_a_stalled_node_does_not_block_the_event_loop_that_sends_a_step():
+def test_a_stalled_node_does_not_block_the_event_loop_that_sends_a_step(monkeypatch):
+    monkeypatch.setattr("hive_orchestration.worker.session._ANSWER_SECONDS", 120)
     with Server() as server:
         worker = Worker(url=server.url)
         wakings = []
@@ -55,20 +56,19 @@ def test_a_stalled_node_does_not_block_the_event_loop_that_sends_a_step():
         async def wake_node():
             await asyncio.sleep(0.2)
             server._process.send_signal(signal.SIGCONT)
-            return time.monotonic()
 
         async def stall_node():
             server._process.send_signal(signal.SIGSTOP)
             wakings.append(asyncio.ensure_future(wake_node()))
-            return time.monotonic()
 
         @worker.task()
         async def function(ctx):
             await ctx.step("connect", asyncio.sleep, 0)
-            stalled_at = await ctx.step("stall", stall_node)
-            return await wakings[0] - stalled_at
+            await ctx.step("stall", stall_node)
+            await wakings[0]
+            return "woken"
 
         with worker:
-            # A blocked loop could wake the node only after the request's timeout of 5 s.
-            assert function.with_options(client=server.client).submit().result(timeout=30) < 4
+            # A blocked loop could wake the node only after the request's timeout.
+            assert function.with_options(client=server.client).submit().result(timeout=30) == "woken"
         assert len(wakings) == 1

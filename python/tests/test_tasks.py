@@ -184,10 +184,11 @@ def test_a_program_that_ends_loses_no_call(end: str, hive_server: Server) -> Non
     assert [task.status for task in hive_server.client.list_tasks(task_type="plain")] == ["completed"] * 3
 
 
-def test_a_wait_ends_in_time_although_no_node_answers() -> None:
+def test_a_wait_ends_in_time_although_no_node_answers(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hive_orchestration.transport.retries._TRY_TIMEOUT", 60)
     with socket.create_server(("127.0.0.1", 0)) as silent:  # connects, and never answers
         for port in (1, silent.getsockname()[1]):
-            client = Client(f"http://127.0.0.1:{port}", timeout=SECONDS)
+            client = Client(f"http://127.0.0.1:{port}", timeout=60)
             handles = [Handle[int](f"task-000000000000{number}", client) for number in (1, 2)]
             waits: List[Callable[[], object]] = [
                 lambda handles=handles: handles[0].result(timeout=0.3),  # type: ignore[misc]
@@ -199,7 +200,7 @@ def test_a_wait_ends_in_time_although_no_node_answers() -> None:
                 began = time.monotonic()
                 with pytest.raises(DeadlineExceededError):
                     wait()
-                assert time.monotonic() - began < 2
+                assert time.monotonic() - began < 30  # it has not waited for the client's timeout
             client.close()
 
 
