@@ -2,9 +2,9 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer as createHttpServer, type Server } from "node:http";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { reservePort } from "../../typescript/src/base/ports";
 
 const hived = resolve(process.env.HIVED ?? "../build/bin/hived");
 export const programs = dirname(hived);
@@ -19,13 +19,7 @@ export async function until<T>(what: string, look: () => Promise<T | undefined |
   }
 }
 
-const freePort = () =>
-  new Promise<number>((found) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => found(port));
-    });
-  });
+const freePort = async () => (await reservePort()).port;
 
 export class Node {
   process!: ChildProcess;
@@ -39,6 +33,8 @@ export class Node {
   ) {}
 
   async start() {
+    // The same port again, should it be started again.
+    if (!this.options.includes("--http-listen")) this.options.push("--http-listen", `127.0.0.1:${await freePort()}`);
     const ports = join(this.folder, "ports.json");
     rmSync(ports, { force: true });
     this.process = spawn(hived, ["--data-dir", this.folder, "--metrics-listen", "127.0.0.1:0", "--set", "webhooks.allow_private_addresses=true", ...this.options], { stdio: ["ignore", "pipe", "pipe"] });
@@ -52,8 +48,6 @@ export class Node {
     const found = await until("ports.json", read);
     this.http = `http://127.0.0.1:${found.http}`;
     this.endpoint = `127.0.0.1:${found.clients}`;
-    // The same port again, should it be started again.
-    if (!this.options.includes("--http-listen")) this.options.push("--http-listen", `127.0.0.1:${found.http}`);
   }
 
   async api<T = Record<string, never>>(method: string, path: string, body?: unknown): Promise<T> {

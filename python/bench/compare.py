@@ -13,7 +13,6 @@ import contextlib
 import multiprocessing
 import os
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
@@ -28,6 +27,10 @@ from unittest import mock
 
 import figures
 from figures import FOLDER, Figures, median_start, rate
+
+sys.path.append(str(FOLDER.parent / "src/hive_orchestration/base"))  # a baseline may lack this module
+
+from ports import reserve_port  # type: ignore[import]
 
 ONE = "creates one at a time, 1/s"
 BATCH = "creates in batches, 1/s"
@@ -69,17 +72,12 @@ def processes(count: int) -> ProcessPoolExecutor:
     return ProcessPoolExecutor(count, multiprocessing.get_context("spawn"))
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
-
-
 @contextlib.contextmanager
 def redis_server() -> Iterator[Any]:
     """Redis that answers when a write is on disk."""
     import redis
 
-    port = free_port()
+    port = reserve_port()
     with tempfile.TemporaryDirectory(prefix="compare-") as folder:
         options = f"--bind 127.0.0.1 --port {port} --dir {folder} --appendonly yes --appendfsync always".split()
         with process("redis-server", *options, "--save", ""):
@@ -128,7 +126,7 @@ def measure_celery(count: int) -> Figures:
 def measure_dask(count: int) -> Figures:
     from distributed import Client, wait
 
-    address = f"tcp://127.0.0.1:{free_port()}"
+    address = f"tcp://127.0.0.1:{reserve_port()}"
     scheduler = f"-m distributed.cli.dask_scheduler --host {address} --no-dashboard".split()
     worker = f"-m distributed.cli.dask_worker {address} --nworkers 1 --nthreads 8 --no-dashboard --no-nanny".split()
     with process(sys.executable, *scheduler), process(sys.executable, *worker), Client(address, timeout=60) as client:

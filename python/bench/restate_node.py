@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import socket
 import sys
 import tempfile
 import time
@@ -15,7 +14,11 @@ from subprocess import Popen
 from typing import Any, Callable, NoReturn
 
 import aiohttp
-from rounds import FOLDER, PATIENCE_SECONDS, child
+from rounds import FOLDER, PATIENCE_SECONDS, SOURCE, child
+
+sys.path.insert(0, SOURCE)
+
+from hive_orchestration.base.ports import reserve_port
 
 CONFIG = """\
 base-dir = "{folder}/data"
@@ -41,15 +44,6 @@ def rerun_without_network(arguments: Sequence[str]) -> NoReturn:
     os.execvp("unshare", ["unshare", "--user", "--map-root-user", "--net", *prepare, sys.executable, *arguments])
 
 
-def free_ports(count: int) -> list[int]:
-    """Distinct ports that nothing listens on."""
-    listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [listener.getsockname()[1] for listener in listeners]
-    for listener in listeners:
-        listener.close()
-    return ports
-
-
 async def until_served(call: Callable[[], Awaitable[Any]], processes: Sequence[Popen[bytes]]) -> None:
     """Repeats a call until it succeeds, because Restate opens its ports before it serves."""
     deadline = time.monotonic() + PATIENCE_SECONDS
@@ -67,7 +61,7 @@ async def until_served(call: Callable[[], Awaitable[Any]], processes: Sequence[P
 @asynccontextmanager
 async def restate_counters(program: str) -> AsyncIterator[Callable[[str], Awaitable[int]]]:
     """Yields a function that adds 1 to the counter of a key, and returns its total."""
-    node, admin, ingress, service = free_ports(4)
+    node, admin, ingress, service = (reserve_port() for _ in range(4))
     with tempfile.TemporaryDirectory(prefix="restate-") as folder, ExitStack() as stack:
         config = Path(folder, "restate.toml")
         config.write_text(CONFIG.format(folder=folder, node=node, admin=admin, ingress=ingress))

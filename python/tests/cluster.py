@@ -1,28 +1,27 @@
 """A cluster of three nodes on this machine."""
 
-import atexit
 import json
-import socket
 import urllib.error
 import urllib.request
-from collections import deque
+import weakref
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from types import TracebackType
-from typing import Deque, List, Mapping, Optional, Type
+from typing import List, Mapping, Optional, Type
 
 from waiting_for import eventually
 
+from hive_orchestration.base.ports import reserve_port
 from hive_orchestration.testing import Server
-
-_RESERVED_MAX = 64
-_reserved: Deque[socket.socket] = deque()
 
 
 class Cluster:
     """Three nodes that found a cluster. ``url`` names them all."""
 
     def __init__(self, settings: Optional[Mapping[str, str]] = None) -> None:
-        endpoints = [f"127.0.0.1:{port}" for port in free_ports(3)]
+        self._reserved = ExitStack()
+        weakref.finalize(self, self._reserved.close)  # some tests start and close the nodes themselves
+        endpoints = [f"127.0.0.1:{reserve_port(self._reserved)}" for _ in range(3)]
         peers = ",".join(f"{number}={endpoint}" for number, endpoint in enumerate(endpoints, 1))
         self.nodes: List[Server] = [
             Server(
@@ -67,6 +66,7 @@ class Cluster:
     ) -> None:
         for node in self.nodes:
             node.close()
+        self._reserved.close()
 
 
 def _has_raised_level(node: Server) -> bool:
@@ -88,22 +88,5 @@ def _leads(node: Server) -> bool:
 
 
 def free_ports(count: int) -> List[int]:
-    """Ports for servers to listen on, also after a restart. The latest ones stay reserved.
-
-    A bound socket that does not listen keeps Linux from choosing its port for anybody else. A server that names the
-    port and sets SO_REUSEADDR can still use it."""
-    ports = []
-    for _ in range(count):
-        holder = socket.socket()
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        _reserved.append(holder)
-        ports.append(holder.getsockname()[1])
-    _release_ports(keep=_RESERVED_MAX)
-    return ports
-
-
-@atexit.register
-def _release_ports(keep: int = 0) -> None:
-    while len(_reserved) > keep:
-        _reserved.popleft().close()
+    """Ports that stay reserved until this process ends."""
+    return [reserve_port() for _ in range(count)]

@@ -10,7 +10,6 @@ import os
 import pwd
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -18,8 +17,12 @@ import time
 from pathlib import Path
 from typing import Any
 
+# As a program, this file runs without the package's dependencies.
+sys.path.append(str(Path(__file__).resolve().parents[1] / "src/hive_orchestration/base"))
+
+from ports import reserve_port
+
 _DEADLINE_SECONDS = 120
-_PORT_TRIES = 5
 
 
 def _programs() -> Path:
@@ -38,7 +41,7 @@ class PostgresServer:
 
     def __init__(self, *, fsync: bool = False) -> None:
         """Without ``fsync``, commits survive a kill of the server but not of the machine."""
-        self.port = 0
+        self.port = reserve_port()
         self._programs = _programs()
         self.folder = Path(tempfile.mkdtemp(prefix="hive-postgres-"))
         self._data = self.folder / "data"
@@ -65,14 +68,8 @@ class PostgresServer:
         """Returns when the server is ready. After a stop, it has the same data and port."""
         if not self._data.exists():
             self._run("initdb", "-U", self.user, "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync", "data")
-        is_first = not self.port
-        for _ in range(_PORT_TRIES):  # another test can take the port before the server binds it
-            if is_first:
-                with socket.create_server((self.host, 0)) as free:
-                    self.port = free.getsockname()[1]
-            if self._launch():
-                return
-        raise RuntimeError(f"PostgreSQL did not start: {(self.folder / 'log').read_text()}")
+        if not self._launch():
+            raise RuntimeError(f"PostgreSQL did not start: {(self.folder / 'log').read_text()}")
 
     def stop(self) -> None:
         """Ends all connections, and shuts down cleanly."""

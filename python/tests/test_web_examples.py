@@ -4,7 +4,6 @@ import contextlib
 import http.client
 import json
 import os
-import socket
 import sqlite3
 import subprocess
 import sys
@@ -14,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from hive_orchestration import get_client, get_task
+from hive_orchestration.base.ports import reserve_port
 
 EXAMPLES = Path(__file__).parents[2] / "examples/python"
 SECONDS = 60
@@ -37,8 +37,7 @@ def start(hive_server, tmp_path):
 
 @pytest.fixture
 def port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
+    return reserve_port()
 
 
 def request(port, method, path, body=None, content_type="application/json"):

@@ -3,9 +3,9 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { reservePort } from "../dist/bundlers/base/ports.js";
 import { Client, task, Worker } from "../dist/index.js";
 import { Server } from "../dist/testing.js";
 
@@ -33,19 +33,11 @@ const hive = {
   },
 };
 
-async function freePort() {
-  const listener = createServer().listen(0, "127.0.0.1");
-  await once(listener, "listening");
-  const { port } = listener.address();
-  await once(listener.close(), "close");
-  return port;
-}
-
 const redisAt = (port) => ({ connection: { host: "127.0.0.1", port: Number(port), maxRetriesPerRequest: null } });
 
 const bullmq = {
   async serve() {
-    const [port, folder] = [await freePort(), mkdtempSync(join(tmpdir(), "hive-bench-redis-"))];
+    const [{ port }, folder] = [await reservePort(), mkdtempSync(join(tmpdir(), "hive-bench-redis-"))];
     const settings = { bind: "127.0.0.1", port, dir: folder, save: "", appendonly: "yes", appendfsync: "always" };
     const redis = spawn(
       "redis-server",

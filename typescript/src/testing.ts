@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "./client/client.js";
 import { HiveError, invalid } from "./base/errors.js";
 import { parse } from "./base/json.js";
+import { type ReservedPort, reservePort } from "./base/ports.js";
 import type { TaskRef } from "./base/target.js";
 import { encode } from "./base/values.js";
 import { pageOf, type SavedJournal } from "./durable/saved.js";
@@ -42,6 +43,7 @@ export class Server implements AsyncDisposable {
   readonly #killOnExit = () => this.#process?.kill("SIGKILL");
   #process: ChildProcess | undefined;
   #client: Client | undefined;
+  #reserved: ReservedPort | undefined;
   #url = "";
 
   private constructor(options: ServerOptions) {
@@ -80,7 +82,8 @@ export class Server implements AsyncDisposable {
     await this.stop();
     const { program = process.env.HIVED || "hived", args = [], env, skipTime } = this.#options;
     const data = join(this.folder, "data");
-    const address = this.#url ? new URL(this.#url).host : "127.0.0.1:0";
+    this.#reserved ??= await reservePort();
+    const address = `127.0.0.1:${this.#reserved.port}`;
     const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("HIVE_"));
     const ports = { HIVE_NODE_LISTEN: "127.0.0.1:0", HIVE_NODE_METRICS_LISTEN: "127.0.0.1:0" };
     const words = [
@@ -111,7 +114,7 @@ export class Server implements AsyncDisposable {
     this.#url = https ? `https://127.0.0.1:${https}` : `http://127.0.0.1:${http}`;
   }
 
-  /** Stops the node in good order. Its data stays until {@link close}. */
+  /** Stops the node in good order. Its data stays, and its HTTP port is reserved, until {@link close}. */
   stop(): Promise<void> {
     return this.#end("SIGTERM");
   }
@@ -124,6 +127,7 @@ export class Server implements AsyncDisposable {
   /** Ends the node, and removes its folder. */
   async close(): Promise<void> {
     await this.kill();
+    this.#reserved?.release();
     rmSync(this.folder, { recursive: true, force: true });
   }
 

@@ -1,11 +1,11 @@
 // What the tests share.
 import { mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Api, Client, type Handle, setClient, type TaskRef, Worker, type WorkerOptions } from "hive-orchestration";
 import { Server, type ServerOptions } from "hive-orchestration/testing";
 import { afterAll, expect, onTestFinished } from "vitest";
+import { reservePort } from "../src/base/ports.js";
 
 /** One node for a whole file, with the default client. */
 export async function sharedNode() {
@@ -54,12 +54,11 @@ export function temporaryFolder(): string {
   return folder;
 }
 
+/** Ports that stay reserved until the end of the test. */
 export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
+  const reserved = await Promise.all(Array.from({ length: count }, reservePort));
+  for (const { release } of reserved) onTestFinished(release);
+  return reserved.map(({ port }) => port);
 }
 
 /** Waits until a task has this state, or this reason. */

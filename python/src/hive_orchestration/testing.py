@@ -20,13 +20,15 @@ import socket
 import subprocess
 import tempfile
 import time
-from contextlib import suppress
+import weakref
+from contextlib import ExitStack, suppress
 from importlib import import_module
 from pathlib import Path
 from types import TracebackType
 from typing import Mapping, Optional, Sequence, Type, Union
 
 from .base import system
+from .base.ports import reserve_port
 from .client import Client
 from .durable.replaying import Replay, replay
 from .errors import NotFoundError, UnavailableError
@@ -69,6 +71,8 @@ class Server:
         self._environment = {**others, **_FREE_PORTS, **(environment or {})}
         self._process: Optional[subprocess.Popen[bytes]] = None
         self._client: Optional[Client] = None
+        self._reserved = ExitStack()
+        weakref.finalize(self, self._reserved.close)  # no ResourceWarning for a server that is only stopped
 
     @property
     def client(self) -> Client:
@@ -79,8 +83,8 @@ class Server:
 
     def start(self) -> Server:
         """Starts the node and returns when it serves. After :meth:`kill` or :meth:`stop`: with the same data and
-        port."""
-        address = self.url.rpartition("/")[2] or "127.0.0.1:0"
+        port, which stays reserved until :meth:`close`."""
+        address = self.url.rpartition("/")[2] or f"127.0.0.1:{reserve_port(self._reserved)}"
         data = self._data
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as ready, (self.folder / "log").open("ab") as log:
             notify = str(self.folder / f"ready-{time.monotonic_ns()}")
@@ -112,6 +116,7 @@ class Server:
         self.kill()
         if self._client is not None:
             self._client.close()
+        self._reserved.close()
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def log(self) -> str:

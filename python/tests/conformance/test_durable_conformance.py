@@ -12,11 +12,12 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
-from cluster import Cluster, free_ports
+from cluster import Cluster
 from subjects import addresses_of, cpp_program, typescript_program
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client
+from hive_orchestration.base.ports import reserve_port
 from hive_orchestration.testing import Server
 
 KINDS = ("cpp", "cpp-replaying", "plain", "async-replaying", "async-processes", "typescript", "typescript-replaying")
@@ -158,7 +159,7 @@ def crash_at(point, function, victim, kind, folder):
             cluster = stack.enter_context(Cluster())
             nodes = cluster.nodes
         else:
-            listen = {"HIVE_NODE_LISTEN": f"127.0.0.1:{free_ports(1)[0]}"}
+            listen = {"HIVE_NODE_LISTEN": f"127.0.0.1:{reserve_port(stack)}"}
             nodes = [stack.enter_context(Server(environment=listen))]
         client = Client([node.url for node in nodes], token="")
         stack.callback(client.close)

@@ -7,9 +7,10 @@ from pathlib import Path
 from typing import Any
 
 from hive_orchestration import Context, Worker
+from hive_orchestration.base.ports import reserve_port
 from hive_orchestration.testing import Server
 
-from cluster import Cluster, free_ports
+from cluster import Cluster
 
 from .api import Api
 from .credentials import Credentials
@@ -37,9 +38,8 @@ class Nodes:
 
     def _start_node(self) -> Server:
         self.configure(self.credentials.node_settings() if self.credentials else {})
-        native, http = (f"127.0.0.1:{port}" for port in free_ports(2))  # the same after a restart
+        native = f"127.0.0.1:{reserve_port(self._stack)}"  # the same after a restart
         node = Server(["--config", str(self._config)], {"HIVE_NODE_LISTEN": native})
-        node.url = f"http://{http}"
         self._stack.callback(node.close)
         return node.start()
 

@@ -1,15 +1,17 @@
 """Three nodes and their workers on loopback, each started from the old or the new programs."""
 
-import contextlib
 import json
 import os
 import pathlib
-import socket
 import subprocess
 import sys
 import time
 from collections.abc import Callable
 from typing import Any
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / "python/src/hive_orchestration/base"))
+
+from ports import reserve_port  # type: ignore[import]
 
 NODES = (1, 2, 3)
 PATIENCE_S = 180
@@ -31,13 +33,8 @@ class Cluster:
         self.new = new
         self.client = old  # whose hivectl is used unless a call names another
         self.running: dict[int | str, subprocess.Popen[bytes]] = {}
-        with contextlib.ExitStack() as held:
-
-            def free_address() -> str:
-                return f"127.0.0.1:{held.enter_context(socket.create_server(('127.0.0.1', 0))).getsockname()[1]}"
-
-            self.endpoints = {node: free_address() for node in NODES}
-            self.http_addresses = {node: free_address() for node in NODES}
+        self.endpoints = {node: f"127.0.0.1:{reserve_port()}" for node in NODES}
+        self.http_addresses = {node: f"127.0.0.1:{reserve_port()}" for node in NODES}
         self.has_http_and_files = False  # set it before the nodes start
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
         self.environment |= {"HIVE_ENDPOINT": ",".join(self.endpoints.values()), "TMPDIR": str(folder)}
@@ -62,7 +59,7 @@ class Cluster:
             )
 
     def start_hived(self, programs: pathlib.Path, name: int | str, endpoint: str, *more: str) -> None:
-        places = ["--data-dir", f"data-{name}", "--listen", endpoint, "--metrics-listen", ""]
+        places = ["--data-dir", f"data-{name}", "--listen", endpoint, "--metrics-listen", "127.0.0.1:0"]
         self.spawn(name, programs / "hived", *places, *more)
 
     def start(self, programs: pathlib.Path, *nodes: int) -> None:

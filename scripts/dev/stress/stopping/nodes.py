@@ -7,11 +7,15 @@ import json
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from typing import Any
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / "python/src/hive_orchestration/base"))
+
+from ports import reserve_port  # type: ignore[import]
 
 START_PATIENCE_S = 120
 # A node ends itself 8 s after SIGTERM, so a longer wait means that even this has failed.
@@ -101,9 +105,7 @@ class Node:
 @contextlib.contextmanager
 def running_nodes(programs: pathlib.Path, folder: pathlib.Path, count: int) -> Iterator[list[Node]]:
     """Starts a standalone node or a cluster in a new folder, and removes both afterwards."""
-    with contextlib.ExitStack() as held:
-        ports = [held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(2 * count)]
-    nodes = [Node(programs, folder / f"node-{i + 1}", ports[2 * i], ports[2 * i + 1]) for i in range(count)]
+    nodes = [Node(programs, folder / f"node-{i + 1}", reserve_port(), reserve_port()) for i in range(count)]
     if count > 1:
         (folder / "files").mkdir()
         peers = ",".join(f"{number}={node.endpoint}" for number, node in enumerate(nodes, 1))
