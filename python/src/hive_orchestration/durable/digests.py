@@ -37,9 +37,22 @@ _PURE_FACTORIES = (list, dict, set, frozenset, tuple, deque, str, bytes, int, fl
 
 def fingerprint(args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
     """Identifies the arguments of a call; calls with equal arguments have equal fingerprints. Does not raise."""
-    parts = [_argument(value) for value in args]
+    return fingerprint_of(encodings(args, kwargs), kwargs)
+
+
+def encodings(args: Sequence[Any], kwargs: Mapping[str, Any]) -> list[str]:
+    """The text of each argument, with keyword arguments in the order of their names. Does not raise."""
+    texts = [_argument(value) for value in args]
     if kwargs:
-        parts += [f"={len(name)}:{name}{_argument(kwargs[name])}" for name in sorted(kwargs)]
+        texts += [_argument(kwargs[name]) for name in sorted(kwargs)]
+    return texts
+
+
+def fingerprint_of(parts: list[str], kwargs: Mapping[str, Any]) -> bytes:
+    """The :func:`fingerprint` of arguments that have these :func:`encodings`."""
+    if kwargs:
+        named = zip(sorted(kwargs), parts[-len(kwargs) :])
+        parts = parts[: -len(kwargs)] + [f"={len(name)}:{name}{text}" for name, text in named]
     return hashlib.sha256("".join(parts).encode("utf-8", "surrogatepass")).digest()
 
 

@@ -25,9 +25,10 @@ from . import blocking, branches, groups, values
 from .batches import cancel_losing_batches
 from .blocking import Started
 from .bugs import Fate
+from .changed_arguments import Argument
 from .children import child_of
 from .closing import Closing
-from .digests import fingerprint
+from .digests import encodings, fingerprint, fingerprint_of
 from .direct import DirectCalls, variables_for_step
 from .findings import kind_text
 from .forked import refuse_in_fork
@@ -122,7 +123,7 @@ class Front:
             outcome = functools.partial(checked_outcome, journal, codec)
         if raises:
             outcome = functools.partial(typed_outcome, raises, outcome)
-        call = Call(Single(Key(STEP, name, 0), outcome), self._fingerprint(args, kwargs))
+        call, mutable = self._call_with(Single(Key(STEP, name, 0), outcome), args, kwargs)
         if self._begin(driver, call):
             bound: Callable[[], Any] = function
             if args or kwargs:
@@ -131,7 +132,7 @@ class Front:
                     call.given = args, kwargs
             kind = LoopStep if driver else Step if waits and not timeout else ThreadStep
             locale = framework.installed.capture_locale() if framework.installed else None
-            body = Body(bound, codec, retry, timeout, variables_for_step(journal.context), locale, raises)
+            body = Body(bound, codec, retry, timeout, variables_for_step(journal.context), locale, raises, mutable)
             call.work = kind(journal, call, body)
         return self._give(driver, call, waits)
 
@@ -172,7 +173,7 @@ class Front:
         has_modules = bool(journal.context._assignment.get("attempts_left"))
         child = child_of(target, args, kwargs, has_modules=has_modules)
         outcome = functools.partial(values.call_outcome, child.codec)
-        call = Call(Single(Key(CALL, child.name, 0), outcome), self._fingerprint(*child.arguments))
+        call, _ = self._call_with(Single(Key(CALL, child.name, 0), outcome), *child.arguments)
         call.is_detached = child.is_detached
         if self._begin(driver, call):
             try:
@@ -363,6 +364,16 @@ class Front:
         if not self.journal.rules.has_digests:
             return b""
         return fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
+
+    def _call_with(self, wait: Single, args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[Call, list[Argument]]:
+        """A call with the user's arguments, and those of them to watch for changes by a step."""
+        journal, rules = self.journal, self.journal.rules
+        if rules.is_strict or rules.is_structured or not rules.has_digests or not (args or kwargs):
+            return Call(wait, self._fingerprint(args, kwargs)), []
+        texts = encodings(args, kwargs)
+        call = Call(wait, fingerprint_of(texts, kwargs))
+        with journal.lock:
+            return call, journal.matcher.changed_arguments.note_call(call, args, kwargs, texts)
 
     def _begin(self, driver: LoopDriver | None, call: Call, *, must_defer: bool = False) -> bool:
         """Counts the call. Returns whether it may need work."""

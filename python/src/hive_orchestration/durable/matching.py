@@ -7,6 +7,7 @@ from collections import deque
 from typing import Callable
 
 from ..messages.entries import SIGNAL, Entry, Key, check_name
+from .changed_arguments import ChangedArguments
 from .digests import digest
 from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, Finding, described
 from .ledger import Ledger
@@ -62,6 +63,7 @@ class Matcher:
         self.unasked: dict[Key, Entry] = {}
         """The entries that earlier attempts have asked for, and this one has not."""
         self.deferred: list[Call] = []
+        self.changed_arguments = ChangedArguments()
         self._rules = rules
         self._note = note
         self._names: dict[tuple[str, str], _Name] = {}

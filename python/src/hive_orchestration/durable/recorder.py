@@ -178,7 +178,7 @@ class Recorder:
             record["is_shielded"] = True
         if self._journal.rules.has_digests:
             record["position"] = call.position
-            if call.digest:
+            if call.digest and call.records_digest:
                 record["digest"] = call.digest
             if call.is_marker:
                 record["is_marker"] = True

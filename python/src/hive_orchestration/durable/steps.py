@@ -7,7 +7,7 @@ import contextvars
 import inspect
 import threading
 import time
-from collections.abc import Awaitable, Mapping
+from collections.abc import Awaitable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from types import FunctionType
@@ -23,6 +23,7 @@ from ..messages.entries import CANCELED, COMPLETED, FAILED
 from ..reports.failures import failure_report, sendable, traceback_of, type_name
 from ..values.codec import Codec, MissingAnnotationError
 from .awaiters import is_owned_by
+from .changed_arguments import Argument, states_of
 from .digests import fingerprint
 from .findings import USAGE, Finding
 from .journal import Journal
@@ -50,6 +51,7 @@ class Body(NamedTuple):
     variables: contextvars.Context
     activate_locale: Callable[[], None] | None = None
     raises: Classes = ()
+    mutable: Sequence[Argument] = ()
 
     def call_on_own_thread(self) -> Any:
         """Calls the function with its caller's locale, and with connections of its own."""
@@ -241,6 +243,8 @@ class Step(Work):
                 return False
             if may_run:
                 journal.running.add(self)
+                if self._step.mutable:
+                    journal.matcher.changed_arguments.note_start(self._step.mutable)
                 if journal.has_waits:  # code that waits beside this step must now watch the node
                     journal.wake()
                 if self._step.timeout_seconds:
@@ -320,7 +324,10 @@ class Step(Work):
 
     def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> None:
         journal = self.journal
+        states = states_of(self._step.mutable) if self._step.mutable else None
         with journal.lock:
+            if states:
+                journal.matcher.changed_arguments.note_end(self._step.mutable, states)
             if self._has_ended:  # it was abandoned, or has ended just before that
                 return
             self._has_ended = True

@@ -29,6 +29,7 @@ class Call:
         "is_marker",
         "is_withdrawn",
         "position",
+        "records_digest",
         "seen_number",
         "shield",
         "wait",
@@ -40,6 +41,7 @@ class Call:
         self.wait = wait
         self.arguments = arguments
         self.digest = ""
+        self.records_digest = True
         self.given: tuple[Sequence[Any], Mapping[str, Any]] | None = None
         """The arguments of a step, while the function can change them before the first try."""
         self.position = self.seen_number = 0

@@ -1,0 +1,77 @@
+"""Follows the arguments that steps change, such as a client that logs in at its first use.
+
+A replay skips recorded steps, so it sees such an object in one state throughout. If two calls differ only by a step's
+change, the first one could then have the digest of the second, and take its result. The second is therefore recorded
+without a digest, and workers of every release match it by its count.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
+
+from .digests import encodings
+from .work import Call
+
+_IMMUTABLE = frozenset(map(id, (str, int, float, bool, bytes, type(None))))
+
+
+class Argument(NamedTuple):
+    """An argument that a step could change."""
+
+    value: Any
+    state: int
+    """A hash of its encoding at the call."""
+    origin: object
+    """Shared by the states that steps have made from one another."""
+
+
+class ChangedArguments:
+    """For one attempt. The caller holds the journal's lock."""
+
+    def __init__(self) -> None:
+        self._origins: dict[int, object] = {}  # by the argument's latest state
+        # By id. The state of these objects may have changed again since it was last read.
+        self._in_use: dict[int, Argument] = {}
+        self._last_changed: dict[int, Argument] = {}
+        self._fingerprints: dict[tuple[object, ...], bytes] = {}  # empty once two have differed
+
+    def note_call(self, call: Call, args: Sequence[Any], kwargs: Mapping[str, Any], texts: list[str]) -> list[Argument]:
+        """Decides whether the call records its digest, and returns the arguments that can change.
+
+        ``texts``: the :func:`encodings` of all its arguments."""
+        names = sorted(kwargs)
+        origins: list[object] = []
+        mutable = []
+        for value, state in zip((*args, *(kwargs[name] for name in names)), map(hash, texts)):
+            origin: object = state
+            if id(type(value)) not in _IMMUTABLE:
+                known = self._in_use.get(id(value)) or self._last_changed.get(id(value))
+                origin = known.origin if known else self._origins.setdefault(state, object())
+                mutable.append(Argument(value, state, origin))
+            origins.append(origin)
+        key = (call.wait.key.kind, str(call.wait.key.name), *names, *origins)
+        if mutable and self._fingerprints.setdefault(key, call.arguments) != call.arguments:
+            self._fingerprints[key] = b""
+            call.records_digest = False
+        return mutable
+
+    def note_start(self, arguments: Sequence[Argument]) -> None:
+        """A try of a step begins."""
+        self._in_use.update((id(one.value), one) for one in arguments)
+
+    def note_end(self, arguments: Sequence[Argument], states: Sequence[int]) -> None:
+        """A try has ended, and has left its arguments in these states."""
+        changed = {}
+        for one, state in zip(arguments, states):
+            self._in_use.pop(id(one.value), None)
+            if state != one.state:
+                self._origins.pop(one.state, None)  # an object that has the old state from now on is another one
+                self._origins[state] = one.origin
+                changed[id(one.value)] = one
+        self._last_changed = changed or self._last_changed
+
+
+def states_of(arguments: Sequence[Argument]) -> list[int]:
+    """The current state of each argument."""
+    return [hash(text) for text in encodings([one.value for one in arguments], {})]
