@@ -390,6 +390,35 @@ def test_equality_does_not_hide_a_lost_field_or_an_unrelated_class(hint, value, 
     assert refused.value.field == "payload.value" + path
 
 
+@dataclass
+class Article:
+    tags: list[str]
+    extra: Any = None
+    views: int = 0
+
+    def __post_init__(self):
+        self.tags = sorted(set(self.tags))
+
+
+def test_a_strict_task_only_warns_about_a_field_that_its_class_normalizes(caplog):
+    article = changed(Article([]), tags=["b", "a", "b"])
+    assert received(Article, sent(Article, article, strict=True)) == Article(["a", "b"])
+    assert warned(caplog) == ["payload.value.tags"]
+    plan = PlanBuilder("articles")
+    article.views = plan.step("count", "count")
+    plan.call(echo_of(Article, strict=True), article)
+    assert plan.document()["steps"][1]["needs"] == ["count"]
+
+
+def test_a_normalized_field_does_not_hide_another_change():
+    with pytest.raises(InvalidArgumentError) as refused:
+        sent(Article, changed(Article([], {1: "a"}), tags=["b", "a"]), strict=True)
+    assert refused.value.field == "payload.value.extra.1"
+    with pytest.raises(InvalidArgumentError) as refused:
+        sent(tuple[Article, Price], (changed(Article([]), tags=["b", "a"]), Price(1)), strict=True)
+    assert refused.value.field == "payload.value[1].gross"
+
+
 def test_a_field_that_was_never_set_may_get_its_default(caplog):
     cat = Cat(name="Tom")
     del cat.lives

@@ -7,7 +7,7 @@ import dataclasses
 import logging
 from contextlib import suppress
 from functools import cached_property, lru_cache
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 from ..errors import InvalidArgumentError
 from .change_warnings import error_of, warn_once
@@ -51,7 +51,8 @@ class Codec:
 
     def encode(self, value: Any, *, may_have_steps: bool = False) -> Any:
         """The JSON form of an argument. Raises InvalidArgumentError if it does not fit, or would arrive as another
-        type. A field that would arrive with another value raises if the task is strict, and otherwise logs a warning.
+        type. A field that would arrive with another value logs a warning. A strict task raises instead, unless the
+        field's class only normalizes it.
 
         With ``may_have_steps``, a value that contains steps or templates is left for the worker to validate.
         """
@@ -61,7 +62,7 @@ class Codec:
         if may_have_steps and has_markers(data):
             self._compare_known_parts(value, data, "")
         else:
-            found = self._differences(value, self.decode(self._to_plain(data)))
+            found = self._changes(value, self.decode(self._to_plain(data)), self._round_trip)
             self._report(found, self._field, Severity.STRICT_TASK if self._is_strict else Severity.SUBMIT)
         return data
 
@@ -129,6 +130,24 @@ class Codec:
             return [one for one in found if one.field is not None or one.severity is Severity.SUBMIT]
         return found
 
+    def _round_trip(self, value: Any) -> Any:
+        return self._from_plain(self._to_plain(value))
+
+    def _changes(self, given: Any, rebuilt: Any, rebuild: Callable[[Any], Any]) -> list[Difference]:
+        """The differences, of which nobody rejects those that only normalize a value, as sorting does. Unlike adding
+        tax, that changes nothing when ``rebuild`` repeats it."""
+        found = self._differences(given, rebuilt)
+        if not any(one.may_normalize for one in found):
+            return found
+        try:
+            unsettled = [one.field for one in self._differences(rebuilt, rebuild(rebuilt))]
+        except Exception:  # The class refuses its own output.
+            return found
+        for index, one in enumerate(found):
+            if one.may_normalize and one.field not in unsettled:
+                found[index] = one._replace(severity=Severity.NOBODY)
+        return sorted(found, key=lambda one: -one.severity)
+
     def _report(self, found: list[Difference], field: str, rejected: Optional[Severity]) -> None:
         """Raises for a difference that is at least as severe as ``rejected``, and otherwise warns."""
         if found and rejected is not None and found[0].severity >= rejected:
@@ -143,12 +162,10 @@ class Codec:
         is_whole = False
         with suppress(Exception):
             if codec is not None:
-                found, is_whole = codec._differences(value, codec._from_plain(self._to_plain(data))), True
+                found, is_whole = codec._changes(value, codec._round_trip(data), codec._round_trip), True
         if not is_whole and hasattr(value, "__post_init__"):
             with suppress(Exception):
-                again = copy.deepcopy(value)
-                again.__post_init__()
-                found = self._differences(value, again)
+                found = self._changes(value, _initialized_again(value), _initialized_again)
         self._report(found, self._field + path, Severity.STRICT_TASK if self._is_strict else None)
         for step, part in () if is_whole else parts_of(value):
             self._compare_known_parts(part, part, path + step)
@@ -181,6 +198,12 @@ class Codec:
         from .conversion import from_plain
 
         return from_plain(data, self._adapted, self._field)
+
+
+def _initialized_again(value: Any) -> Any:
+    again = copy.deepcopy(value)
+    again.__post_init__()
+    return again
 
 
 @lru_cache(maxsize=1024)

@@ -40,6 +40,12 @@ class Difference(NamedTuple):
     given: type
     rebuilt: type
 
+    @property
+    def may_normalize(self) -> bool:
+        """Whether a field gets another value of its type, or changes from or to None."""
+        keeps_type = self.given is self.rebuilt or type(None) in (self.given, self.rebuilt)
+        return keeps_type and self.severity is Severity.STRICT_TASK
+
     def path(self, *, with_keys: bool) -> str:
         """As in ``.items[0].price``. The keys of a dict are data, so they appear only on request."""
         return "".join(_text_of(step, with_keys) for step in self.steps)
@@ -231,9 +237,8 @@ class _Comparison:
                 steps = steps[:count]
                 break
         field = next((step for step in reversed(steps) if isinstance(step, ClassField)), None)
-        key = (severity, *(field[:2] if field else ()))
-        if key not in self.found:
-            self.found[key] = Difference(steps, field, severity, type(given), type(rebuilt))
+        difference = Difference(steps, field, severity, type(given), type(rebuilt))
+        self.found.setdefault((severity, difference.may_normalize, *(field[:2] if field else ())), difference)
 
 
 def _rejects_other_types(kind: type) -> bool:
