@@ -52,6 +52,7 @@ class Try implements StepTry {
     readonly key: Key,
     readonly number: number,
     readonly stepKey: string,
+    readonly isShielded: boolean,
     readonly tries: Tries,
   ) {
     this.name = String(key);
@@ -130,8 +131,7 @@ class Try implements StepTry {
 
 /** The tries of one attempt's steps. */
 export class Tries {
-  /** The running ones, and whether each is shielded. */
-  readonly #running = new Map<Try, boolean>();
+  readonly #running = new Set<Try>();
   /** The ones that have read their signal. What they have left behind may still listen to it. */
   readonly listening = new Set<Try>();
   readonly streamBudget: StreamBudget;
@@ -146,9 +146,9 @@ export class Tries {
     return this.#running.size;
   }
 
-  add(one: Try, isShielded: boolean): void {
+  add(one: Try): void {
     this.hasBegunAny = true;
-    this.#running.set(one, isShielded);
+    this.#running.add(one);
   }
 
   /** Returns whether it was the last of those that a cancel has stopped. */
@@ -157,15 +157,19 @@ export class Tries {
     return one.isStopped && --this.#stopped === 0;
   }
 
-  /** Interrupts the unshielded steps. */
+  /** Interrupts the unshielded steps. In a plain task, that includes whatever the earlier ones have left running. */
   cancel(): void {
-    const reached = [...this.#running].flatMap(([one, isShielded]) => (isShielded || one.isStopped ? [] : [one]));
-    if (reached.length > 0) this.#stop(reached, new TaskStoppedError("the task was canceled, or has timed out"));
+    const reached = [...this.#running].filter((one) => !one.isShielded && !one.isStopped);
+    if (reached.length === 0) return;
+    const reason = new TaskStoppedError("the task was canceled, or has timed out");
+    this.#stop(reached, reason);
+    if (this.link.assignment.is_structured) return;
+    for (const one of this.listening) if (!one.isShielded) one.interrupt(reason);
   }
 
   /** Interrupts all steps. */
   stop(reason: Error): void {
-    this.#stop([...this.#running.keys()], reason);
+    this.#stop([...this.#running], reason);
     for (const one of this.listening) one.interrupt(reason);
   }
 
@@ -240,11 +244,11 @@ export class Step extends Work {
     const { assignment } = journal.link;
     const { run, timeoutMs } = this.#body;
     const prefix = assignment.step_key_prefix || `${assignment.task_id}/${assignment.journal?.generation ?? 0}`;
-    const one = new Try(key, this.#tryNumber, `${prefix}/${key.name}#${key.count}`, this.#tries);
+    const one = new Try(key, this.#tryNumber, `${prefix}/${key.name}#${key.count}`, this.wait.isShielded, this.#tries);
     const onTimeout = () => one.interruptFirmly(new StepTimeout(`the try has exceeded its timeout of ${timeoutMs} ms`));
     const clearTimer = timeoutMs > 0 ? startTimer(timeoutMs, onTimeout) : undefined;
     this.#try = one;
-    this.#tries.add(one, this.wait.isShielded);
+    this.#tries.add(one);
     const outcome = await this.#context.runInAsyncScope(() => one.run(run));
     clearTimer?.();
     this.#try = undefined;
