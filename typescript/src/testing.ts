@@ -1,10 +1,12 @@
 // A real node for tests, and replays without one.
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { checkArguments, checkMethods, optionsOf, promises, takes } from "./base/arguments.js";
 import { Client } from "./client/client.js";
 import { HiveError, invalid } from "./base/errors.js";
 import { parse } from "./base/json.js";
@@ -30,6 +32,8 @@ export interface ServerOptions {
   skipTime?: boolean;
 }
 
+const SERVER_OPTIONS = optionsOf<ServerOptions>()(["program", "args", "env", "skipTime"]);
+
 /**
  * A `hived` of its own, on free loopback ports and in a temporary folder.
  *
@@ -52,6 +56,7 @@ export class Server implements AsyncDisposable {
 
   /** Resolves when the node accepts requests. */
   static async start(options: ServerOptions = {}): Promise<Server> {
+    checkArguments("Server.start", arguments, promises(SERVER_OPTIONS));
     const server = new Server(options);
     try {
       await server.restart();
@@ -159,6 +164,14 @@ export class Server implements AsyncDisposable {
   }
 }
 
+checkMethods("server", Server, {
+  log: takes(),
+  restart: promises(),
+  stop: promises(),
+  kill: promises(),
+  close: promises(),
+});
+
 function isRunning(child: ChildProcess): boolean {
   return child.exitCode === null && child.signalCode === null;
 }
@@ -181,6 +194,7 @@ export async function replay<Input, Result>(
   journal: SavedJournal,
   input?: NoInfer<Input>,
 ): Promise<Replay<Result>> {
+  checkArguments("replay", arguments, promises("task", "journal", "input"));
   if (typeof task?.handler !== "function") throw invalid("task", "must be a task function with a handler");
   const page = { ...pageOf(journal) };
   if (page.is_structured === undefined) {

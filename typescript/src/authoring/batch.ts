@@ -1,7 +1,7 @@
 // `ctx.batch`, which collects the signals of one name.
+import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
-import { refuseUnknown } from "../base/options.js";
 import type { Schema } from "../base/values.js";
 import type { Caller } from "../durable/caller.js";
 import type { DurableCalls } from "../durable/calls.js";
@@ -26,6 +26,11 @@ export interface BatchOptions<Value = unknown> {
   timeout?: Duration;
   schema?: Schema<unknown, Value>;
 }
+
+export const BATCH_OPTIONS = optionsOf<BatchOptions<unknown>>()(
+  ["maxWait", "quiet", "maxSize", "timeout", "schema"],
+  STRICT,
+);
 
 type Calls = DurableCalls & { log(text: string, stream: "stderr"): void };
 
@@ -102,8 +107,7 @@ class Batch<Value> {
 
   async #collect(options: BatchOptions<Value>): Promise<void> {
     const { ctx } = this;
-    const { maxWait, quiet, maxSize = 1000, timeout, schema, ...unknown } = options ?? {};
-    refuseUnknown(unknown);
+    const { maxWait, quiet, maxSize = 1000, timeout, schema } = options ?? {};
     if (milliseconds(maxWait, "maxWait") === undefined) {
       throw invalid("maxWait", 'is required, as in { maxWait: "1m" }');
     }

@@ -1,4 +1,5 @@
 import { format } from "node:util";
+import { checkMethods, promises, takes } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
 import { READ_INPUTS, UNREAD_INPUTS } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
@@ -9,9 +10,9 @@ import type { Activity, StepTry } from "../durable/scope.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Reporter } from "../reports/reporter.js";
-import { type BatchOptions, collectBatch } from "./batch.js";
+import { BATCH_OPTIONS, type BatchOptions, collectBatch } from "./batch.js";
 import type { Payload } from "./entity_state.js";
-import { type Handlers, type ServeOptions, serveEntity } from "./serve.js";
+import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "./serve.js";
 
 /** What a context needs of the worker's attempt. */
 interface Attempt {
@@ -203,3 +204,10 @@ export class Context extends DurableCalls {
       this.#attempt.reporter.log(String(text), stream);
   }
 }
+
+checkMethods("ctx", Context, {
+  batch: promises("name", BATCH_OPTIONS),
+  serve: promises("state", "handlers", SERVE_OPTIONS),
+  progress: takes("fraction", "message"),
+  log: takes("text", "stream"),
+});

@@ -1,4 +1,5 @@
 // The public side of calling a task function directly. worker/direct_call.ts runs the call.
+import { optionsOf } from "../base/arguments.js";
 import type { TaskRef } from "../base/target.js";
 import type { StreamItem } from "../client/stream.js";
 import type { Approval } from "../durable/entries.js";
@@ -34,6 +35,14 @@ export interface DirectOptions {
   /** Gets the task's log, which is dropped by default. */
   onLog?: (text: string, stream: "stdout" | "stderr") => void;
 }
+
+export const DIRECT_OPTIONS = optionsOf<DirectOptions>()(
+  [
+    "signals", "requests", "approvals", "tasks", "attempt", "isLastAttempt", "inputs", "item", "itemIndex",
+    "onProgress", "onReply", "onPublish", "onStream", "onLog",
+  ],
+  { isStrict: true, hasOtherForms: true },
+);
 
 type DirectCaller = (task: TaskRef, input: unknown, options?: DirectOptions) => Promise<unknown>;
 

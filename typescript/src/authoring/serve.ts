@@ -1,8 +1,8 @@
 // `ctx.serve`, which records only what the context's other calls record.
+import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode, invalid, TaskStoppedError, TooLargeError } from "../base/errors.js";
 import { isRecord, parse, Raw } from "../base/json.js";
-import { refuseUnknown } from "../base/options.js";
 import { type Schema, validate } from "../base/values.js";
 import { isBug } from "../durable/bugs.js";
 import type { Caller } from "../durable/caller.js";
@@ -59,6 +59,8 @@ export interface ServeOptions {
   /** Also restarts after so many messages. This suits handlers that are slow to replay. */
   restartEvery?: number;
 }
+
+export const SERVE_OPTIONS = optionsOf<ServeOptions>()(["idle", "restartEvery"], STRICT);
 
 interface Route {
   schema?: Schema;
@@ -217,9 +219,8 @@ export async function serveEntity(
   attempt: Attempt,
   state: object,
   handlers: unknown,
-  { idle, restartEvery, ...unknown }: ServeOptions,
+  { idle, restartEvery }: ServeOptions,
 ): Promise<object> {
-  refuseUnknown(unknown);
   milliseconds(idle, "idle");
   if (restartEvery !== undefined && !(Number.isInteger(restartEvery) && restartEvery >= 1)) {
     throw invalid("restartEvery", "must be an integer from 1");

@@ -1,12 +1,29 @@
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
+import {
+  changes,
+  checkArguments,
+  checkMethods,
+  optionsOf,
+  promises,
+  type Signature,
+  takes,
+} from "../base/arguments.js";
 import { getClient } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import type { KeyedHandle, KeyedOptions } from "../client/keyed.js";
 import { invalid } from "../base/errors.js";
-import type { ArrayOptions, Items, TaskOptions } from "../base/options.js";
+import {
+  ARRAY_OPTIONS,
+  type ArrayOptions,
+  ITEMS,
+  type Items,
+  TASK_OPTIONS,
+  type TaskOptions,
+} from "../base/options.js";
 import type { DurableOptions, TaskConfig, TaskRef, types } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import type { Context } from "./context.js";
-import { type DirectOptions, directCaller } from "./direct.js";
+import { DIRECT_OPTIONS, directCaller, type DirectOptions } from "./direct.js";
 
 /** The code of a task. It gets the payload, and returns the result. */
 export type Handler<Input, Output> = (input: Input, ctx: Context) => Output | PromiseLike<Output>;
@@ -78,6 +95,25 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
   }
 }
 
+checkMethods("task", TaskFunction, {
+  implement: takes("handler"),
+  submit: changes("input", TASK_OPTIONS),
+  run: changes("input", TASK_OPTIONS),
+  invoke: promises("input", DIRECT_OPTIONS),
+  submitArray: changes(ITEMS, ARRAY_OPTIONS),
+  keyed: takes("key", "input", TASK_OPTIONS),
+  handle: takes("taskId"),
+});
+
+/** Not strict, because a worker never reads the options of a submit. An unknown one throws at the first submit. */
+const CONFIG = optionsOf<TaskConfig & ArrayOptions>()(
+  [...ARRAY_OPTIONS.names, "input", "output", "retryIf", "onChange", "onBug", "structured", "keepLimits"],
+  { maps: TASK_OPTIONS.maps },
+);
+const DEFINITION: Signature = {
+  parameters: (args) => (typeof args[1] === "function" ? ["type", "handler"] : ["type", CONFIG, "handler"]),
+};
+
 /**
  * Defines a task. Without a handler it only declares one that is implemented elsewhere, in any language:
  * `task<Input, Result>("resize")`.
@@ -92,6 +128,7 @@ export function task<Parsed = void, Output = void, Input = Parsed, Result = Stor
   handler?: Handler<Parsed, Output>,
 ): TaskFunction<Input, Result, Parsed, Output>;
 export function task(type: string, second?: TaskConfig | Handler<unknown, unknown>, third?: Handler<unknown, unknown>) {
+  checkArguments("task", arguments, DEFINITION);
   return typeof second === "function"
     ? new TaskFunction(type, {}, second)
     : new TaskFunction(type, second ?? {}, third);
@@ -115,6 +152,7 @@ export function workflow(
   second?: TaskConfig | Handler<unknown, unknown>,
   third?: Handler<unknown, unknown>,
 ) {
+  checkArguments("workflow", arguments, DEFINITION);
   const [config = {}, handler] = typeof second === "function" ? [undefined, second] : [second, third];
   checkChoice("onChange", config.onChange, ["warn", "fail", "strict"]);
   const given = Object.entries(config).filter(([, value]) => value !== undefined);

@@ -1,5 +1,6 @@
 // The options of a task, and their form in the API.
 import { randomBytes } from "node:crypto";
+import { type OptionSet, optionsOf, refuseUnknown } from "./arguments.js";
 import { type Duration, milliseconds } from "./duration.js";
 import { invalid } from "./errors.js";
 import type * as Api from "../generated/api.js";
@@ -87,26 +88,29 @@ export type Items<Item> =
   | (number extends Item ? { first: number; last: number } : never)
   | { axes: { [Key in keyof Item]: readonly Item[Key][] } };
 
-/** Options of other task queues, and their names here. */
-const OTHER_NAMES = new Map([
-  ["attempts", "maxAttempts"],
-  ["maximumAttempts", "maxAttempts"],
-  ["concurrency", "slots"],
-  ["jobId", "idempotencyKey or unique"],
-  ["workflowId", "idempotencyKey or unique"],
-  ["deduplication", "unique"],
-  ["startToCloseTimeout", "runTimeout"],
-]);
-
-/** Throws for leftover options, because a misspelled one would otherwise be ignored. */
-export function refuseUnknown(rest: object): void {
-  for (const name in rest) {
-    if (name === "cache")
-      throw invalid(name, "is not an option here", "pass it to a plan's step: plan.call(task, input, { cache: true })");
-    const ours = OTHER_NAMES.get(name);
-    throw invalid(name, "is not an option here", ours && `hive calls it ${ours}`);
-  }
-}
+export const RETRY_OPTIONS = optionsOf<RetryOptions>()(
+  ["maxAttempts", "backoff", "backoffMultiplier", "backoffMax", "backoffJitter"],
+);
+const OUTPUT_OPTIONS = optionsOf<Output>()(["path", "glob", "optional", "always"], { hasOtherForms: true });
+export const TASK_OPTIONS = optionsOf<TaskOptions>()(
+  [
+    ...RETRY_OPTIONS.names, "title", "description", "priority", "queue", "labels", "delay", "startAt", "queueTimeout",
+    "runTimeout", "totalTimeout", "idempotencyKey", "unique", "limits", "fairKey", "fairWeight", "requiredCapabilities",
+    "workerSelector", "prefer", "resources", "resourceVariants", "files", "outputs", "contentType", "traceParent",
+  ],
+  { isStrict: true, maps: { outputs: OUTPUT_OPTIONS } },
+);
+export const ARRAY_OPTIONS = optionsOf<ArrayOptions>()(
+  [...TASK_OPTIONS.names, "maxParallel", "maxFailures", "nameBy"],
+  TASK_OPTIONS,
+);
+/** A range has no `step`. Ignoring one would run the items in between. */
+export const ITEMS: OptionSet = {
+  names: ["first", "last", "axes", "itemsOf"],
+  hasOtherForms: true,
+  hazards: [({ name, value }) => name === "step" && (value ?? 1) !== 1],
+  advice: "pass the items as an array",
+};
 
 function ifAny<Fields extends object>(fields: Fields): Fields | undefined {
   return Object.values(fields).some((value) => value !== undefined) ? fields : undefined;
@@ -174,12 +178,12 @@ type OptionFields = {
 };
 
 function optionFields(options: TaskOptions): OptionFields {
+  refuseUnknown(options, TASK_OPTIONS);
   const [retry, others] = splitRetry(options);
-  const { title, description, priority, queue, labels, delay, startAt, idempotencyKey, unique, ...more } = others;
-  const { queueTimeout, runTimeout, totalTimeout, limits, fairKey, fairWeight, traceParent, ...placing } = more;
-  const { requiredCapabilities, workerSelector, prefer, resources, resourceVariants, ...content } = placing;
-  const { files, outputs, contentType, ...unknown } = content;
-  refuseUnknown(unknown);
+  const { title, description, priority, queue, labels, delay, startAt, idempotencyKey, unique } = others;
+  const { queueTimeout, runTimeout, totalTimeout, limits, fairKey, fairWeight, traceParent } = others;
+  const { requiredCapabilities, workerSelector, prefer, resources, resourceVariants } = others;
+  const { files, outputs, contentType } = others;
   return {
     title,
     description,

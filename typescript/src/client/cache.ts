@@ -1,5 +1,6 @@
 // The cache policy of a step, with the hash of its function's source.
 import { createHash } from "node:crypto";
+import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { isRecord } from "../base/json.js";
 import type { Target, TaskRef } from "../base/target.js";
@@ -20,6 +21,8 @@ export interface CacheOptions {
    */
   itemOnly?: boolean;
 }
+
+export const CACHE_OPTIONS = optionsOf<CacheOptions>()(["ttl", "version", "vary", "itemOnly"], { hasOtherForms: true });
 
 const VERSION_ADVICE = "set cache.version, and change it with the handler";
 export const IGNORED_SOURCE = `the cache ignores edits to handlers until all nodes run release 1.2.0; ${VERSION_ADVICE}`;

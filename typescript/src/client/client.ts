@@ -1,21 +1,38 @@
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { readFile } from "node:fs/promises";
+import {
+  changes,
+  checkArguments,
+  checkMethods,
+  type OptionsAt,
+  type OptionSet,
+  optionsOf,
+  type Parameter,
+  promises,
+  STRICT,
+  takes,
+  yields,
+} from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode, invalid, isNewerField } from "../base/errors.js";
+import { isIdempotencyKey, isPart } from "../base/hazards.js";
 import { decodeText } from "../base/text.js";
 import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
-import { Connection, inPath, pause, type Query, type RequestOptions } from "../http/connection.js";
+import { Connection, inPath, pause, type Query, REQUEST_OPTIONS, type RequestOptions } from "../http/connection.js";
 import { nodeSender, sendWithFetch } from "../http/send.js";
-import { type ClientOptions, consoleLogger, readSettings } from "../http/settings.js";
+import { CLIENT_OPTIONS, type ClientOptions, consoleLogger, readSettings } from "../http/settings.js";
 import { ITEM_MARKER } from "../base/markers.js";
 import {
+  ARRAY_OPTIONS,
   type ArrayOptions,
   arraySpec,
+  ITEMS,
   type Items,
   newKey,
-  refuseUnknown,
+  TASK_OPTIONS,
   type TaskOptions,
   taskSpec,
 } from "../base/options.js";
@@ -23,12 +40,12 @@ import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { encodeJson, roundTrip, validate } from "../base/values.js";
 import { IGNORED_SOURCE, withoutSourceHashes } from "./cache.js";
 import { Creator } from "./creator.js";
-import { type EventOptions, followEvents, type HiveEvent } from "./events.js";
-import { CONNECTION, Handle, PlanHandle } from "./handle.js";
+import { EVENT_OPTIONS, type EventOptions, followEvents, type HiveEvent } from "./events.js";
+import { CONNECTION, Handle, PlanHandle, TOKEN_OPTIONS } from "./handle.js";
 import { KeyedHandle, type KeyedOptions } from "./keyed.js";
 import { documentOf, type PlanLike, splitDefinition } from "./plan.js";
 import * as specs from "./specs.js";
-import { Waiter, type WaitOptions } from "./waiter.js";
+import { WAIT_OPTIONS, Waiter, type WaitOptions } from "./waiter.js";
 
 /** The query parameters of `GET /tasks`. `limit` is the size of a page. */
 export type TaskFilter = NonNullable<Api.operations["ListTasks"]["parameters"]["query"]>;
@@ -73,8 +90,7 @@ async function planFileOf(file: PlanFile): Promise<Api.PlanFile> {
   return typeof file === "string" ? { name: file, text: decodeText(await readFile(file)) } : file;
 }
 
-function planFields({ params, targets, noCache, title, unique, idempotencyKey, ...unknown }: PlanOptions) {
-  refuseUnknown(unknown);
+function planFields({ params, targets, noCache, title, unique, idempotencyKey }: PlanOptions) {
   const parent = title || unique ? { title, unique: typeof unique === "string" ? { key: unique } : unique } : undefined;
   return {
     arguments: encodeJson(params, "params"),
@@ -99,8 +115,9 @@ export class Client {
   readonly #waiter: Waiter;
 
   constructor(options: ClientOptions = {}) {
-    const settings = readSettings(options);
     const logger = options.logger ?? consoleLogger;
+    checkArguments("new Client", arguments, takes(CLIENT_OPTIONS), () => logger);
+    const settings = readSettings(options);
     const direct = new Connection(settings, logger, nodeSender(settings.tls));
     this.#connection = settings.tls ? direct : new Connection(settings, logger, sendWithFetch);
     this.#creator = new Creator(direct); // fetch would add about a sixth to the time until a task starts
@@ -223,8 +240,7 @@ export class Client {
   }
 
   /** Gives the workers of a version only the runs that are pinned to it, or with `undrain` new tasks again. */
-  async drainWorkerVersion(version: string, { undrain = false, ...unknown } = {}): Promise<Api.WorkerVersion> {
-    refuseUnknown(unknown);
+  async drainWorkerVersion(version: string, { undrain = false } = {}): Promise<Api.WorkerVersion> {
     const path = `/worker-versions/${inPath(version, "version")}/drain`;
     const request = { body: { undrain }, isRepeatable: true };
     return (await this.request<Api.DrainVersionResponse>("POST", path, request)).version as Api.WorkerVersion;
@@ -235,8 +251,7 @@ export class Client {
    * pins. Resolves with the counts when all have been moved.
    */
   async moveRuns(how: { version: string; toVersion: string; type?: string }): Promise<Api.BulkChange> {
-    const { version, toVersion, type, ...unknown } = how;
-    refuseUnknown(unknown);
+    const { version, toVersion, type } = how;
     if (typeof version !== "string" || !version) throw invalid("version", "must name the version that the runs have");
     if (typeof toVersion !== "string") throw invalid("toVersion", "must name a version, or be empty");
     const body = { action: "move", filter: { version, type }, to_version: toVersion };
@@ -447,15 +462,91 @@ export class Client {
   }
 }
 
+const PLAN_OPTIONS = optionsOf<PlanOptions>()(
+  ["params", "targets", "noCache", "title", "unique", "idempotencyKey"],
+  STRICT,
+);
+const DEFINE_OPTIONS = optionsOf<OptionsAt<Client["definePlan"], 1>>()(["name"]);
+const DRAIN_OPTIONS = optionsOf<OptionsAt<Client["drainWorkerVersion"], 1>>()(
+  ["undrain"],
+  { isStrict: true, hazards: [({ value }) => typeof value === "boolean"] },
+);
+const MOVE_RUNS_OPTIONS = optionsOf<OptionsAt<Client["moveRuns"], 0>>()(["version", "toVersion", "type"], STRICT);
+const PERIOD = optionsOf<OptionsAt<Client["triggerSchedule"], 1>>()(
+  ["from", "to"],
+  { hazards: [isIdempotencyKey, ({ value, others }) => value instanceof Date && !others.from] },
+);
+const EVENT = optionsOf<OptionsAt<Client["publish"], 1>>()(["subject", "data"], { hazards: [isIdempotencyKey] });
+const WHOLE: OptionSet = { names: [], hazards: [isPart], advice: "the call deletes all that has this name" };
+
+/** The node checks the fields of a plan's document. */
+function planParameter(plan: unknown): Parameter {
+  return "file" in Object(plan) ? { names: ["file"] } : "plan";
+}
+
+function actionParameter(action: unknown): Parameter {
+  if ("plan" in Object(action)) return { names: ["plan"] };
+  if ("definition" in Object(action)) return { names: ["definition", "params"] };
+  return { names: ["task", "input", "options"], nested: { options: TASK_OPTIONS } };
+}
+
+checkMethods("client", Client, {
+  request: changes("method", "path", REQUEST_OPTIONS),
+  submit: changes("target", "input", TASK_OPTIONS),
+  submitArray: changes("target", ITEMS, ARRAY_OPTIONS),
+  handle: takes("taskId", "task"),
+  keyed: takes("target", "key", "input", TASK_OPTIONS),
+  getTask: promises("taskId"),
+  createTaskToken: changes("taskId", TOKEN_OPTIONS),
+  waitForTask: promises("taskId", WAIT_OPTIONS),
+  listTasks: yields("filter"),
+  listParked: yields("filter"),
+  listWorkerVersions: promises(),
+  drainWorkerVersion: changes("version", DRAIN_OPTIONS),
+  moveRuns: changes(MOVE_RUNS_OPTIONS),
+  submitPlan: changes("plan", PLAN_OPTIONS),
+  submitPlanFile: changes("file", PLAN_OPTIONS),
+  forecastPlan: { ...promises(), parameters: (args) => [planParameter(args[0]), PLAN_OPTIONS] },
+  plan: takes("planId"),
+  listPlans: yields("filter"),
+  definePlan: { ...changes(), parameters: (args) => [planParameter(args[0]), DEFINE_OPTIONS] },
+  runDefinition: changes("definition", PLAN_OPTIONS),
+  getDefinition: promises("definition"),
+  listDefinitions: yields(),
+  listDefinitionRuns: yields("definition"),
+  deleteDefinition: changes("name", WHOLE),
+  setSchedule: { ...changes(), parameters: (args) => ["name", specs.SCHEDULE_OPTIONS, actionParameter(args[2])] },
+  getSchedule: promises("name"),
+  listSchedules: yields(),
+  pauseSchedule: changes("name", "message"),
+  resumeSchedule: changes("name"),
+  triggerSchedule: changes("name", PERIOD),
+  deleteSchedule: changes("name"),
+  setLimit: changes("name", specs.LIMIT_OPTIONS),
+  getLimit: promises("name"),
+  listLimits: yields(),
+  holdLimit: changes("name", "duration", "key"),
+  deleteLimit: changes("name", WHOLE),
+  setQueue: changes("name", specs.QUEUE_OPTIONS),
+  listQueues: yields(),
+  pauseQueue: changes("name", "message"),
+  resumeQueue: changes("name"),
+  events: yields(EVENT_OPTIONS),
+  lastCursor: promises(),
+  publish: changes("name", EVENT),
+}, (client) => Client.connectionOf(client).logger);
+
 let defaultClient: Client | undefined;
 
 /** The client that task functions and workers use by default. Unless one was set, it reads the environment. */
 export function getClient(): Client {
+  checkArguments("getClient", arguments, takes());
   defaultClient ??= new Client();
   return defaultClient;
 }
 
 /** Replaces the default client. `undefined` makes the next use read the environment again. */
 export function setClient(client: Client | undefined): void {
+  checkArguments("setClient", arguments, takes("client"));
   defaultClient = client;
 }

@@ -1,8 +1,8 @@
+import { optionsOf, STRICT } from "../base/arguments.js";
 import { errorOf, HiveError, hasCode, type Refusal } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { backoffMs, type Connection, pause } from "../http/connection.js";
 import { isRecord, parse } from "../base/json.js";
-import { refuseUnknown } from "../base/options.js";
 
 const SILENCE_MS = 30_000; // the node sends something every 10 s
 
@@ -29,6 +29,11 @@ export interface EventOptions {
   signal?: AbortSignal;
 }
 
+export const EVENT_OPTIONS = optionsOf<EventOptions>()(
+  ["names", "taskIds", "planIds", "workerIds", "taskTypes", "subjects", "after", "signal"],
+  STRICT,
+);
+
 /** The fields of each server-sent event in a stream. */
 async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Map<string, string>> {
   const decoder = new TextDecoder();
@@ -50,8 +55,7 @@ async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Map<
 
 /** Delivers each event once and in order, over any number of reconnects and failovers. */
 export async function* followEvents(connection: Connection, options: EventOptions): AsyncGenerator<HiveEvent> {
-  const { names, taskIds, planIds, workerIds, taskTypes, subjects, after, signal, ...unknown } = options;
-  refuseUnknown(unknown);
+  const { names, taskIds, planIds, workerIds, taskTypes, subjects, after, signal } = options;
   const filter = {
     names,
     task_ids: taskIds,

@@ -1,16 +1,27 @@
+import {
+  changes,
+  checkMethods,
+  type OptionsAt,
+  type OptionSet,
+  optionsOf,
+  promises,
+  STRICT,
+  yields,
+} from "../base/arguments.js";
 import { checkCreate, checkSend } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { HiveError, invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
+import { isBareSetting, isIdempotencyKey, isRefusal, isSelection } from "../base/hazards.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type RequestOptions } from "../http/connection.js";
-import { newKey, refuseUnknown } from "../base/options.js";
+import { newKey } from "../base/options.js";
 import { decode, encodeJson, type Schema, validate } from "../base/values.js";
 import type { Address } from "./address.js";
 import type { StepRef } from "./plan.js";
 import { FINAL_STATES } from "./published.js";
-import { ADDRESS, Reader } from "./reader.js";
-import { type AskOptions, ask } from "./requests.js";
-import type { WaitOptions } from "./waiter.js";
+import { ADDRESS, loggerOf, Reader } from "./reader.js";
+import { ask, ASK_OPTIONS, type AskOptions } from "./requests.js";
+import { WAIT_OPTIONS, type WaitOptions } from "./waiter.js";
 
 const ASKED_WAIT_MS_MAX = 1000; // the node's limit
 
@@ -108,8 +119,7 @@ export class Handle<Result = unknown> extends Reader {
   }
 
   /** Changes the queue, priority, start time or worker version of a task that waits. */
-  async move({ queue, priority, delay, toVersion, ...unknown }: MoveOptions): Promise<void> {
-    refuseUnknown(unknown);
+  async move({ queue, priority, delay, toVersion }: MoveOptions): Promise<void> {
     const body = { queue, priority, delay_ms: milliseconds(delay, "delay"), to_version: toVersion };
     await this.#client.request("POST", `${this.#path}/move`, { body, isRepeatable: true });
   }
@@ -119,8 +129,7 @@ export class Handle<Result = unknown> extends Reader {
    *
    * `lifetime` is at most an hour. Default: 15 minutes. The token also ends with the client's own.
    */
-  async createToken({ lifetime, ...unknown }: { lifetime?: Duration } = {}): Promise<Api.CreateTaskTokenResponse> {
-    refuseUnknown(unknown);
+  async createToken({ lifetime }: { lifetime?: Duration } = {}): Promise<Api.CreateTaskTokenResponse> {
     const body = { lifetime_ms: milliseconds(lifetime, "lifetime") };
     return this.#client.request("POST", `${this.#path}/tokens`, { body, isRepeatable: true });
   }
@@ -147,8 +156,7 @@ export class Handle<Result = unknown> extends Reader {
    * Waits until a durable function has an open approval or is suspended for a signal, and returns that entry. With
    * `name`, only one of that name counts. Throws `failed_precondition` if the task ends first.
    */
-  async waitUntilAsked(name?: string, { timeout, signal, ...unknown }: WaitOptions = {}): Promise<Api.JournalEntry> {
-    refuseUnknown(unknown);
+  async waitUntilAsked(name?: string, { timeout, signal }: WaitOptions = {}): Promise<Api.JournalEntry> {
     if (name !== undefined && (typeof name !== "string" || !name)) throw invalid("name", "must be a name or undefined");
     const timeoutMs = milliseconds(timeout, "timeout") ?? Number.POSITIVE_INFINITY;
     const what = name ?? "an approval or a signal";
@@ -320,3 +328,59 @@ export class PlanHandle extends Handle {
     return `/plans/${inPath(this.id, "planId")}`;
   }
 }
+
+const ANSWER_OPTIONS = optionsOf<AnswerOptions>()(
+  ["reject", "data", "message"],
+  { hazards: [isRefusal], advice: "to reject, write approve(name, { reject: true })" },
+);
+const CANCEL_OPTIONS = optionsOf<OptionsAt<Handle["cancel"], 0>>()(["message", "grace", "now"]);
+const MOVE_OPTIONS = optionsOf<MoveOptions>()(["queue", "priority", "delay", "toVersion"], STRICT);
+const RERUN_OPTIONS = optionsOf<OptionsAt<Handle["rerun"], 0>>()(
+  ["from", "keepApprovals"],
+  { hazards: [isSelection, isIdempotencyKey] },
+);
+const PLAN_RERUN_OPTIONS = optionsOf<OptionsAt<PlanHandle["rerun"], 0>>()(
+  ["from", "params", "keepApprovals"],
+  RERUN_OPTIONS,
+);
+const PLAN_RESULT_OPTIONS = optionsOf<OptionsAt<PlanHandle["result"], 0>>()([...WAIT_OPTIONS.names, "step"]);
+const ALL_STEPS: OptionSet = { names: [], hazards: [isSelection], advice: "retry() runs all that has failed" };
+const ALL_ITEMS: OptionSet = { ...ALL_STEPS, hazards: [(stray) => Array.isArray(stray.value) && isSelection(stray)] };
+export const SIGNAL_OPTIONS = optionsOf<OptionsAt<Handle["signal"], 2>>()(
+  ["idempotencyKey"],
+  { hazards: [isIdempotencyKey] },
+);
+export const TOKEN_OPTIONS = optionsOf<OptionsAt<Handle["createToken"], 0>>()(
+  ["lifetime"],
+  { isStrict: true, hazards: [isBareSetting] },
+);
+
+checkMethods("handle", Handle, {
+  result: promises(WAIT_OPTIONS),
+  ended: promises(WAIT_OPTIONS),
+  get: promises(),
+  cancel: changes(CANCEL_OPTIONS),
+  retry: changes(ALL_ITEMS),
+  move: changes(MOVE_OPTIONS),
+  createToken: changes(TOKEN_OPTIONS),
+  explain: promises(),
+  logs: promises(),
+  waitUntilAsked: promises("name", { ...WAIT_OPTIONS, isStrict: true }),
+  signal: changes("name", "value", SIGNAL_OPTIONS),
+  request: changes("name", "value", ASK_OPTIONS),
+  approve: changes("name", ANSWER_OPTIONS),
+  journal: promises(),
+  rerun: changes(RERUN_OPTIONS),
+}, loggerOf);
+
+checkMethods("plan", PlanHandle, {
+  result: promises(PLAN_RESULT_OPTIONS),
+  step: promises("name"),
+  steps: yields(),
+  status: promises(),
+  approve: changes("step", ANSWER_OPTIONS),
+  pause: changes(),
+  resume: changes(),
+  retry: changes(ALL_STEPS),
+  rerun: changes(PLAN_RERUN_OPTIONS),
+}, loggerOf);

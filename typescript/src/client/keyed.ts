@@ -1,11 +1,12 @@
+import { changes, checkMethods } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
-import { refuseUnknown, type TaskOptions, taskSpec } from "../base/options.js";
+import { type TaskOptions, taskSpec } from "../base/options.js";
 import type { TaskRef } from "../base/target.js";
 import { roundTrip, validate } from "../base/values.js";
 import type { KeyedAddress } from "./address.js";
-import { CONNECTION, Handle, type TaskClient } from "./handle.js";
-import { ADDRESS, Reader } from "./reader.js";
-import { type AskOptions, ask, messageOf, post } from "./requests.js";
+import { CONNECTION, Handle, SIGNAL_OPTIONS, type TaskClient } from "./handle.js";
+import { ADDRESS, loggerOf, Reader } from "./reader.js";
+import { ask, ASK_OPTIONS, type AskOptions, messageOf, post } from "./requests.js";
 
 const KEY_BYTES_MAX = 128;
 
@@ -45,9 +46,7 @@ export class KeyedHandle<Result = unknown> extends Reader {
 
   /** Resolves with the task that has got the signal. A repeated `idempotencyKey` sends and starts nothing. */
   async signal(name: string, value?: unknown, options: { idempotencyKey?: string } = {}): Promise<Handle<Result>> {
-    const { idempotencyKey, ...unknown } = options;
-    refuseUnknown(unknown);
-    const message = messageOf("signal", name, value, idempotencyKey);
+    const message = messageOf("signal", name, value, options.idempotencyKey);
     await this.#checkInput();
     return new Handle(this.#client, (await post(this.#address, message)).task_id as string, this.#config.output);
   }
@@ -61,3 +60,8 @@ export class KeyedHandle<Result = unknown> extends Reader {
     if (this.#config.input) await validate(this.#config.input, this.#input, "payload");
   }
 }
+
+checkMethods("keyed", KeyedHandle, {
+  signal: changes("name", "value", { ...SIGNAL_OPTIONS, isStrict: true }),
+  request: changes("name", "value", ASK_OPTIONS),
+}, loggerOf);

@@ -1,12 +1,23 @@
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
+import { checkArguments, checkMethods, joined, optionsOf, takes } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
 import { isRecord, stringify } from "../base/json.js";
 import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../base/markers.js";
-import { type ArrayOptions, arraySpec, type Items, type TaskOptions, taskSpec } from "../base/options.js";
+import {
+  ARRAY_OPTIONS,
+  type ArrayOptions,
+  arraySpec,
+  ITEMS,
+  type Items,
+  TASK_OPTIONS,
+  type TaskOptions,
+  taskSpec,
+} from "../base/options.js";
 import { ITEM_ONLY, UNREAD_INPUTS, WHOLE_LIST } from "../base/source_hashes.js";
 import { refOf, type Target } from "../base/target.js";
 import { roundTrip, type Schema } from "../base/values.js";
 import type * as Api from "../generated/api.js";
-import { type CacheOptions, cachePolicy, mayReadInputs, sourceHashOf } from "./cache.js";
+import { CACHE_OPTIONS, type CacheOptions, cachePolicy, mayReadInputs, sourceHashOf } from "./cache.js";
 import { type StepSource, withNeedSources } from "./need_sources.js";
 
 declare const resultType: unique symbol;
@@ -93,6 +104,13 @@ export interface StepOptions {
   cache?: boolean | CacheOptions;
 }
 
+const STEP_OPTIONS = optionsOf<StepOptions>()(
+  ["name", "needs", "condition", "trigger", "allowFailure", "isFinally", "hasTemplates", "sameWorkerAs", "cache"],
+  { nested: { cache: CACHE_OPTIONS, sameWorkerAs: { names: ["step", "soft"], hasOtherForms: true } } },
+);
+const TASK_STEP_OPTIONS = joined(TASK_OPTIONS, STEP_OPTIONS);
+const ARRAY_STEP_OPTIONS = joined(ARRAY_OPTIONS, STEP_OPTIONS);
+
 /** Items whose strings the node leaves as they are. It would otherwise evaluate templates in them. */
 function asData(value: unknown): unknown {
   if (typeof value === "string") return value.replaceAll("${{", () => "$${{");
@@ -109,6 +127,7 @@ export class PlanBuilder {
 
   /** `fields` are those of the API's plan document, such as `parameters`, `result` and `failure_policy`. */
   constructor(name: string, fields: PlanFields = {}) {
+    checkArguments("new PlanBuilder", arguments, takes("name", "fields"));
     const { strict, ...others } = fields;
     this.#head = { name, ...others, ...(strict && { is_strict: true }) };
   }
@@ -251,3 +270,17 @@ export function splitDefinition(definition: string): { name: string; version?: n
   if (!name) throw invalid("definition", `must be NAME or NAME@VERSION, got ${JSON.stringify(definition)}`);
   return { name, version: version ? Number(version) : undefined };
 }
+
+checkMethods("step", StepRef, {
+  get: takes("key"),
+  partOf: takes("result"),
+  toJSON: takes(),
+});
+
+checkMethods("builder", PlanBuilder, {
+  call: takes("target", "input", TASK_STEP_OPTIONS),
+  map: takes("target", ITEMS, ARRAY_STEP_OPTIONS),
+  mapItemsOf: takes("target", "arrays", ARRAY_STEP_OPTIONS),
+  add: takes("step"),
+  document: takes(),
+});

@@ -1,7 +1,7 @@
 // Reads the state that a durable function has published.
+import { optionsOf, STRICT } from "../base/arguments.js";
 import { milliseconds } from "../base/duration.js";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
-import { refuseUnknown } from "../base/options.js";
 import type * as Api from "../generated/api.js";
 import { jsonOf, type Request } from "../http/connection.js";
 import { type Address, LONG_POLL_MS, nameOf, pollMs, readOf, rethrowForOldNode, untilRead } from "./address.js";
@@ -27,6 +27,8 @@ export interface PublishedOptions extends WaitOptions {
   /** Waits until the revision differs from this one. The handle of a task also answers when that task has ended. */
   after?: string;
 }
+
+export const PUBLISHED_OPTIONS = optionsOf<PublishedOptions>()(["after", "timeout", "signal"], STRICT);
 
 async function read(address: Address, request: Request): Promise<PublishedState> {
   const response = await address.connection
@@ -60,8 +62,7 @@ export async function readValues(address: Address, name: string | undefined): Pr
 }
 
 export async function readState(address: Address, options: PublishedOptions): Promise<PublishedState> {
-  const { after, timeout, signal, ...unknown } = options;
-  refuseUnknown(unknown);
+  const { after, timeout, signal } = options;
   const timeoutMs = milliseconds(timeout, "timeout") ?? Number.POSITIVE_INFINITY;
   for (const endsAt = performance.now() + timeoutMs; ; ) {
     const waitMs = after ? pollMs(endsAt) : 0;
@@ -75,9 +76,8 @@ export async function readState(address: Address, options: PublishedOptions): Pr
 /** Yields the state as it is, and then after each change. */
 export async function* watchState(
   address: Address,
-  { signal, ...unknown }: { signal?: AbortSignal },
+  { signal }: { signal?: AbortSignal },
 ): AsyncGenerator<PublishedState> {
-  refuseUnknown(unknown);
   for (let after: string | undefined; ; ) {
     const request = readOf(address, "published", { after }, after ? LONG_POLL_MS : 0);
     const state = await read(address, untilRead(address, request, signal));

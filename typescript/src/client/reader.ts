@@ -1,6 +1,15 @@
+import { checkMethods, optionsOf, promises, STRICT, yields } from "../base/arguments.js";
+import type { Logger } from "../base/logger.js";
 import type { Address } from "./address.js";
-import { type PublishedOptions, type PublishedState, readState, readValues, watchState } from "./published.js";
-import { followStream, type StreamItem, type StreamOptions } from "./stream.js";
+import {
+  PUBLISHED_OPTIONS,
+  type PublishedOptions,
+  type PublishedState,
+  readState,
+  readValues,
+  watchState,
+} from "./published.js";
+import { followStream, STREAM_OPTIONS, type StreamItem, type StreamOptions } from "./stream.js";
 
 /** A symbol, because programs for release 1.1.0 may use any other name on a handle. */
 export const ADDRESS = Symbol("hive.address");
@@ -35,3 +44,17 @@ export abstract class Reader {
     return followStream(this[ADDRESS], options) as AsyncGenerator<StreamItem<Value>>;
   }
 }
+
+const WATCH_OPTIONS = optionsOf<{ signal?: AbortSignal }>()(["signal"], STRICT);
+
+/** The logger of a handle's client. */
+export function loggerOf(handle: Reader): Logger {
+  return handle[ADDRESS].connection.logger;
+}
+
+checkMethods("handle", Reader, {
+  published: promises("name"),
+  publishedState: promises(PUBLISHED_OPTIONS),
+  watch: yields(WATCH_OPTIONS),
+  stream: yields(STREAM_OPTIONS),
+}, loggerOf);

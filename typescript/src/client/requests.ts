@@ -1,4 +1,5 @@
 // Sends signals and requests, and waits for replies. An idempotency key makes every HTTP request safe to repeat.
+import { optionsOf, STRICT } from "../base/arguments.js";
 import { checkSend } from "../base/creates.js";
 import { milliseconds, startTimer } from "../base/duration.js";
 import {
@@ -8,7 +9,7 @@ import {
   RequestTimeoutError,
   RequestUnansweredError,
 } from "../base/errors.js";
-import { newKey, refuseUnknown } from "../base/options.js";
+import { newKey } from "../base/options.js";
 import { encodeJson, type Schema, validate } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import { inPath } from "../http/connection.js";
@@ -25,6 +26,8 @@ export interface AskOptions<Reply = unknown> extends WaitOptions {
   /** Checks and parses the reply. */
   schema?: Schema<unknown, Reply>;
 }
+
+export const ASK_OPTIONS = optionsOf<AskOptions<unknown>>()(["timeout", "signal", "idempotencyKey", "schema"], STRICT);
 
 interface Message {
   name: string;
@@ -140,10 +143,9 @@ export async function ask<Reply>(
   address: KeyedAddress,
   name: string,
   value: unknown,
-  { timeout, signal, idempotencyKey, schema, ...unknown }: AskOptions<Reply>,
+  { timeout, signal, idempotencyKey, schema }: AskOptions<Reply>,
   prepare?: () => Promise<void>,
 ): Promise<Reply> {
-  refuseUnknown(unknown);
   const timeoutMs = milliseconds(timeout, "timeout");
   const exchange = new Exchange(address, messageOf("request", name, value, idempotencyKey));
   if (prepare) await prepare();

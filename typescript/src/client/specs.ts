@@ -1,7 +1,9 @@
 // The options of schedules, limits and queues, and their form in the API.
+import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
+import { isBareSetting } from "../base/hazards.js";
 import type * as Api from "../generated/api.js";
-import { refuseUnknown, timeText } from "../base/options.js";
+import { timeText } from "../base/options.js";
 
 /** When a schedule fires. Give `cron` or `every`. */
 export interface ScheduleOptions {
@@ -24,10 +26,17 @@ export interface ScheduleOptions {
   maxFirings?: number;
 }
 
+export const SCHEDULE_OPTIONS = optionsOf<ScheduleOptions>()(
+  [
+    "cron", "timeZone", "every", "offset", "jitter", "overlap", "catchUp", "catchUpWindow", "catchUpMax", "end",
+    "maxFirings",
+  ],
+  STRICT,
+);
+
 export function scheduleSpec(name: string, options: ScheduleOptions): Api.ScheduleSpec {
-  const { cron, timeZone, every, offset, jitter, overlap, ...more } = options;
-  const { catchUp, catchUpWindow, catchUpMax, end, maxFirings, ...unknown } = more;
-  refuseUnknown(unknown);
+  const { cron, timeZone, every, offset, jitter, overlap } = options;
+  const { catchUp, catchUpWindow, catchUpMax, end, maxFirings } = options;
   return {
     name,
     overlap,
@@ -74,8 +83,21 @@ export interface QueueOptions extends Throttle {
   reserveAfter?: Duration;
 }
 
-function throttle({ maxRunning, rate, ...unknown }: Throttle) {
-  refuseUnknown(unknown);
+const RATE_OPTIONS = optionsOf<NonNullable<Throttle["rate"]>>()(["count", "per", "burst"]);
+const THROTTLE_OPTIONS = optionsOf<Throttle>()(
+  ["maxRunning", "rate"],
+  { isStrict: true, hazards: [isBareSetting], nested: { rate: RATE_OPTIONS } },
+);
+export const LIMIT_OPTIONS = optionsOf<LimitOptions>()(
+  [...THROTTLE_OPTIONS.names, "keys", "total", "reserveAfter"],
+  { ...THROTTLE_OPTIONS, maps: { keys: THROTTLE_OPTIONS } },
+);
+export const QUEUE_OPTIONS = optionsOf<QueueOptions>()(
+  [...THROTTLE_OPTIONS.names, "maxQueued", "weight", "aging", "retention", "reserveAfter"],
+  THROTTLE_OPTIONS,
+);
+
+function throttle({ maxRunning, rate }: Throttle) {
   const fields = rate && { count: rate.count, per_ms: milliseconds(rate.per, "rate.per"), burst: rate.burst };
   return { max_running: maxRunning, rate: fields };
 }

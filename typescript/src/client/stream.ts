@@ -1,6 +1,6 @@
 // Reads the values that a durable function's steps have emitted.
+import { checkArguments, checkMethods, optionsOf, STRICT, takes } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
-import { refuseUnknown } from "../base/options.js";
 import type * as Api from "../generated/api.js";
 import { jsonOf } from "../http/connection.js";
 import { type Address, LONG_POLL_MS, readOf, rethrowForOldNode, untilRead } from "./address.js";
@@ -22,9 +22,16 @@ export interface StreamOptions {
   signal?: AbortSignal;
 }
 
+export const STREAM_OPTIONS = optionsOf<StreamOptions>()(["after", "signal"], STRICT);
+
 /** The values of a stream that still count. */
 export class StreamView<Value = unknown> {
   #items: { tryId: string; value: Value }[] = [];
+
+  constructor() {
+    // biome-ignore lint/complexity/noArguments: checkArguments needs those that have no parameter
+    checkArguments("new StreamView", arguments, takes());
+  }
 
   /** Appends a value, or applies a discard. */
   add(item: StreamItem<Value>): void {
@@ -37,6 +44,8 @@ export class StreamView<Value = unknown> {
   }
 }
 
+checkMethods("view", StreamView, { add: takes("item") });
+
 function itemOf({ id, kind, value, try_id, step }: Api.StreamItem): StreamItem {
   const name = step?.count === 1 ? step.name : `${step?.name}#${step?.count}`;
   return { id, kind, value: kind === "value" ? (value ?? null) : undefined, tryId: try_id, step: name } as StreamItem;
@@ -44,8 +53,7 @@ function itemOf({ id, kind, value, try_id, step }: Api.StreamItem): StreamItem {
 
 /** Asks for a page only when the last one was read, so a slow reader holds no connection and loses nothing. */
 export async function* followStream(address: Address, options: StreamOptions): AsyncGenerator<StreamItem> {
-  const { after = 0, signal, ...unknown } = options;
-  refuseUnknown(unknown);
+  const { after = 0, signal } = options;
   if (after !== 0 && typeof after !== "string") throw invalid("after", "must be the id of an item, or 0");
   for (let place = after || "0"; ; ) {
     const request = untilRead(address, readOf(address, "stream", { after: place }, LONG_POLL_MS), signal);

@@ -1,4 +1,5 @@
 import { setMaxListeners } from "node:events";
+import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds, startTimer } from "../base/duration.js";
 import { errorOf, HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
@@ -17,6 +18,8 @@ export interface WaitOptions {
   timeout?: Duration;
   signal?: AbortSignal;
 }
+
+export const WAIT_OPTIONS = optionsOf<WaitOptions>()(["timeout", "signal"]);
 
 interface Listener {
   resolve(task: Api.Task): void;

@@ -1,3 +1,4 @@
+import { checkMethods, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { HiveError, invalid, TaskStoppedError } from "../base/errors.js";
 import * as options from "../base/options.js";
@@ -5,7 +6,14 @@ import { isWorkflow, type Target, type TaskRef } from "../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
 import { IGNORED_SOURCE, withoutSourceHashes } from "../client/cache.js";
 import { Call, type Caller, type Request } from "./caller.js";
-import { type ArrayCounts, type ChildArray, type ChildOptions, type ChildPlan, childOf } from "./children.js";
+import {
+  type ArrayCounts,
+  type ChildArray,
+  childOf,
+  type ChildOptions,
+  childParameters,
+  type ChildPlan,
+} from "./children.js";
 import { batches } from "./claims.js";
 import { BIND_ADVICE } from "./emitter.js";
 import * as entries from "./entries.js";
@@ -112,8 +120,7 @@ export class DurableCalls {
    */
   step<Value>(name: string, run: () => Value, how: DurableStepOptions = {}): Promise<Stored<Awaited<Value>>> {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
-    const [retry, { timeout, raises: listed, ...unknown }] = options.splitRetry(how);
-    options.refuseUnknown(unknown);
+    const [retry, { timeout, raises: listed }] = options.splitRetry(how);
     encodeJson(retry, "retry"); // throws here, and not when a try has failed
     const raises = listed === undefined ? undefined : classesByName(listed);
     const body = { run, retry, raises, timeoutMs: milliseconds(timeout, "timeout") ?? 0 };
@@ -139,11 +146,7 @@ export class DurableCalls {
     name: string,
     how: { schema?: Schema<unknown, Value>; timeout?: Duration },
   ): Promise<Value | undefined>;
-  signal(
-    name: string,
-    { schema, timeout, ...unknown }: { schema?: Schema; timeout?: Duration } = {},
-  ): Promise<unknown> {
-    options.refuseUnknown(unknown);
+  signal(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
     return this.#waitForSignal(name, timeout, (entry) => entries.signalOutcome(entry, schema));
   }
 
@@ -156,11 +159,7 @@ export class DurableCalls {
     name: string,
     how: { schema?: Schema<unknown, Value>; timeout?: Duration },
   ): Promise<IncomingRequest<Value> | undefined>;
-  request(
-    name: string,
-    { schema, timeout, ...unknown }: { schema?: Schema; timeout?: Duration } = {},
-  ): Promise<unknown> {
-    options.refuseUnknown(unknown);
+  request(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
     const { caller } = this.#source;
     const { journal } = caller;
     requireLevel(journal.link.assignment, "ctx.request");
@@ -211,8 +210,7 @@ export class DurableCalls {
     name: string,
     how: { prompt?: string; by?: readonly string[]; timeout?: Duration } = {},
   ): Promise<entries.Approval> {
-    const { prompt, by, timeout, ...unknown } = how;
-    options.refuseUnknown(unknown);
+    const { prompt, by, timeout } = how;
     const duration_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
     return this.#open({ kind: "approval", name, outcome: entries.approvalOutcome }, { wait });
@@ -288,8 +286,7 @@ export class DurableCalls {
     list: List,
     how: { returnExceptions: boolean },
   ): Promise<{ -readonly [Place in keyof List]: ResultOf<List[Place]> | Error }>;
-  all(list: readonly unknown[], { returnExceptions = false, ...unknown } = {}): Promise<unknown[]> {
-    options.refuseUnknown(unknown);
+  all(list: readonly unknown[], { returnExceptions = false } = {}): Promise<unknown[]> {
     const promises = promisesOf(list);
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
@@ -397,3 +394,30 @@ export class DurableCalls {
     return promise instanceof Pending && promise.caller === this.#source.caller;
   }
 }
+
+const STEP_OPTIONS = optionsOf<DurableStepOptions>()([...options.RETRY_OPTIONS.names, "timeout", "raises"], STRICT);
+const RECEIVE_OPTIONS = optionsOf<OptionsAt<DurableCalls["signal"], 1>>()(["schema", "timeout"], STRICT);
+const APPROVAL_OPTIONS = optionsOf<OptionsAt<DurableCalls["approval"], 1>>()(["prompt", "by", "timeout"], STRICT);
+const ALL_OPTIONS = optionsOf<OptionsAt<DurableCalls["all"], 1>>()(["returnExceptions"], STRICT);
+
+function startParameters(first: unknown): Parameter[] {
+  const isChild = !(typeof first === "function" || first instanceof Promise || first instanceof Pending);
+  return isChild ? childParameters(first) : ["call"];
+}
+
+checkMethods("ctx", DurableCalls, {
+  step: takes("name", "run", STEP_OPTIONS),
+  sleep: takes("name", "time"),
+  signal: takes("name", RECEIVE_OPTIONS),
+  request: takes("name", RECEIVE_OPTIONS),
+  publish: takes("name", "value"),
+  emit: takes("value"),
+  approval: takes("name", APPROVAL_OPTIONS),
+  call: { parameters: (args) => childParameters(args[0]) },
+  start: { parameters: (args) => startParameters(args[0]) },
+  shield: takes("run"),
+  all: takes("list", ALL_OPTIONS),
+  first: takes("list"),
+  changed: takes("name"),
+  restart: takes("input"),
+});

@@ -1,10 +1,19 @@
 // The children of a durable function, and their form in the journal.
+import { joined, optionsOf, type Parameter, STRICT } from "../base/arguments.js";
 import { withoutSourceHashes } from "../client/cache.js";
 import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
 import type * as Api from "../generated/api.js";
 import { isRecord } from "../base/json.js";
 import { ITEM_MARKER } from "../base/markers.js";
-import { type ArrayOptions, arraySpec, type Items, refuseUnknown, taskSpec } from "../base/options.js";
+import {
+  ARRAY_OPTIONS,
+  type ArrayOptions,
+  arraySpec,
+  ITEMS,
+  type Items,
+  TASK_OPTIONS,
+  taskSpec,
+} from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { validate } from "../base/values.js";
 import { callOutcome, type Entry } from "./entries.js";
@@ -47,35 +56,48 @@ function taskChild(task: Api.TaskSpec, args: unknown, { detach, name }: ChildOpt
   return { name: name ?? (task.type as string), call, args, outcome };
 }
 
-function arrayChild({ task, items, ...unknown }: ChildArray<unknown>, { detach, name, ...given }: Options = {}): Child {
-  refuseUnknown(unknown);
+function arrayChild({ task, items }: ChildArray<unknown>, { detach, name, ...given }: Options = {}): Child {
   const ref = refOf(task);
   const spec = arraySpec(ref.type, ITEM_MARKER, items, { ...ref.options, ...given });
   return { ...taskChild(spec, { items }, { detach, name }), task: ref };
 }
 
-function planChild(plan: ChildPlan, { detach, name, ...others }: ChildOptions = {}): Child {
-  refuseUnknown(others);
+function planChild(plan: ChildPlan, { detach, name }: ChildOptions = {}): Child {
   if (!("definition" in plan)) {
     const document = documentOf(plan);
     const call = { plan: document, is_detached: detach };
     const args = withoutSourceHashes(document); // editing a step's handler does not change the caller
     return { name: name ?? (document.name || "plan"), call, args, outcome: callOutcome };
   }
-  const { definition, params, ...unknown } = plan;
-  refuseUnknown(unknown);
+  const { definition, params } = plan;
   const call = { definition, arguments: params, is_detached: detach };
   return { name: name ?? splitDefinition(definition).name, call, args: params, outcome: callOutcome };
 }
 
+function isPlan(target: unknown): target is ChildPlan {
+  return target instanceof PlanBuilder || (isRecord(target) && ("steps" in target || "definition" in target));
+}
+
+function isArray(target: unknown): target is ChildArray<unknown> {
+  return isRecord(target) && "items" in target;
+}
+
+const CHILD_OPTIONS = optionsOf<ChildOptions>()(["detach", "name"], STRICT);
+const CHILD_TASK_OPTIONS = joined(TASK_OPTIONS, CHILD_OPTIONS);
+const CHILD_ARRAY_OPTIONS = joined(ARRAY_OPTIONS, CHILD_OPTIONS);
+const ARRAY = optionsOf<ChildArray<unknown>>()(["task", "items"], { isStrict: true, nested: { items: ITEMS } });
+const DEFINITION = optionsOf<Exclude<ChildPlan, PlanLike>>()(["definition", "params"], STRICT);
+
+/** The parameters of `ctx.call` for this first argument. */
+export function childParameters(target: unknown): Parameter[] {
+  if (isPlan(target)) return ["definition" in target ? DEFINITION : "plan", CHILD_OPTIONS];
+  return isArray(target) ? [ARRAY, CHILD_ARRAY_OPTIONS] : ["target", "input", CHILD_TASK_OPTIONS];
+}
+
 /** The child that the arguments of `ctx.call` describe. */
 export function childOf(target: unknown, second?: unknown, { detach, name, ...given }: Options = {}): Child {
-  if (target instanceof PlanBuilder || (isRecord(target) && ("steps" in target || "definition" in target))) {
-    return planChild(target as ChildPlan, second as ChildOptions);
-  }
-  if (isRecord(target) && "items" in target) {
-    return arrayChild(target as unknown as ChildArray<unknown>, second as Options);
-  }
+  if (isPlan(target)) return planChild(target, second as ChildOptions);
+  if (isArray(target)) return arrayChild(target, second as Options);
   const task = refOf(target as Target<never, unknown>);
   const { type, options, config } = task;
   const { output } = config;

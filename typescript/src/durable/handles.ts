@@ -1,4 +1,5 @@
 // What a function holds of the calls and branches that it has started.
+import { checkMethods, takes } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
 import { encodeJson } from "../base/values.js";
 import { Call, type Caller, type Request } from "./caller.js";
@@ -123,6 +124,8 @@ export class Started<Value = unknown> {
     });
   }
 }
+
+checkMethods("started", Started, { result: takes(), cancel: takes(), id: takes(), signal: takes("name", "value") });
 
 /** The handle of a promise. Its failure counts as unhandled until `result()` is called. */
 export function startPromise<Value>(activity: Activity, promise: Promise<Value>, cancel?: () => void): Started<Value> {

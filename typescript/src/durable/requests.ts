@@ -1,4 +1,5 @@
 // The requests that a function has taken, and its answers to them.
+import { checkMethods, takes } from "../base/arguments.js";
 import { HiveError, invalid, TooLargeError } from "../base/errors.js";
 import { encodeJson, type Schema } from "../base/values.js";
 import { finalFailure } from "../reports/failures.js";
@@ -79,6 +80,8 @@ export class IncomingRequest<Value = unknown> {
     return wait instanceof Single && wait.entry?.outcome !== "canceled" && wait.entry?.outcome !== "withdrawn";
   }
 }
+
+checkMethods("request", IncomingRequest, { reply: takes("value"), reject: takes("message") });
 
 /** The result of a wait for a request. Undefined after its timeout. */
 export async function requestOutcome(caller: Caller, entry: Entry, schema: Schema | undefined): Promise<unknown> {

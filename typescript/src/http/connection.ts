@@ -1,8 +1,10 @@
 // Requests to a cluster: which node gets them, and when they are repeated.
 import { randomUUID } from "node:crypto";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { optionsOf } from "../base/arguments.js";
 import { startTimer } from "../base/duration.js";
 import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal } from "../base/errors.js";
+import { isIdempotencyKey, isRejectFlag } from "../base/hazards.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
 import type { Incoming, Send } from "./send.js";
@@ -41,6 +43,15 @@ export interface Request extends RequestOptions {
   /** Lets a try outlast its timeout while it makes progress. */
   allowsSlowLink?: boolean;
 }
+
+/** `client.request` passes its options on, so JavaScript programs can set those of any request. */
+export const REQUEST_OPTIONS = optionsOf<Request>()(
+  [
+    "query", "body", "isRepeatable", "waitMs", "signal", "method", "path", "callId", "headers", "onWait",
+    "allowsSlowLink",
+  ],
+  { hazards: [isRejectFlag, isIdempotencyKey], advice: "put the fields of the request into body" },
+);
 
 /** The request has not left this process. */
 export class NotReachedError extends HiveError {}

@@ -1,7 +1,8 @@
 import { readFileSync, statSync } from "node:fs";
+import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
-import { refuseUnknown } from "../base/options.js";
+import { consoleLogger, type Logger } from "../base/logger.js";
 import { decodeText } from "../base/text.js";
 
 /** Paths of PEM files. They are read again when they change. */
@@ -16,17 +17,7 @@ export interface TlsOptions {
   serverName?: string;
 }
 
-/** Where a client or worker reports trouble. */
-export interface Logger {
-  warn(message: string): void;
-  /** Gets the last failure of a task, with what was thrown. Without this method, `warn` gets both as text. */
-  error?(message: string, error: unknown): void;
-}
-
-export const consoleLogger: Logger = {
-  warn: (message) => console.warn(`hive: ${message}`),
-  error: (message, error) => console.error("%s\n", `hive: ${message}`, error),
-};
+export { consoleLogger, type Logger };
 
 export interface ClientOptions {
   /** The nodes of one cluster. Default: `HIVE_URL`, separated by commas, or `http://127.0.0.1:7119`. */
@@ -41,6 +32,12 @@ export interface ClientOptions {
   /** Default: standard error. */
   logger?: Logger;
 }
+
+const TLS_OPTIONS = optionsOf<TlsOptions>()(["authority", "certificate", "key", "serverName"]);
+export const CLIENT_OPTIONS = optionsOf<ClientOptions>()(
+  ["url", "token", "tokenFile", "tls", "timeout", "logger"],
+  { isStrict: true, nested: { tls: TLS_OPTIONS } },
+);
 
 /** Checked options. They are plain data, so that another thread can have a copy. */
 export interface Settings {
@@ -61,8 +58,7 @@ function checkedUrl(given: string): string {
   return url.href.replace(/\/$/, "");
 }
 
-export function readSettings({ url, token, tokenFile, tls, timeout, logger: _, ...unknown }: ClientOptions): Settings {
-  refuseUnknown(unknown);
+export function readSettings({ url, token, tokenFile, tls, timeout }: ClientOptions): Settings {
   const { env } = process;
   const named = url ?? (env.HIVE_URL || "http://127.0.0.1:7119");
   const urls = (typeof named === "string" ? named.split(",") : named).filter((one) => one.trim()).map(checkedUrl);

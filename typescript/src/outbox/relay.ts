@@ -1,5 +1,6 @@
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
+import { changes, checkArguments, checkMethods, optionsOf, promises, STRICT, takes } from "../base/arguments.js";
 import { HiveError, invalid } from "../base/errors.js";
-import { refuseUnknown } from "../base/options.js";
 import { Client, getClient } from "../client/client.js";
 import { checkDatabase, loadDriver, type OutboxDatabase } from "./database.js";
 import { RelayRun } from "./relay_run.js";
@@ -14,6 +15,8 @@ export interface RelayOptions {
   submitterToken?: string;
 }
 
+const RELAY_OPTIONS = optionsOf<RelayOptions>()(["client", "submitterToken"], STRICT);
+
 /** Creates the tasks of an outbox's committed rows, and then deletes the rows. Any number can share a table. */
 export class Relay implements AsyncDisposable {
   readonly #database: OutboxDatabase;
@@ -23,8 +26,8 @@ export class Relay implements AsyncDisposable {
 
   /** Checks the options, and opens no connection. */
   constructor(database: OutboxDatabase, options: RelayOptions = {}) {
-    const { client, submitterToken = process.env.HIVE_SUBMITTER_TOKEN, ...unknown } = options;
-    refuseUnknown(unknown);
+    checkArguments("new Relay", arguments, takes("database", RELAY_OPTIONS));
+    const { client, submitterToken = process.env.HIVE_SUBMITTER_TOKEN } = options;
     checkDatabase(database);
     if (submitterToken !== undefined && (typeof submitterToken !== "string" || !/^[!-~]*$/.test(submitterToken))) {
       throw invalid("submitterToken", "must be printable ASCII without spaces", "check it or HIVE_SUBMITTER_TOKEN");
@@ -85,3 +88,10 @@ export class Relay implements AsyncDisposable {
     return new RelayRun(this.#database, { ...settings, tls, token: this.#token }, logger);
   }
 }
+
+checkMethods("relay", Relay, {
+  start: { ...takes(), isChange: true },
+  run: changes(),
+  drain: changes(),
+  stop: promises(),
+});

@@ -1,6 +1,9 @@
 // The table that docs/reference/outbox-table.md specifies, and an operator's calls on it. Numbers are selected as text,
 // because an application can change how `pg` parses a bigint.
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
+import { changes, checkArguments, optionsOf, promises } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
+import { isFilter } from "../base/hazards.js";
 import { type Queryable, rowsOf } from "./database.js";
 
 export const REQUEST_BYTES_MAX = 16 << 20;
@@ -44,6 +47,11 @@ export interface RefusedRow {
 /** A key, or all set-aside rows. */
 export type Rows = string | { all: true };
 
+const ROWS = optionsOf<Exclude<Rows, string>>()(
+  ["all"],
+  { hasOtherForms: true, hazards: [isFilter], advice: "pass one key, or { all: true }" },
+);
+
 /** Throws for a key that no row can have. */
 export function checkKey(key: string, field: string): void {
   const isText = typeof key === "string" && key.isWellFormed() && !key.includes("\0");
@@ -54,6 +62,7 @@ export function checkKey(key: string, field: string): void {
 
 /** Creates the table unless the search path has one, and adds missing indexes. Processes can call this at once. */
 export async function createTable(connection: Queryable): Promise<void> {
+  checkArguments("outbox.createTable", arguments, changes("connection"));
   // IF NOT EXISTS is not enough. CREATE TABLE looks only in the first schema, and would hide a table in a later one.
   // CREATE INDEX would wait for all open submits, and block new ones.
   const unless = (exists: string, statement: string) =>
@@ -69,6 +78,7 @@ export async function createTable(connection: Queryable): Promise<void> {
 
 /** Counts the rows. Alert when `oldestAgeMs` grows, or when `setAside` is not 0. */
 export async function status(connection: Queryable): Promise<Status> {
+  checkArguments("outbox.status", arguments, promises("connection"));
   const [row] = await rowsOf<{ waiting: string; aside: string; oldest: string | null }>(
     connection,
     `SELECT count(due_ms)::text AS waiting, (count(*) - count(due_ms))::text AS aside,
@@ -79,7 +89,8 @@ export async function status(connection: Queryable): Promise<Status> {
 }
 
 /** Lists up to 100 refused rows with their errors. Those that are set aside come first. */
-export function listRefused(connection: Queryable): Promise<RefusedRow[]> {
+export async function listRefused(connection: Queryable): Promise<RefusedRow[]> {
+  checkArguments("outbox.listRefused", arguments, promises("connection"));
   return rowsOf(
     connection,
     `SELECT task_key AS key, error, refusals, due_ms IS NULL AS "isSetAside" FROM hive_outbox
@@ -100,11 +111,13 @@ async function changeSetAside(connection: Queryable, change: string, rows: Rows)
 }
 
 /** Gives set-aside rows back to the relays. Returns their number. */
-export function retry(connection: Queryable, rows: Rows): Promise<number> {
+export async function retry(connection: Queryable, rows: Rows): Promise<number> {
+  checkArguments("outbox.retry", arguments, changes("connection", ROWS));
   return changeSetAside(connection, "UPDATE hive_outbox SET due_ms = 0, refusals = 0, error = ''", rows);
 }
 
 /** Deletes set-aside rows. Returns their number. */
-export function discard(connection: Queryable, rows: Rows): Promise<number> {
+export async function discard(connection: Queryable, rows: Rows): Promise<number> {
+  checkArguments("outbox.discard", arguments, changes("connection", ROWS));
   return changeSetAside(connection, "DELETE FROM hive_outbox", rows);
 }

@@ -1,9 +1,11 @@
 // An application's side of the outbox: writing a task as a row, and finding that task later.
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { randomBytes } from "node:crypto";
+import { changes, checkArguments, type OptionsAt, optionsOf, promises, STRICT } from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
-import { refuseUnknown, type TaskOptions, taskSpec } from "../base/options.js";
+import { TASK_OPTIONS, type TaskOptions, taskSpec } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { outputOf, roundTrip } from "../base/values.js";
 import { type Client, getClient } from "../client/client.js";
@@ -86,6 +88,7 @@ export async function submit<Input = unknown>(
   input?: NoInfer<Input>,
   options?: TaskOptions,
 ): Promise<string> {
+  checkArguments("outbox.submit", arguments, changes("connection", "target", "input", TASK_OPTIONS));
   if (isPool(connection)) {
     const nextStep = "pass the client from pool.connect() that has run BEGIN";
     throw invalid("connection", "is a pool, which would commit the row outside your transaction", nextStep);
@@ -112,6 +115,8 @@ export async function submit<Input = unknown>(
   return key;
 }
 
+const FIND_OPTIONS = optionsOf<OptionsAt<typeof find, 3>>()(["client"], STRICT);
+
 /**
  * Finds the task of a key, or returns `undefined` while its row waits for a relay. The task function gives the result
  * its type. Throws {@link SetAsideError}, or `not_found` if the row was never committed or its task has been purged.
@@ -120,9 +125,9 @@ export async function find<Result = unknown>(
   connection: Queryable,
   key: string,
   task?: TaskRef<never, Result>,
-  { client = getClient(), ...unknown }: { client?: Client } = {},
+  { client = getClient() }: { client?: Client } = {},
 ): Promise<Handle<Result> | undefined> {
-  refuseUnknown(unknown);
+  checkArguments("outbox.find", arguments, promises("connection", "key", "task", FIND_OPTIONS));
   checkKey(key, "key");
   if (task !== undefined && !task?.config) throw invalid("task", "must be a task function or undefined");
   // A relay deletes a row only after its task exists, so in this order one of the two is seen.

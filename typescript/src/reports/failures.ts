@@ -1,5 +1,7 @@
 // Turns the error of a task or step into a failure report.
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { inspect, types } from "node:util";
+import { checkArguments, optionsOf, takes } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode } from "../base/errors.js";
 
@@ -17,6 +19,8 @@ export interface TaskErrorOptions {
   holdLimits?: Duration;
 }
 
+const ERROR_OPTIONS = optionsOf<TaskErrorOptions>()(["cause", "isRetryable", "retryAfter", "holdLimits"]);
+
 /** Throw this from a task or a step to decide whether and when it is retried. */
 export class TaskError extends Error {
   override name = "TaskError";
@@ -26,6 +30,8 @@ export class TaskError extends Error {
 
   constructor(message: string, options: TaskErrorOptions = {}) {
     super(message, options);
+    // A subclass may have options of its own.
+    if (new.target === TaskError) checkArguments("new TaskError", arguments, takes("message", ERROR_OPTIONS));
     this.isRetryable = options.isRetryable ?? true;
     this.retryAfterMs = milliseconds(options.retryAfter, "retryAfter");
     this.holdLimitsMs = milliseconds(options.holdLimits, "holdLimits");

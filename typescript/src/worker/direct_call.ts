@@ -3,7 +3,7 @@ import { Context } from "../authoring/context.js";
 import type { DirectOptions } from "../authoring/direct.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { isRecord } from "../base/json.js";
-import { refuseUnknown, taskSpec } from "../base/options.js";
+import { taskSpec } from "../base/options.js";
 import type { TaskRef } from "../base/target.js";
 import { decode, roundTrip, validate } from "../base/values.js";
 import { tolerateJournalErrors } from "../durable/rejections.js";
@@ -26,11 +26,12 @@ function refusal(message: string, nextStep?: string): HiveError {
 
 function checkOptions(options: DirectOptions): void {
   if (options instanceof Context) throw invalid("options", "must not be a context", CHILD_ADVICE);
-  if (typeof options !== "object" || !options) throw invalid("options", "must be an object", "a task takes one input");
-  const { signals = {}, approvals = {}, tasks = [], attempt = 1, itemIndex = 0, ...others } = options;
-  const { inputs = {}, isLastAttempt = false, item: _, requests = [], ...hooks } = others;
-  const { onProgress, onLog, onReply, onPublish, onStream, ...unknown } = hooks;
-  refuseUnknown(unknown);
+  const isList = Array.isArray(options) && options.length > 0;
+  if (typeof options !== "object" || !options || isList)
+    throw invalid("options", "must be an object", "a task takes one input");
+  const { signals = {}, approvals = {}, tasks = [], attempt = 1, itemIndex = 0 } = options;
+  const { inputs = {}, isLastAttempt = false, requests = [] } = options;
+  const { onProgress, onLog, onReply, onPublish, onStream } = options;
   if (!Array.isArray(requests) || !requests.every((one) => Array.isArray(one) && typeof one[0] === "string")) {
     throw invalid("requests", 'must list names with values, as in [["add", 1], ["get"]]');
   }

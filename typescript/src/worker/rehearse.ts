@@ -1,7 +1,7 @@
 // Checks new code against the journals of a cluster's unfinished runs.
+import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode } from "../base/errors.js";
-import { refuseUnknown } from "../base/options.js";
 import type { TaskRef } from "../base/target.js";
 import { Client } from "../client/client.js";
 import type * as Api from "../generated/api.js";
@@ -25,6 +25,11 @@ export interface RehearseOptions {
   onProgress?: (rehearsal: Readonly<Rehearsal>) => void;
   signal?: AbortSignal;
 }
+
+export const REHEARSE_OPTIONS = optionsOf<RehearseOptions>()(
+  ["version", "timeout", "withHooks", "onProgress", "signal"],
+  STRICT,
+);
 
 /** A run that would warn or meet a bug, or that could not be replayed. */
 export interface RehearsedRun {
@@ -98,9 +103,8 @@ async function* runsOf(client: Client, tasks: readonly TaskRef[], version: strin
 
 export async function rehearse(
   { client, tasks, around }: { client: Client; tasks: readonly TaskRef[]; around: Around | undefined },
-  { version, timeout, withHooks, onProgress, signal, ...unknown }: RehearseOptions,
+  { version, timeout, withHooks, onProgress, signal }: RehearseOptions,
 ): Promise<Rehearsal> {
-  refuseUnknown(unknown);
   const stage = { client, around: withHooks ? around : undefined, timeoutMs: milliseconds(timeout, "timeout") };
   const rehearsal: Rehearsal = { checked: 0, runs: [] };
   const runs = runsOf(client, tasks, version);

@@ -1,12 +1,14 @@
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { randomBytes, randomInt } from "node:crypto";
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
+import { changes, checkArguments, checkMethods, optionsOf, promises, STRICT, takes } from "../base/arguments.js";
 import { Client, getClient } from "../client/client.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { Connection } from "../http/connection.js";
 import { nodeSender } from "../http/send.js";
-import { amountTexts, refuseUnknown } from "../base/options.js";
+import { amountTexts } from "../base/options.js";
 import { isWorkflow, type TaskRef } from "../base/target.js";
 import { JOURNAL_LEVEL } from "../durable/link.js";
 import type * as Api from "../generated/api.js";
@@ -15,7 +17,7 @@ import { Relay, SIGNALS } from "../outbox/relay.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import type { OnFailure } from "./failure_log.js";
 import { JOURNAL_CACHE_BYTES } from "./journal_cache.js";
-import { type Rehearsal, type RehearseOptions, rehearse } from "./rehearse.js";
+import { type Rehearsal, rehearse, REHEARSE_OPTIONS, type RehearseOptions } from "./rehearse.js";
 import type { Around } from "./services.js";
 import { RUNNING_MAX } from "./session_protocol.js";
 
@@ -73,6 +75,15 @@ export interface WorkerOptions {
   /** For tests: replays durable functions after every entry, which exposes effects outside steps. */
   replayAlways?: boolean;
 }
+
+const WORKER_OPTIONS = optionsOf<WorkerOptions>()(
+  [
+    "tasks", "slots", "name", "version", "client", "queues", "capabilities", "labels", "resources", "drainTimeout",
+    "idleExit", "lifetime", "grace", "prefetchMax", "journalCacheBytes", "around", "onFailure", "outbox",
+    "submitterToken", "replayAlways",
+  ],
+  STRICT,
+);
 
 let workerCount = 0;
 
@@ -134,10 +145,10 @@ export class Worker implements AsyncDisposable {
   #done: Promise<void> | undefined;
 
   constructor(options: WorkerOptions) {
-    const { tasks, slots = 1, name, client, queues = [], capabilities = [], labels, resources, ...more } = options;
-    const { drainTimeout, idleExit, lifetime, grace, prefetchMax = 1000, journalCacheBytes, ...hooks } = more;
-    const { around, onFailure, replayAlways, version, outbox, submitterToken, ...unknown } = hooks;
-    refuseUnknown(unknown);
+    checkArguments("new Worker", arguments, takes(WORKER_OPTIONS));
+    const { tasks, slots = 1, name, client, queues = [], capabilities = [], labels, resources } = options;
+    const { drainTimeout, idleExit, lifetime, grace, prefetchMax = 1000, journalCacheBytes } = options;
+    const { around, onFailure, replayAlways, version, outbox, submitterToken } = options;
     if (onFailure && typeof onFailure !== "function") throw invalid("onFailure", "must be a function");
     const functions = byType(tasks);
     this.#relay = outbox === undefined ? undefined : new Relay(outbox, { client, submitterToken });
@@ -240,3 +251,12 @@ export class Worker implements AsyncDisposable {
     return this.#engine;
   }
 }
+
+checkMethods("worker", Worker, {
+  run: changes(),
+  start: changes(),
+  rehearse: promises(REHEARSE_OPTIONS),
+  wait: promises(),
+  drain: promises(),
+  stop: promises(),
+});

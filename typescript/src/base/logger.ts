@@ -1,0 +1,22 @@
+/** Where a client or worker reports trouble. */
+export interface Logger {
+  warn(message: string): void;
+  /** Gets the last failure of a task, with what was thrown. Without this method, `warn` gets both as text. */
+  error?(message: string, error: unknown): void;
+}
+
+export const consoleLogger: Logger = {
+  warn: (message) => console.warn(`hive: ${message}`),
+  error: (message, error) => console.error("%s\n", `hive: ${message}`, error),
+};
+
+const WARNINGS_MAX = 1000;
+const warned = new WeakMap<Logger, Set<string>>();
+
+/** Warns of a mistake in a call, which a loop may repeat many times. */
+export function warnOnce(logger: Logger, message: string): void {
+  const earlier = warned.get(logger) ?? new Set();
+  if (earlier.has(message) || earlier.size > WARNINGS_MAX) return;
+  warned.set(logger, earlier.add(message));
+  logger.warn(earlier.size > WARNINGS_MAX ? "further warnings about arguments are left out" : message);
+}
