@@ -337,3 +337,18 @@ test("events are filtered, resume at a cursor, and end with an abort", async () 
   abort.abort(new Error("enough"));
   await expect(waiting).rejects.toThrow("enough");
 });
+
+test("a limit's text gives units, except after a colon", async () => {
+  const limits = ["api", "db=2", "tenant:id=7", "user:YQ=="];
+  const uses = [
+    { name: "api", key: "" },
+    { name: "db", key: "", units: 2 },
+    { name: "tenant", key: "id=7" },
+    { name: "user", key: "YQ==" },
+  ];
+  const plan = new PlanBuilder("limited", { limits });
+  plan.call("nobody", 1, { limits });
+  expect([plan.document().limits, plan.document().steps?.[0]?.task?.limits]).toEqual([uses, uses]);
+  const { spec } = await (await task("limited", { limits }).submit()).get();
+  expect(spec.limits?.map(({ name, units }) => `${name} ${units}`)).toEqual(["api 1", "db 2", "tenant 1", "user 1"]);
+});

@@ -4,6 +4,7 @@ import { type OptionSet, optionsOf, refuseUnknown } from "./arguments.js";
 import { type Duration, milliseconds } from "./duration.js";
 import { invalid } from "./errors.js";
 import type * as Api from "../generated/api.js";
+import { consoleLogger, warnOnce } from "./logger.js";
 import { encode, type FileRef } from "./values.js";
 
 export interface RetryOptions {
@@ -49,7 +50,7 @@ export interface TaskOptions extends RetryOptions {
   idempotencyKey?: string;
   /** Only one unfinished task has this key at a time. By default, creating another returns that one. */
   unique?: string | Api.Unique;
-  /** Concurrency and rate limits, each as `"name"`, `"name:key"` or an object. */
+  /** Concurrency and rate limits, each as `"name"`, `"name=units"`, `"name:key"` or `{ name, key, units }`. */
   limits?: readonly (string | Api.LimitUse)[];
   /** Tasks with different keys, such as tenants, take turns. */
   fairKey?: string;
@@ -143,9 +144,16 @@ export function amountTexts(amounts: Record<string, number | string | readonly (
   return Object.fromEntries(Object.entries(amounts).map(([name, amount]) => [name, textOf(name, amount)]));
 }
 
+/** After a colon, `=` is part of the key, as in Base64. */
 export function limitUse(limit: string | Api.LimitUse): Api.LimitUse {
   if (typeof limit !== "string") return limit;
+  const [, counted, units] = /^([^:]+)=(0*[1-9]\d*)$/.exec(limit) ?? [];
+  if (counted) return { name: counted, key: "", units: Number(units) };
   const [name = "", ...key] = limit.split(":");
+  if (name.includes("=")) {
+    const advice = 'for units, write "name=2" or { name, key, units }';
+    warnOnce(consoleLogger, `limits: all of ${JSON.stringify(name)} is taken as the name of a limit; ${advice}`);
+  }
   return { name, key: key.join(":") };
 }
 

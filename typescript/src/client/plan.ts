@@ -9,6 +9,7 @@ import {
   arraySpec,
   ITEMS,
   type Items,
+  limitUse,
   TASK_OPTIONS,
   type TaskOptions,
   taskSpec,
@@ -126,10 +127,11 @@ export class PlanBuilder {
   readonly #sources = new Map<string, StepSource>();
 
   /** `fields` are those of the API's plan document, such as `parameters`, `result` and `failure_policy`. */
-  constructor(name: string, fields: PlanFields = {}) {
+  constructor(name: string, fields: Omit<PlanFields, "limits"> & Pick<TaskOptions, "limits"> = {}) {
     checkArguments("new PlanBuilder", arguments, takes("name", "fields"));
-    const { strict, ...others } = fields;
+    const { strict, ...others } = fields as PlanFields;
     this.#head = { name, ...others, ...(strict && { is_strict: true }) };
+    if (Array.isArray(fields.limits)) this.#head.limits = fields.limits.map(limitUse);
   }
 
   /** Adds a step that runs a task. */
