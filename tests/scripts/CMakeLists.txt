@@ -8,4 +8,6 @@ add_test(NAME "scripts: a release's tests are pruned and judged"
          COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/release_tests_test.py)
 add_test(NAME "scripts: any Chromium is accepted"
          COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/find_chromium_test.py)
+add_test(NAME "scripts: nothing installs a package of hive by its name"
+         COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/package_names_test.py)
 hive_test_program(hive_test_outcomes PRECOMPILED tests SOURCES outcomes.cpp LINKS hive_test_main)

@@ -174,7 +174,7 @@ def find_program() -> str:
     if not program or not os.access(program, os.X_OK):
         raise NotFoundError(
             f"cannot find the program {program or 'hived'}",
-            next_step="install hive-orchestration-server, put hived on the PATH, or set HIVED to its path",
+            next_step="run 'pip install .' in hive's checkout, put hived on the PATH, or set HIVED to its path",
         )
     return os.path.abspath(program)
 

@@ -12,7 +12,7 @@ try:
 except ImportError as failure:
     raise ImportError(
         "hive_orchestration.pydantic_ai needs Python 3.11 or later and a recent Pydantic AI:"
-        " pip install 'hive-orchestration[pydantic-ai]'"
+        " pip install 'pydantic-ai-slim>=2.84,<3'"
     ) from failure
 
 from .capability import HiveDurability
