@@ -12,6 +12,7 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     FailedPreconditionError,
+    InvalidArgumentError,
     PlanBuilder,
     Suspended,
     TaskCanceledError,
@@ -213,6 +214,8 @@ def test_an_answer_closes_one_approval(scene):
     scene.work()
     scene.wait_open(handle, "release")
     assert [one.id for one in scene.client.list_tasks(waits_for_approval=True)] == [handle.task_id]
+    with pytest.raises(InvalidArgumentError, match="reject=True"):
+        handle.approve(False)
     assert handle.approve("release", reject=True, message="no").name == "release"
     scene.wait_open(handle, "release#2")
     handle.approve(data={"tag": "v1"})

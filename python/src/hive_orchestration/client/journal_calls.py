@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..context.creates import check_create, check_send
-from ..errors import DeadlineExceededError, FailedPreconditionError
+from ..errors import DeadlineExceededError, FailedPreconditionError, InvalidArgumentError
 from ..messages.answers import Task
 from ..messages.durations import Duration, seconds_of
 from ..messages.entries import Key, SavedJournal, check_name, page_request, with_later_pages
@@ -84,6 +84,9 @@ class JournalCalls(Calls):
         """Answers the open approval ``name``, or the task's only one. Returns its ``name`` and the task's ``state``.
 
         Raises FailedPreconditionError if it is not open: an answer cannot come early, late or twice."""
+        if name is not None and not isinstance(name, str):  # False would count as no name, and approve
+            advice = "to reject, pass reject=True"
+            raise InvalidArgumentError(f"must be a string, got {name!r}", field="name", next_step=advice)
         body = {"is_rejected": reject, **texts_of(name=name, message=message, answered_as=answered_as)}
         if data is not None:
             body["data"] = plain_value(data, "data")
