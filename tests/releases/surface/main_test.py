@@ -24,6 +24,7 @@ def test_the_check_names_each_item_that_the_build_lacks(tmp_path, capsys):
     ]
     kept = ["flag hivectl task create --key", "setting tls.idle_ms = 10000", "setting client.inflight_max = 5"]
     kept += ["typescript task", "typescript Context.step", "typescript testing.Server.start"]
+    kept += ["typescript outbox.Relay", "python outbox.Relay", "python django.outbox.submit"]
     (tmp_path / "9.0.0").mkdir()
     (tmp_path / "9.0.0/surface.txt").write_text("\n".join(gone + kept))
     (tmp_path / "9.0.0/plan.yaml").write_text("steps: [{name: a, run: x, gone: 1}]")

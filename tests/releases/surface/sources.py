@@ -1,5 +1,6 @@
 """Reads the public surface of hive's libraries: the Python and TypeScript packages, protobuf and the C++ client."""
 
+import ast
 import enum
 import importlib
 import inspect
@@ -9,9 +10,16 @@ import sys
 from collections.abc import Callable, Iterator
 
 PACKAGE = "hive_orchestration"
-MODULES = (PACKAGE, f"{PACKAGE}.testing")
+# The modules that the manual shows. Where a name is defined is not public, and is never recorded.
+MODULES = ("", "testing", "outbox", "database", "database.operations", "database.schema")
+OPERATION_MODULES = ("operations", "operations.plans", "operations.tasks", "operations.workers")
+# Importing these needs other libraries, so only their names are read, from the source.
+ADAPTER_MODULES = ("django", "django.outbox", "pydantic_ai", "pytest_plugin")
+MODEL_MODULES = ("models", "models.plan", "models.run", "models.task", "models.worker")
 # Messages between nodes and in storage. The recorded logs and data folders guard those.
-INTERNAL_PROTOS = {"array", "command", "operation", "replication", "services"}
+INTERNAL_PROTOS = {"array", "command", "family", "operation", "replication", "services"}
+# Only the package creates these, from its own internals.
+INTERNAL_CONSTRUCTORS = {"KeyedHandle", "Request"}
 REQUIRES = " requires:"
 
 
@@ -38,6 +46,8 @@ def class_members(name: str, value: type) -> Iterator[str]:
     members = {member for base in own for member in (*vars(base), *vars(base).get("__annotations__", ()))}
     if issubclass(value, enum.Enum):
         members = set(value.__members__)
+    if name in INTERNAL_CONSTRUCTORS:
+        members.discard("__init__")
     for member in members:
         if not member.startswith("_") or member in ("__init__", "__call__", "__enter__", "__aenter__", "__await__"):
             yield from python_item(f"{name}.{member}", getattr(value, member, None))
@@ -52,21 +62,34 @@ def python_item(name: str, value: object) -> Iterator[str]:
         yield from class_members(name, value)
 
 
+def exported_names(package: pathlib.Path, module: str) -> list[str]:
+    """The module's `__all__`, or else its public functions."""
+    path = package.joinpath(*module.split("."))
+    statements = ast.parse((path / "__init__.py" if path.is_dir() else path.with_suffix(".py")).read_text()).body
+    for one in statements:
+        if isinstance(one, ast.Assign) and ast.unparse(one.targets[0]) == "__all__":
+            return list(ast.literal_eval(one.value))
+    return [one.name for one in statements if isinstance(one, ast.FunctionDef) and not one.name.startswith("_")]
+
+
 def python(source: pathlib.Path) -> Iterator[str]:
-    if not (source / "python/src").exists():
-        return
     sys.dont_write_bytecode = True
     sys.path.insert(0, str(source / "python/src"))
-    for module in map(importlib.import_module, MODULES):
-        prefix = module.__name__.removeprefix(PACKAGE).removeprefix(".")
-        defined = [name for name, value in vars(module).items() if getattr(value, "__module__", "") == module.__name__]
-        for name in getattr(module, "__all__", [name for name in defined if not name.startswith("_")]):
-            yield from python_item(f"{prefix}.{name}".removeprefix("."), getattr(module, name))
+    for path in (*MODULES, *OPERATION_MODULES):
+        module = importlib.import_module(f"{PACKAGE}.{path}".removesuffix("."))
+        for name in module.__all__:
+            yield from python_item(f"{path}.{name}".removeprefix("."), getattr(module, name))
+    # The package also exports models that it imports at their first use. Only type checkers see these lines.
+    lazy = re.findall(r"import (\w+) as \1\b", (source / "python/src" / PACKAGE / "__init__.py").read_text())
+    yield from (f"python {name}" for name in lazy)
+    for path in (*ADAPTER_MODULES, *MODEL_MODULES):
+        yield from (f"python {path}.{name}" for name in exported_names(source / "python/src" / PACKAGE, path))
 
 
 def typescript_members(name: str, modules: str) -> Iterator[str]:
     """The public members of a class or an interface, with those that it inherits. Relies on the formatter's layout."""
-    declared = re.search(rf"^(?:export )?(?:class|interface) {name}\b(.*?)\{{(?:\}}|$(.*?)^\}})", modules, re.M | re.S)
+    head = rf"^(?:export )?(?:abstract )?(?:class|interface) {name}\b"
+    declared = re.search(head + r"(.*?)\{(?:\}|$(.*?)^\})", modules, re.M | re.S)
     if not declared:
         return
     modifiers = "(?:(?:static|async|readonly|override|get|set) )*"
@@ -79,14 +102,12 @@ def typescript_members(name: str, modules: str) -> Iterator[str]:
 def typescript(source: pathlib.Path) -> Iterator[str]:
     """What the package exports. The generated types follow the OpenAPI document, which is recorded by itself."""
     folder = source / "typescript/src"
-    if not folder.exists():
-        return
     modules = "\n".join(file.read_text() for file in sorted(folder.rglob("*.ts")) if file.parent.name != "generated")
-    for prefix, entry in (("", "index.ts"), ("testing.", "testing.ts")):
+    for prefix, entry in (("", "index.ts"), ("testing.", "testing.ts"), ("outbox.", "outbox/index.ts")):
         text = (folder / entry).read_text()
         listed = re.findall(r"\w+(?=\s*[,}])", "".join(re.findall(r"^export (?:type )?(\{[^}]*\})", text, re.M)))
         for name in listed + re.findall(
-            r"^export (?:type \* as|(?:async )?function|class|interface) (\w+)", text, re.M
+            r"^export (?:(?:type )?\* as|(?:async )?function|class|interface) (\w+)", text, re.M
         ):
             yield f"typescript {prefix}{name}"
             yield from (f"typescript {prefix}{name}.{member}" for member in typescript_members(name, modules))
