@@ -26,6 +26,7 @@ using core::table;
 
 constexpr std::size_t entries_min = 700;
 constexpr std::size_t entries_max = 2500;
+constexpr std::size_t draws_max = 12;
 constexpr std::size_t last_tries_max = 2000;
 constexpr std::uint64_t seeds_max = 200;
 constexpr std::size_t entry_head_bytes = 16;
@@ -140,6 +141,14 @@ bool fail_spare_timer(recording& made) {
   return true;
 }
 
+/// Prefers a kind of command that has not succeeded yet, because chance alone rarely brings them all into one log.
+v1::Command draw_missing_command(test::generated_history& history) {
+  v1::Command command = history.generate();
+  for (std::size_t i = 1; i < draws_max && history.succeeded().contains(command.body_case()); ++i)
+    command = history.generate();
+  return command;
+}
+
 /// False if this history does not have every kind of command. It ends with as many kinds of record as it can.
 bool generate(recording& made, std::uint32_t level) {
   v1::Command limits;
@@ -148,7 +157,7 @@ bool generate(recording& made, std::uint32_t level) {
   if (level > core::rules_level_min) made.apply(test::raise_command(level));
   while (made.log.size() < entries_min || !test::missing_commands(level, made.history.succeeded()).empty()) {
     if (made.log.size() == entries_max) return false;
-    made.apply(made.history.generate());
+    made.apply(made.log.size() < entries_min ? made.history.generate() : draw_missing_command(made.history));
   }
   rehearsal trial{made.history.tables(), level};
   for (std::size_t i = 0; i < last_tries_max && !empty_tables(made.history.tables(), level).empty(); ++i) {
@@ -208,7 +217,11 @@ void write_state(const core::table_reader& tables, persistence::store& store) {
             << std::flush;
   for (std::uint64_t seed = 1; seed <= seeds_max; ++seed) {
     recording made{{grammar, seed}};
-    if (!generate(made, level)) continue;
+    if (!generate(made, level)) {
+      for (const std::string& name : test::missing_commands(level, made.history.succeeded()))
+        std::cerr << "level " << level << ": seed " << seed << " lacks " << name << '\n';
+      continue;
+    }
     std::cout << "level " << level << ": " << made.log.size() << " entries from seed " << seed << '\n';
     for (const std::string& name : empty_tables(made.history.tables(), level))
       std::cout << "level " << level << ": no row in " << name << "; tests/releases/workload should fill it\n";

@@ -1,16 +1,19 @@
-"""Leaves unfinished work in a data folder, for resume_test.py. scripts/dev/releases/record-release runs it: record.py FOLDER.
+"""Leaves unfinished work in a data folder, for resume_test.py. record-release runs it: record.py FOLDER.
 
 HIVED and PYTHONPATH must name the release's node and Python package. FOLDER gets `data`, the folder of the killed node,
 and `work.json`, which has the ids and what the release reported about them.
 """
 
 import hashlib
+import itertools
 import json
+import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 
-from scene import HERE, STEP_RECORD, Scene, running_scene, wait_until
+from hive_orchestration.testing import Server
+from scene import HERE, LANGUAGES, STEP_RECORD, Scene, running_scene, wait_until
 
 
 def wait_for_entry(scene: Scene, task: str, name: str) -> None:
@@ -42,6 +45,49 @@ def suspend_cpp(scene: Scene) -> dict[str, str]:
     wait_for_entry(scene, journaled, "go")
     wait_for_entry(scene, restarted, "release")
     return {"cpp journaled": journaled, "cpp restarted": restarted}
+
+
+def leave_workflows(scene: Scene, language: str) -> dict[str, Any]:
+    """A suspended and a parked workflow, a stream with a retracted value, and an entity that has restarted once."""
+    client = scene.node.client
+    suspended, parked, story = (client.create_task(f"{language}_{name}") for name in ("trip", "trip", "story"))
+    for task in (suspended, parked, story):
+        wait_for_entry(scene, task, "go")
+    client.signal_task(parked, "go", "early")
+    wait_until("the workflow is parked", lambda: client.get_task(parked).reason == "parked")
+
+    account = client.keyed(f"account:{language}", f"{language}_account", {})
+    entity = account.signal("deposit", 1).task_id
+    for cents in (2, 4):
+        account.request("deposit", cents)
+    wait_until("the entity is suspended", lambda: client.get_task(entity).reason == "suspended")
+    return {
+        "suspended": suspended,
+        "parked": parked,
+        "booked": {task: client.get_published(task, "booked") for task in (suspended, parked)},
+        "story": story,
+        "stream_ids": [item.id for item in itertools.islice(client.stream_task(story), 3)],
+        "entity": entity,
+    }
+
+
+def scatter_labels(data: Path) -> dict[str, list[str]]:
+    """Raises a new folder to storage format 3. Returns the tasks that have some of the labels.
+
+    The first batch fills a page of the label index for each label. The second adds a row to each of those pages, so its
+    checkpoint writes a sorted run."""
+    groups = [{f"l{label}": str(group) for label in range(32)} for group in range(10)]
+    tasks: list[str] = []
+    for count in (160, 1):
+        with Server(data_dir=data) as node:
+            tasks += node.client.create_tasks({"task_type": "labeled", "labels": one} for one in groups * count)
+            node.stop()
+    return {f"l{group}={group}": tasks[group :: len(groups)] for group in (0, 9)}
+
+
+def storage_format(data: Path) -> int:
+    words = subprocess.check_output(["mdb_dump", "-s", "hive", data], text=True).split()
+    return int(words[words.index(b"format_version".hex()) + 1], 16)
 
 
 def run_definitions(scene: Scene) -> dict[str, Any]:
@@ -85,6 +131,7 @@ def stop_at_gate(scene: Scene) -> str:
 
 
 def record(folder: Path) -> None:
+    labeled = scatter_labels(folder / "data")
     with running_scene(folder) as scene:
         functions = suspend_orders(scene, "python") | suspend_orders(scene, "typescript") | suspend_cpp(scene)
         work = {
@@ -93,8 +140,15 @@ def record(folder: Path) -> None:
             "shout": run_definitions(scene),
             "folder": store_folder(scene),
             "gated": stop_at_gate(scene),
+            "workflows": {language: leave_workflows(scene, language) for language in LANGUAGES},
+            "labeled": labeled,
         }
         scene.run("debug", "check")
+    with Server(data_dir=folder / "data") as node:  # without workers, these messages stay pending
+        for language in LANGUAGES:
+            node.client.signal_task(None, "deposit", 8, unique_key=f"account:{language}")
+    if (found := storage_format(folder / "data")) != 3:
+        sys.exit(f"the folder has storage format {found}; scatter_labels() must write a sorted run")
     (folder / "work.json").write_text(json.dumps(work, indent=1))
 
 

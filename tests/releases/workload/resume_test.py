@@ -1,19 +1,22 @@
 """Today's node and SDKs finish the work that each release left in its data folder. record.py describes that work."""
 
+import functools
 import hashlib
 import json
 import os
 import subprocess
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from hive_orchestration import EventBus, TaskEvent
+from hive_orchestration import EventBus, StreamView, TaskEvent
 from hive_orchestration.testing import Server, find_program
-from scene import CHECKOUT, STEP_RECORD, running_scene, wait_until
+from scene import CHECKOUT, LANGUAGES, PATIENCE_S, STEP_RECORD, running_scene, wait_until
 
 RELEASES = Path(__file__).parents[1]
 LISTED = [line.split() for line in (RELEASES / "releases.txt").read_text().splitlines() if not line.startswith("#")]
 WITH_JOURNALS = [version for version, *_, level in LISTED if int(level) >= 20]
+WITH_WORKFLOWS = [version for version, *_, level in LISTED if int(level) >= 21]
 
 
 def unpack(archive, folder):
@@ -26,14 +29,31 @@ def prepare_workload(release, folder):
     (folder / STEP_RECORD).touch()
 
 
-@pytest.fixture(scope="module", params=WITH_JOURNALS)
-def scene(request, tmp_path_factory):
-    folder = tmp_path_factory.mktemp("release")
-    prepare_workload(request.param, folder)
-    with running_scene(folder) as running:
-        yield running
-        running.run("debug", "check")
-        running.run("file", "check")
+@pytest.fixture(params=WITH_JOURNALS)
+def release(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def scene_of(tmp_path_factory):
+    """Starts one scene for each release, at its first use."""
+    with ExitStack() as stack:
+
+        @functools.cache
+        def start(release):
+            folder = tmp_path_factory.mktemp("release")
+            prepare_workload(release, folder)
+            running = stack.enter_context(running_scene(folder))
+            stack.callback(running.run, "file", "check")
+            stack.callback(running.run, "debug", "check")
+            return running
+
+        yield start
+
+
+@pytest.fixture
+def scene(scene_of, release):
+    return scene_of(release)
 
 
 @pytest.fixture
@@ -47,7 +67,7 @@ def recorded_steps(work, function):
     return [entry["value"] for entry in entries if entry["key"]["kind"] == "step"]
 
 
-@pytest.mark.parametrize("language", ["python", "typescript"])
+@pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("state", ["approved", "unapproved"])
 def test_a_suspended_function_continues_with_its_recorded_steps(scene, work, language, state):
     task = work["functions"][f"{language} {state}"]
@@ -86,6 +106,62 @@ def test_a_restarted_cpp_function_has_kept_its_signals(scene, work):
     assert scene.result(task) == [2, 3, 7, "after", True]
 
 
+@pytest.mark.parametrize("release", WITH_WORKFLOWS)
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_a_parked_and_a_suspended_workflow_continue_with_their_recorded_steps(scene, work, language):
+    left, client = work["workflows"][language], scene.node.client
+    wait_until("the workflow is still parked", lambda: client.get_task(left["parked"]).reason == "parked")
+    assert {task: client.get_published(task, "booked") for task in left["booked"]} == left["booked"]
+
+    (scene.folder / f"fixed-{language}").touch()
+    scene.run("task", "retry", "--parked")
+    client.signal_task(left["suspended"], "go", "late")
+    for task, go in ((left["parked"], "early"), (left["suspended"], "late")):
+        flight, hotel = left["booked"][task]
+        assert scene.result(task) == [flight, hotel, -flight, go]
+        assert scene.steps_run(task) == ["taxi"]
+        assert len(scene.ask("task", "list", "--parent", task)["tasks"]) == 1
+
+
+@pytest.mark.parametrize("release", WITH_WORKFLOWS)
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_an_entity_has_kept_its_state_and_its_pending_message(scene, work, language):
+    account = scene.node.client.keyed(f"account:{language}", f"{language}_account", {})
+    assert account.request("deposit", 16, timeout=PATIENCE_S) == 1 + 2 + 4 + 8 + 16
+    assert account.published("state") == {"balance": 31}
+    assert scene.steps_run(work["workflows"][language]["entity"]) == ["deposit-8", "deposit-16"]
+
+
+@pytest.mark.parametrize("release", WITH_WORKFLOWS)
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_a_stream_continues_behind_its_recorded_items(scene, work, language):
+    left, client = work["workflows"][language], scene.node.client
+    client.signal_task(left["story"], "go", "more")
+    resumed = client.stream_task(left["story"], left["stream_ids"][-1], timeout=PATIENCE_S)
+    assert [item.value for item in resumed] == ["more"]
+    items = list(client.stream_task(left["story"]))
+    assert [item.value or item.kind for item in items] == ["once", "discard", "once", "more"]
+    assert [item.id for item in items[:3]] == left["stream_ids"]
+    view = StreamView()
+    for item in items:
+        view.add(item)
+    assert view.values == ["once", "more"]
+    assert (client.get_task(left["story"]).state, scene.steps_run(left["story"])) == ("completed", ["more"])
+
+
+@pytest.mark.parametrize("release", WITH_WORKFLOWS)
+def test_labels_in_a_sorted_run_are_found_and_erased(scene, work):
+    def listed(label):
+        return sorted(task["id"] for task in scene.ask("task", "list", "--label", label, "--limit", "1000")["tasks"])
+
+    for label, tasks in work["labeled"].items():
+        assert listed(label) == tasks
+        *in_tree, in_run = tasks
+        scene.run("task", "cancel", in_run)
+        scene.run("task", "purge", in_run)
+        assert listed(label) == in_tree
+
+
 def test_a_folder_is_read_whole(scene, work):
     scene.run("file", "get", work["folder"]["file"]["$file"], "tree")
     tree = scene.folder / "tree"
@@ -104,7 +180,7 @@ def test_the_outputs_of_a_finished_plan_are_read(scene, work):
     assert scene.run("file", "get", f"{work['shout']['plan']}/join/all", "-") == b"ONE\nTWO\n"
 
 
-def test_each_version_of_a_definition_runs_and_cached_steps_run_once_more(scene, work):
+def test_each_version_of_a_definition_runs_with_the_cache_entries_that_are_valid(release, scene, work):
     def reasons_of(plan, greeting):
         assert scene.result(plan) == f"{greeting} ONE TWO"
         steps = {step["name"]: step for step in scene.ask("plan", "status", plan, "--steps")["steps"]}
@@ -118,14 +194,14 @@ def test_each_version_of_a_definition_runs_and_cached_steps_run_once_more(scene,
     assert cache_keys() == old_keys
     source = json.dumps(work["shout"]["source"])
     first = scene.ask("plan", "run", "shout@1", "-p", f"source={source}")["plan_id"]
-    assert reasons_of(first, "hello") == [None] * 3  # new plans do not use the keys of rules level 20
+    has_old_keys = release == "1.1.0"  # new plans do not use the keys of rules level 20
+    assert reasons_of(first, "hello") == [None if has_old_keys else "cached"] * 3
     (newest,) = scene.ask("schedule", "trigger", "daily")["task_ids"]
     assert reasons_of(newest, "welcome") == ["cached"] * 3
-    assert set(old_keys) < set(cache_keys())
-    assert len(cache_keys()) == len(old_keys) + 3
+    assert set(old_keys) <= set(cache_keys())
+    assert len(cache_keys()) == len(old_keys) + (3 if has_old_keys else 0)
 
 
-@pytest.mark.parametrize("release", WITH_JOURNALS)
 def test_a_backup_that_is_restored_paused_continues_once_it_is_released(release, tmp_path):
     prepare_workload(release, tmp_path)
     unpack(f"{release}-backup", tmp_path)
@@ -157,7 +233,6 @@ def test_a_backup_that_is_restored_paused_continues_once_it_is_released(release,
         scene.run("file", "check")
 
 
-@pytest.mark.parametrize("release", WITH_JOURNALS)
 def test_a_subscriber_from_after_a_backup_continues_on_the_restored_node(release, tmp_path):
     unpack(f"{release}-backup", tmp_path)
     hivectl = Path(find_program()).with_name("hivectl")

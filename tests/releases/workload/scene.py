@@ -19,6 +19,9 @@ HERE = Path(__file__).resolve().parent
 CHECKOUT = Path(hive_orchestration.__file__).resolve().parents[3]
 PATIENCE_S = 120
 STEP_RECORD = "steps.txt"  # the payload of every function: a file in the workers' folder
+LANGUAGES = ("python", "typescript")
+# A recording soon gets older than the default retention, which would purge its finished work.
+LONGEST_RETENTION = {"HIVE_TASKS_RETENTION_MS": "315360000000", "HIVE_EVENTS_RETENTION_MS": "315360000000"}
 
 
 class Scene:
@@ -67,13 +70,15 @@ class Scene:
             [self.programs.parent / "tests/hive_test_worker", "cpp", "4"],
             [sys.executable, "-B", HERE / "functions.py", "python"],
             ["node", shutil.copy(HERE / "functions.mjs", self.folder), "typescript"],
+            [sys.executable, "-B", HERE / "workflows.py", "python-workflows"],
+            ["node", shutil.copy(HERE / "workflows.mjs", self.folder), "typescript-workflows"],
         ]
 
 
 @contextmanager
 def running_scene(folder: Path) -> Iterator[Scene]:
     """Runs a node on FOLDER/data, and its workers. Leaving the block kills them all."""
-    with Server(data_dir=folder / "data") as node, ExitStack() as workers:
+    with Server(environment=LONGEST_RETENTION, data_dir=folder / "data") as node, ExitStack() as workers:
         scene = Scene(node, folder)
         for command in scene.worker_commands():
             worker = workers.enter_context(subprocess.Popen(command, env=scene.environment, cwd=folder))
