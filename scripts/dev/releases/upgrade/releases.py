@@ -19,6 +19,10 @@ class Release:
     def has_journals_and_files(self) -> bool:
         return self.rules_level >= 20
 
+    @property
+    def has_workflows(self) -> bool:
+        return self.rules_level >= 21
+
 
 def read_releases() -> dict[str, Release]:
     lines = (ROOT / "tests/releases/releases.txt").read_text(encoding="utf-8").splitlines()

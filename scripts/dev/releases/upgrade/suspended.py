@@ -31,11 +31,16 @@ class Plan:
     attachment: str  # the hash of the uploaded file, whose local copy is named like the key
 
 
-def start_python_worker(cluster: Cluster, name: str, checkout: pathlib.Path) -> None:
+def start_python_worker(cluster: Cluster, name: str, checkout: pathlib.Path, program: str = "functions.py") -> None:
     """The worker runs the Python package of that checkout."""
     python = subprocess.check_output([ROOT / "scripts/dev/suites/test-python", "--path"], text=True).strip()
     package = {"PYTHONPATH": str(checkout / "python/src")}
-    cluster.spawn(name, pathlib.Path(python), "-B", str(WORKLOAD / "functions.py"), name, environment=package)
+    cluster.spawn(name, pathlib.Path(python), "-B", str(WORKLOAD / program), name, environment=package)
+
+
+def steps_run(cluster: Cluster, task: str) -> list[str]:
+    lines = [line.split() for line in (cluster.folder / STEP_RECORD).read_text().splitlines()]
+    return [words[3] for words in lines if words[1] == task]
 
 
 class SuspendedWork:
@@ -92,10 +97,6 @@ class SuspendedWork:
     def _journal(self, function: Function) -> list[dict[str, Any]]:
         return list(self.cluster.ask("--linearizable", "task", "journal", function.task_id)["journal"]["entries"])
 
-    def _steps_run(self, function: Function) -> list[str]:
-        lines = [line.split() for line in (self.cluster.folder / STEP_RECORD).read_text().splitlines()]
-        return [words[3] for words in lines if words[1] == function.task_id]
-
     def _wait_suspended(self, function: Function) -> None:
         def asks() -> bool:
             return any(entry["key"]["name"] == "release" for entry in self._journal(function))
@@ -103,7 +104,7 @@ class SuspendedWork:
         if not function.results:
             self.cluster.wait_until(f"{function.task_id} asks for its approval", asks, is_reported=False)
             function.results = [entry["value"] for entry in self._journal(function) if entry["key"]["kind"] == "step"]
-            function.steps_run = self._steps_run(function)
+            function.steps_run = steps_run(self.cluster, function.task_id)
 
     def _resume(self, work: Function | Plan, client: pathlib.Path) -> None:
         target = work.task_id if isinstance(work, Function) else work.plan_id
@@ -130,7 +131,7 @@ class SuspendedWork:
             if (found := self._result(function.task_id)) != expected | {"receipt": f"receipt {first}"}:
                 raise CheckError(f"{function} has returned {found}")
             # A step runs at least once, so the one step that was not recorded yet may have run twice.
-            if set(later := self._steps_run(function)[len(function.steps_run) :]) != {"read"}:
+            if set(later := steps_run(self.cluster, function.task_id)[len(function.steps_run) :]) != {"read"}:
                 raise CheckError(f"{function} has run these steps after its approval: {later}")
         for plan in self.plans:
             if (found := self._result(plan.plan_id)) != plan.key:

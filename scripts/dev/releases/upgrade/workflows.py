@@ -1,0 +1,47 @@
+"""A suspended and a parked workflow, which the release's package begins and today's finishes after the upgrade."""
+
+from .cluster import CheckError, Cluster, report
+from .releases import ROOT
+from .suspended import start_python_worker, steps_run
+
+
+def _wait_for(cluster: Cluster, task: str, field: str, value: str) -> None:
+    def has_value() -> bool:
+        return bool(cluster.ask("task", "get", task)["status"].get(field) == value)
+
+    cluster.wait_until(f"{task} is {value}", has_value, is_reported=False)
+
+
+def _step_results(cluster: Cluster, task: str) -> list[int]:
+    entries = cluster.ask("--linearizable", "task", "journal", task)["journal"]["entries"]
+    return [entry["value"] for entry in entries if entry["key"]["kind"] == "step"]
+
+
+class HeldWorkflows:
+    def __init__(self, cluster: Cluster) -> None:
+        """The release's package must be in the cluster's folder."""
+        self._cluster = cluster
+        start_python_worker(cluster, "old-workflows", cluster.folder, "workflows.py")
+        create = ("task", "create", "--type", "python_trip")
+        self._suspended, parked = (cluster.ask(*create, "--key", f"trip-{n}")["task_id"] for n in range(2))
+        self._signal(parked)
+        _wait_for(cluster, parked, "reason", "parked")
+        _wait_for(cluster, self._suspended, "reason", "suspended")
+        self._booked = {task: _step_results(cluster, task) for task in (self._suspended, parked)}
+
+    def _signal(self, task: str) -> None:
+        self._cluster.ask("task", "signal", "--idempotency-key", "once", task, "go", '"go"')
+
+    def finish(self) -> None:
+        cluster = self._cluster
+        cluster.stop("old-workflows")
+        (cluster.folder / "fixed-python").touch()
+        start_python_worker(cluster, "new-workflows", ROOT, "workflows.py")
+        cluster.ask("task", "retry", "--parked")
+        self._signal(self._suspended)
+        for task, (flight, hotel) in self._booked.items():
+            _wait_for(cluster, task, "state", "completed")
+            result, steps = cluster.ask("task", "result", task), steps_run(cluster, task)
+            if (result, steps) != ([flight, hotel, -flight, "go"], ["flight", "hotel", "taxi"]):
+                raise CheckError(f"{task} had booked {flight} and {hotel}, but has run {steps} and returned {result}")
+        report("a suspended and a parked workflow from before the upgrade repeated no step")
