@@ -1,5 +1,6 @@
 """Tests the logic of scripts/dev/releases/test-release, without running a release's tests."""
 
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -8,12 +9,17 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/dev/releases"))
 from release_tests.public import PythonSurface, prune_python, prune_typescript
 from release_tests.suites import read_report, select_files
-from release_tests.tree import FROM_RELEASE, FROM_TODAY, SetupError, check_versions
+from release_tests.tree import (
+    FROM_RELEASE,
+    FROM_TODAY,
+    SetupError,
+    add_flat_scripts,
+    check_versions,
+    remove_internal_tests,
+)
 from release_tests.verdict import Outcome, judge, read_exceptions
 
-SURFACE = PythonSurface.read(
-    "python Client\npython Handle.result\n", "Use `hive_orchestration.models`.", "self._engine"
-)
+SURFACE = PythonSurface.read("python Client\npython Handle.result\npython models.task.Task\n", "self._engine")
 PYTHON = """import pytest
 from hive_orchestration import Client, worker_run
 from hive_orchestration.handles import Handle, Hidden
@@ -90,6 +96,29 @@ class PruningTest(unittest.TestCase):
         assert pruned.left_out == {"internal %s": "Session"}
         assert pruned.text.split() == " ".join(TYPESCRIPT.splitlines()[i] for i in (0, 3, 4, 5)).split()
 
+    def test_a_typescript_group_keeps_its_public_tests(self):
+        internal = 'test("a", () => {\n    run();\n    new Session();\n  });'
+        group = 'describe("group", () => {\n  ' + internal + '\n\n  test("b", () => run());\n});\n'
+        pruned = prune_typescript('import { Session } from "../src/session.js";\n' + group)
+        assert (pruned.left_out, pruned.text) == ({"a": "Session"}, "\n" + group.replace(internal, "\n" * 3))
+
+    def test_an_autouse_fixture_belongs_to_every_test(self):
+        text = "@pytest.fixture(autouse=True)\ndef reset(client): client._engine\ndef test_it(): ...\n"
+        assert prune_python(text, SURFACE).left_out == {"test_it": "_engine"}
+
+    def test_a_public_module_has_internal_names(self):
+        names = ["models.task", "models.task.Task", "models.task.LIMIT", "models.base"]
+        assert [SURFACE.is_internal(f"hive_orchestration.{name}") for name in names] == [False, False, True, True]
+
+    def test_typescript_tests_that_use_the_source_through_a_function_are_removed(self):
+        public = 'test("open a Session", () => client.open());\n'
+        pruned = prune_typescript(
+            'import { Session } from "../../src/worker/registration.js";\n'
+            'test("indirect", () => open());\n'
+            "function open() {\n  return new Session();\n}\n" + public
+        )
+        assert (pruned.left_out, pruned.text) == ({"indirect": "Session"}, "\n" * 5 + public)
+
 
 class VerdictTest(unittest.TestCase):
     def judge(self, *outcomes, whole_paths=()):
@@ -139,6 +168,22 @@ class SetupTest(unittest.TestCase):
     def test_no_source_comes_from_the_release(self):
         assert {"python/src", "typescript/src", "typescript/dist"} <= set(FROM_TODAY)
         assert not [(new, old) for new in FROM_TODAY for old in FROM_RELEASE if Path(new).is_relative_to(old)]
+
+    def test_a_test_is_removed_with_the_function_that_it_imports_from_another_file(self):
+        folder = self.tree / "python/tests"
+        folder.mkdir(parents=True)
+        (folder / "test_a.py").write_text("from test_b import gone, kept\ndef test_it(): gone()\n")
+        (folder / "test_b.py").write_text("def gone(client): client._engine\ndef kept(): ...\n")
+        assert remove_internal_tests(SURFACE, self.tree) == {"python/tests/test_a.py::test_it": "uses test_b.gone"}
+        assert (folder / "test_a.py").read_text() == "from test_b import kept\n\n"
+
+    def test_a_script_that_is_called_by_its_former_path_runs_in_its_own_place(self):
+        script = self.tree / "setup/tool"
+        script.parent.mkdir()
+        script.write_text('#!/bin/sh\necho "$0: $1"\n')
+        script.chmod(0o755)
+        add_flat_scripts(self.tree)
+        assert subprocess.check_output([self.tree / "tool", "a b"], text=True) == f"{script}: a b\n"
 
     def test_the_programs_of_the_release_are_refused(self):
         (self.tree / "hived").write_text("#!/bin/sh\necho hived 1.1.0\n")

@@ -7,33 +7,35 @@ numbers.
 import ast
 import dataclasses
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 PACKAGE = "hive_orchestration"
+NESTED_TEST = r"(?ms)(?<=^  )test\b.*?;$(?=\n+(?:  \w|\}))"  # inside a describe()
 
 
 @dataclasses.dataclass(frozen=True)
 class Pruned:
     text: str
     left_out: dict[str, str]  # a test's name, and the internal name that it uses
+    removed: frozenset[str]  # the names that the file no longer defines
 
 
 @dataclasses.dataclass(frozen=True)
 class PythonSurface:
-    names: frozenset[str]  # exported by the package
-    modules: frozenset[str]  # below the package, public with all that they contain
+    names: frozenset[str]  # dotted names below the package, with their modules
     internal_members: frozenset[str]  # the names with a leading underscore in the package's source
+    removed: frozenset[str] = frozenset()  # MODULE.NAME of what other test files have lost
 
     @classmethod
-    def read(cls, surface: str, manual: str, source: str) -> "PythonSurface":
-        """From the release's surface.txt, the text of its manual, and the text of its package."""
-        shown = re.findall(rf"{PACKAGE}\.(\w+)", manual) + re.findall(r"`(\w+)\.\w+\(\)`", manual)
-        names = [*re.findall(r"^python (\w+)", surface, re.MULTILINE), "__version__", "__all__"]
-        return cls(frozenset(names), frozenset(["testing", *shown]), frozenset(re.findall(r"\b_[A-Za-z]\w*", source)))
+    def read(cls, surface: str, source: str) -> "PythonSurface":
+        """From the text of a surface.txt, and the text of the release's package."""
+        names = {*re.findall(r"^python ([\w.]+)", surface, re.MULTILINE), "__version__", "__all__"}
+        owners = {name.rpartition(".")[0] for name in names}
+        return cls(frozenset(names | owners), frozenset(re.findall(r"\b_[A-Za-z]\w*", source)))
 
     def is_internal(self, dotted: str) -> bool:
-        package, *below = dotted.split(".")
-        return package == PACKAGE and bool(below) and below[0] not in self.names | self.modules
+        package, _, below = dotted.partition(".")
+        return below not in self.names if package == PACKAGE else dotted in self.removed
 
 
 def _internal_uses(statement: ast.AST, surface: PythonSurface) -> Iterator[str]:
@@ -60,7 +62,12 @@ def _defined_names(statement: ast.stmt) -> set[str]:
     return {node.id for node in ast.walk(statement) if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
 
 
-def _used_names(statement: ast.stmt) -> set[str]:
+def _autouse_fixtures(statements: list[ast.stmt]) -> set[str]:
+    functions = (one for one in statements if isinstance(one, ast.FunctionDef))
+    return {one.name for one in functions if any("autouse=True" in ast.unparse(mark) for mark in one.decorator_list)}
+
+
+def _used_names(statement: ast.stmt, autouse: set[str]) -> set[str]:
     """Without its local variables. The parameters of a test or a fixture count, because they name fixtures."""
     names = [node for node in ast.walk(statement) if isinstance(node, ast.Name)]
     local = {node.id for node in names if isinstance(node.ctx, ast.Store)}
@@ -69,7 +76,7 @@ def _used_names(statement: ast.stmt) -> set[str]:
     if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef):
         is_fixture = any("fixture" in ast.unparse(one) for one in statement.decorator_list)
         if is_fixture or statement.name.startswith("test"):
-            used |= {parameter.arg for parameter in statement.args.args}
+            used |= {parameter.arg for parameter in statement.args.args} | autouse
     return used
 
 
@@ -80,7 +87,7 @@ def _public_import(statement: ast.ImportFrom, surface: PythonSurface, internal: 
         dotted = f"{statement.module}.{alias.name}"
         if not surface.is_internal(dotted):
             kept.append(f"from {statement.module} import {ast.unparse(alias)}")
-        elif alias.name in surface.names:
+        elif dotted.startswith(PACKAGE) and alias.name in surface.names:
             kept.append(f"from {PACKAGE} import {ast.unparse(alias)}")
         else:
             internal[alias.asname or alias.name] = dotted
@@ -103,9 +110,10 @@ def prune_python(text: str, surface: PythonSurface) -> Pruned:
             remaining.append(statement)
         elif any(_internal_uses(statement, surface)):
             _replace(lines, statement, _public_import(statement, surface, internal))
+    autouse = _autouse_fixtures(remaining)
 
     def reason_of(statement: ast.stmt) -> str:
-        indirect = (internal[name] for name in sorted(_used_names(statement) & internal.keys()))
+        indirect = (internal[name] for name in sorted(_used_names(statement, autouse) & internal.keys()))
         return next(_internal_uses(statement, surface), "") or next(indirect, "")
 
     left_out: dict[str, str] = {}
@@ -115,30 +123,37 @@ def prune_python(text: str, surface: PythonSurface) -> Pruned:
             _replace(lines, statement, "")
             internal |= dict.fromkeys(_defined_names(statement), reason)
             left_out |= {name: reason for name in _defined_names(statement) if name.lower().startswith("test")}
-    return Pruned("\n".join(lines), left_out)
+    return Pruned("\n".join(lines), left_out, frozenset(internal))
 
 
-def _first_used(names: Iterable[str], code: str) -> str:
-    return next((name for name in names if re.search(rf"\b{name}\b", code)), "")
+def _typescript_names(statement: str) -> set[str]:
+    """The names in a statement, without members, quoted text and comments."""
+    code = re.sub(r'"(?:\\.|[^"\\\n])*"|//.*|/\*[\s\S]*?\*/', "", statement).replace("...", " ")
+    return set(re.findall(r"(?<![.\w])\w+", code))
 
 
 def prune_typescript(text: str) -> Pruned:
-    """Removes the imports from ../src/, and each top-level test that uses them. Relies on the formatter's layout."""
-    internal_import = re.compile(r'^import (?:type )?\{([^}]*)\} from "\.\./src/[^"]*";', re.MULTILINE)
-    internal = [
-        name.split()[-1] for names in internal_import.findall(text) for name in names.split(",") if name.strip()
-    ]
+    """Removes the imports from src/, and each top-level statement that uses them, directly or through another one.
+
+    Relies on the formatter's layout: a statement begins in the first column."""
+    statements = re.split(r"^(?=[A-Za-z])", text, flags=re.MULTILINE)
+    internal: dict[str, str] = {}  # a name of the file, and the internal name behind it
     left_out: dict[str, str] = {}
 
-    def blank(found: re.Match[str]) -> str:
-        return "\n" * found[0].count("\n")
+    def prune(statement: str) -> str:
+        if imported := re.match(r'import ([^;]*) from "(?:\.\./)+src/', statement):
+            internal.update({name: name for name in re.findall(r"\w+(?=\s*(?:[,}]|$))", imported[1])})
+        elif statement.startswith("import ") or not (used := _typescript_names(statement) & internal.keys()):
+            return statement
+        elif (rest := re.sub(NESTED_TEST, lambda test: prune(test[0]), statement)) != statement:
+            return rest
+        elif defined := re.match(r"(?:async )?(?:function\*?|class|const|let|type|interface) (\w+)", statement):
+            internal[defined[1]] = internal[min(used)]
+        else:
+            title = re.search(r'(?:^\w+|\))\(\s*"(.*?)",', statement)
+            left_out[title[1] if title else statement.partition("\n")[0]] = internal[min(used)]
+        return "\n" * statement.count("\n")
 
-    def judge(test: re.Match[str]) -> str:
-        if not (name := _first_used(internal, test[0])):
-            return test[0]
-        title = re.search(r'(?:^test|\))\(\s*"(.*?)",', test[0])
-        left_out[title[1] if title else test[0].partition("\n")[0]] = name
-        return blank(test)
-
-    pruned = re.sub(r"^test\b.*?^\}?(?:, [\d_]+)?\);$", judge, internal_import.sub(blank, text), flags=re.M | re.S)
-    return Pruned(pruned, left_out)
+    while (pruned := [prune(statement) for statement in statements]) != statements:
+        statements = pruned
+    return Pruned("".join(statements), left_out, frozenset(internal))

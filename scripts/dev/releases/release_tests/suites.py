@@ -1,4 +1,4 @@
-"""Runs the three suites in an assembled checkout, and reads their JUnit reports."""
+"""Runs the suites in an assembled checkout, and reads their JUnit reports."""
 
 import dataclasses
 import os
@@ -13,7 +13,8 @@ from .verdict import Outcome
 # The files of each suite. Their paths begin the ids of its tests.
 FILES = {
     "python": ("python/tests/**/test_*.py",),
-    "typescript": ("typescript/tests/*.test.ts",),
+    "agents": ("python/tests/agents/test_*.py",),
+    "typescript": ("typescript/tests/**/*.test.ts",),
     "manual": ("README.md", "CONTRIBUTING.md", "python/README.md", "docs/**/*.md"),
 }
 PAGE_TEST = "test_the_examples_run"
@@ -25,6 +26,7 @@ def select_files(tree: Path, selection: list[str]) -> dict[str, list[str]]:
         suite: sorted(str(file.relative_to(tree)) for pattern in patterns for file in tree.glob(pattern))
         for suite, patterns in FILES.items()
     }
+    files["python"] = [file for file in files["python"] if file not in files["agents"]]
 
     def selects(word: str, suite: str, file: str) -> bool:
         return word == suite if word in FILES else Path(file).is_relative_to(word)
@@ -75,10 +77,14 @@ class Runner:
         if suite == "python":
             below = [file.removeprefix("python/") for file in files]
             return self._run([*pytest, "--dist", "loadfile", *below], "python", report, _python_id)
+        if suite == "agents":  # their script has another environment, and keeps the libraries off the network
+            others = set(select_files(self.tree, [suite])[suite]) - set(files)
+            options = [f"--junitxml={report}", "-k", self.pattern, *(f"--ignore={self.tree / one}" for one in others)]
+            return self._run(["scripts/dev/suites/test-agents", "-q", *options], ".", report, _python_id)
         if suite == "manual":
             pages = [f"tests/docs/test_examples.py::{PAGE_TEST}[{file}]" for file in files]
             return self._run([*pytest, *pages], ".", report, lambda case: case["name"][len(PAGE_TEST) :].strip("[]"))
-        vitest = ["node_modules/.bin/vitest", "run", "--reporter=dot", "--reporter=junit"]
+        vitest = ["node_modules/.bin/vitest", "run", "--reporter=dot", "--reporter=junit", "--passWithNoTests"]
         vitest += [f"--outputFile.junit={report}", f"--maxWorkers={self.jobs}"]
         vitest += ["-t", self.pattern] if self.pattern else []
         below = [file.removeprefix("typescript/") for file in files]
@@ -92,6 +98,7 @@ class Runner:
         environment = os.environ | {
             "HIVED": str(self.programs / "hived"),
             "HIVE_BIN": str(self.programs),
+            "PYTHON": self.python,
             "PYTHONPATH": str(self.tree / "python/src"),  # ahead of any installed package
         }
         status = subprocess.run(command, cwd=self.tree / folder, env=environment, check=False).returncode

@@ -1,5 +1,8 @@
 """Builds a checkout that has a release's tests and manual, and today's packages."""
 
+import dataclasses
+import graphlib
+import os
 import re
 import shutil
 import subprocess
@@ -18,6 +21,7 @@ FROM_RELEASE = (
     "proto",
     "python/README.md",
     "python/tests",
+    "tests/conformance",
     "tests/docs",
     "tests/generated_clients",
     "tests/releases",
@@ -39,6 +43,8 @@ FROM_TODAY = (
     "typescript/tsconfig.build.json",
     "typescript/tsconfig.json",
 )
+# The tests share today's Python environments, which other requirements would reinstall.
+REQUIREMENTS = ("python/tests/requirements.txt", "python/tests/agents/requirements.txt")
 
 
 class SetupError(Exception):
@@ -46,33 +52,51 @@ class SetupError(Exception):
 
 
 def assemble(release: Release, tree: Path) -> None:
-    export(release, FROM_RELEASE, tree)
-    for name in FROM_TODAY:
+    # Some tests take the packages of an earlier release from git.
+    subprocess.run(["git", "clone", "--quiet", "--shared", "--no-checkout", ROOT, tree], check=True)
+    export(release, _git("ls-tree", "--name-only", release.commit, *FROM_RELEASE).split(), tree)
+    for name in (*FROM_TODAY, *(name for name in REQUIREMENTS if (tree / name).exists())):
         if (ROOT / name).is_dir():
             shutil.copytree(ROOT / name, tree / name, ignore=shutil.ignore_patterns("__pycache__"))
         else:
             shutil.copy(ROOT / name, tree / name)
-    (tree / "typescript/node_modules").symlink_to(ROOT / "typescript/node_modules")
+    for name in ("typescript/node_modules", "tests/docs/node_modules"):
+        (tree / name).symlink_to(ROOT / name)
+    add_flat_scripts(tree / "scripts/dev")
 
 
-def _text_of(files: list[Path]) -> str:
-    return "\n".join(file.read_text(encoding="utf-8") for file in files)
+def add_flat_scripts(folder: Path) -> None:
+    """Releases up to 1.2.0 call the scripts without their sub-folder. With a link, a script would miss the root."""
+    for script in list(folder.glob("*/*")):
+        flat = folder / script.name
+        if script.is_file() and os.access(script, os.X_OK) and not flat.exists():
+            flat.write_text(f'#!/bin/sh\nexec "$(dirname "$0")/{script.relative_to(folder)}" "$@"\n')
+            flat.chmod(0o755)
 
 
-def remove_internal_tests(release: Release, tree: Path) -> dict[str, str]:
+def _git(*arguments: str) -> str:
+    return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True)
+
+
+def read_surface(release: Release) -> PythonSurface:
+    """Later snapshots count too, because those before 1.2.0 lack most of the public modules."""
+    recorded = "".join(file.read_text(encoding="utf-8") for file in ROOT.glob("tests/releases/*/surface.txt"))
+    return PythonSurface.read(recorded, _git("grep", "-hoE", r"\b_[A-Za-z]\w*", release.commit, "--", "python/src"))
+
+
+def remove_internal_tests(surface: PythonSurface, tree: Path) -> dict[str, str]:
     """Returns the id of each removed test, with the reason."""
-    underscored = ["git", "grep", "-hoE", r"\b_[A-Za-z]\w*", release.commit, "--", "python/src"]
-    surface = PythonSurface.read(
-        (ROOT / "tests/releases" / release.version / "surface.txt").read_text(encoding="utf-8"),
-        _text_of([tree / "README.md", tree / "python/README.md", *(tree / "docs").rglob("*.md")]),
-        subprocess.run(underscored, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout,
-    )
+    files = sorted([*tree.glob("python/tests/**/test_*.py"), *tree.glob("typescript/tests/**/*.test.ts")])
+    texts = {file: file.read_text(encoding="utf-8") for file in files}
+    by_module = {file.stem: file for file in files}
+    imports = {file: [by_module[name] for name in re.findall(r"(?m)^from (test_\w+)", texts[file])] for file in files}
     left_out: dict[str, str] = {}
-    for file in sorted([*tree.glob("python/tests/**/test_*.py"), *tree.glob("typescript/tests/*.test.ts")]):
-        text = file.read_text(encoding="utf-8")
-        pruned = prune_python(text, surface) if file.suffix == ".py" else prune_typescript(text)
+    for file in graphlib.TopologicalSorter(imports).static_order():
+        pruned = prune_python(texts[file], surface) if file.suffix == ".py" else prune_typescript(texts[file])
         file.write_text(pruned.text, encoding="utf-8")
         left_out |= {f"{file.relative_to(tree)}::{test}": f"uses {name}" for test, name in pruned.left_out.items()}
+        removed = {f"{file.stem}.{name}" for name in pruned.removed}
+        surface = dataclasses.replace(surface, removed=surface.removed | removed)
     return left_out
 
 
