@@ -1,4 +1,4 @@
-"""Today's workers with the node of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by scripts/dev/releases/test-upgrade."""
+"""Today's workers with the node of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by test-upgrade."""
 
 import os
 from pathlib import Path

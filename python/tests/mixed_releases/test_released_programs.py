@@ -1,0 +1,33 @@
+"""Programs that rely on a release's behavior give the same output with that release's package and with today's."""
+
+import pytest
+
+
+@pytest.mark.parametrize(("first", "second"), [("1.1.0", "1.1.0"), ("today", "today"), ("today", "1.2.0")])
+def test_steps_that_log_a_client_in_keep_their_results(run_program, first, second):
+    (task,) = run_program(first, "client_object.py", "begin")
+    assert "['deposit', 'balance']" in run_program(second, "client_object.py", "finish", task)
+
+
+@pytest.mark.parametrize("first", ["1.2.0", "today"])
+def test_reordered_steps_that_modify_their_arguments_keep_their_results(run_program, first):
+    (task,) = run_program(first, "reordered_calls.py", "record")
+    for second in ("1.2.0", "today"):
+        lines = run_program(second, "reordered_calls.py", "replay", task)
+        assert {"cba gets cba", "cbad gets cba", "ca gets ca", "cxa gets cba"} <= set(lines)
+
+
+@pytest.mark.parametrize("release", ["1.1.0", "today"])
+def test_a_strict_task_takes_and_returns_values_that_their_class_normalizes(run_program, release):
+    assert "Cart(prices=[5, 20, 30], total=55)" in run_program(release, "normalized_values.py")
+
+
+@pytest.mark.parametrize("release", ["1.1.0", "today"])
+def test_a_cancel_closes_the_server_of_an_earlier_step(run_program, release):
+    assert {"listening=false aborted=false", "canceled"} <= set(run_program(release, "server_of_a_step.mjs", "task"))
+
+
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+@pytest.mark.parametrize("kind", ["workflow", "shielded"])
+def test_a_workflow_or_a_shield_keeps_that_server_for_the_cleanup(run_program, release, kind):
+    assert {"listening=true aborted=false", "canceled"} <= set(run_program(release, "server_of_a_step.mjs", kind))
