@@ -12,6 +12,7 @@
 #include <string_view>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "base/file_tree.hpp"
 
@@ -19,6 +20,9 @@ namespace hive::apps {
 namespace {
 
 constexpr std::string_view input_list_prefix = ".hive-inputs-";
+constexpr std::string_view input_attribute_prefix = "user.hive-inputs-";
+/// In an attribute, this replaces the space before a shared entry. There may be no room for another line.
+constexpr char shared_sign = '+';
 /// These stand in place of the tree in the lines for contents::folders and contents::shared.
 constexpr std::string_view folder_word = "folder";
 constexpr std::string_view shared_word = "shared";
@@ -29,6 +33,19 @@ constexpr int input_list_flags = O_APPEND | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
 std::string line_of(const std::string& key, const input_list::entry& listed) {
   return key + " " + listed.tree + " " + std::to_string(listed.modified_ns) + "\n";
 }
+
+std::string text_of_list(const input_list::contents& listed, bool has_signs) {
+  std::string text =
+      std::to_string(listed.attempt) + " " + std::to_string(listed.created_unix_ms) + " " + listed.mount + "\n";
+  for (const auto& [key, one] : listed.entries) {
+    if (has_signs) text += listed.shared.contains(key) ? shared_sign : ' ';
+    text += line_of(key, one);
+  }
+  for (const std::string& key : listed.folders) text += line_of(key, {std::string{folder_word}, 0});
+  return text;
+}
+
+std::string header_of_list(const std::string& text) { return text.substr(0, text.find('\n')); }
 
 std::vector<std::string> keys_of_folders_above(const std::string& path) {
   std::vector<std::string> keys;
@@ -73,35 +90,53 @@ std::string input_list::mount_of(const std::filesystem::path& folder) {
   return boot_id + "/" + std::to_string(facts.st_dev);
 }
 
-std::vector<task_id> input_list::tasks_in(const std::filesystem::path& folder) {
-  std::vector<task_id> tasks;
+std::set<task_id> input_list::tasks_in(const std::filesystem::path& folder) {
+  std::set<task_id> tasks;
+  const auto note = [&tasks](const std::string& name, std::string_view prefix) {
+    if (!name.starts_with(prefix)) return;
+    if (const auto task = parse_task_id(name.substr(prefix.size()))) tasks.insert(*task);
+  };
   std::error_code failure;
-  for (std::filesystem::directory_iterator at{folder, failure}, end; !failure && at != end; at.increment(failure)) {
-    const std::string name = at->path().filename().string();
-    if (!name.starts_with(input_list_prefix)) continue;
-    if (const auto task = parse_task_id(name.substr(input_list_prefix.size()))) tasks.push_back(*task);
-  }
+  for (std::filesystem::directory_iterator at{folder, failure}, end; !failure && at != end; at.increment(failure))
+    note(at->path().filename().string(), input_list_prefix);
+  for (const std::string& name : folder_attribute::names_in(folder)) note(name, input_attribute_prefix);
   return tasks;
 }
 
 input_list::input_list(const std::filesystem::path& folder, task_id task)
     : path_(folder / (std::string{input_list_prefix} + to_string(task))),
       file_(::open(path_.c_str(), O_RDWR | input_list_flags)),
-      is_writable_(file_.is_open()) {
+      is_writable_(file_.is_open()),
+      attribute_(folder, std::string{input_attribute_prefix} + to_string(task)) {
   if (!is_writable_) file_ = unique_fd{::open(path_.c_str(), O_RDONLY | input_list_flags)};  // another user's
+  if (!file_.is_open()) moved_header_ = header_of_list(attribute_.read());
+}
+
+std::string input_list::describe() const {
+  if (!has_moved()) return path_.string();
+  return "the extended attribute " + attribute_.name() + " of " + path_.parent_path().string();
+}
+
+std::string input_list::read_text() const {
+  if (has_moved()) {
+    const std::string text = attribute_.read();
+    return header_of_list(text) == moved_header_ ? text : std::string{};
+  }
+  struct stat facts {};
+  if (!file_.is_open() || ::fstat(file_.get(), &facts) != 0 || facts.st_size > input_list_bytes_max) return {};
+  std::string text(static_cast<std::size_t>(facts.st_size), '\0');
+  if (!pread_all(file_.get(), text, 0)) return {};
+  return text;
 }
 
 /// The first line describes the attempt, and each of the others a path. A later entry replaces an earlier one.
 input_list::contents input_list::read() const {
   contents listed;
-  struct stat facts {};
-  if (!file_.is_open() || ::fstat(file_.get(), &facts) != 0 || facts.st_size > input_list_bytes_max) return listed;
-  std::string text(static_cast<std::size_t>(facts.st_size), '\0');
-  if (!pread_all(file_.get(), text, 0)) return listed;
-  std::istringstream words{text};
+  std::istringstream words{read_text()};
   words >> listed.attempt >> listed.created_unix_ms >> listed.mount;
   entry one;
   for (std::string key; words >> key >> one.tree >> one.modified_ns;) {
+    if (key.starts_with(shared_sign)) listed.shared.insert(key.erase(0, 1));
     if (one.tree == folder_word) {
       listed.folders.insert(key);
     } else if (one.tree == shared_word) {
@@ -114,6 +149,7 @@ input_list::contents input_list::read() const {
 }
 
 input_list::lock_state input_list::lock() {
+  if (has_moved()) return attribute_.is_held(moved_header_) ? lock_state::busy : lock_state::acquired;
   if (::flock(file_.get(), LOCK_EX | LOCK_NB) == 0) return is_writable_ ? lock_state::acquired : lock_state::unknown;
   return errno == EWOULDBLOCK ? lock_state::busy : lock_state::unknown;
 }
@@ -132,21 +168,39 @@ void input_list::append(const std::string& key, const entry& listed) {
   if (is_writable_) static_cast<void>(write_all(file_.get(), line_of(key, listed)));
 }
 
-void input_list::mark_shared(const std::string& key) { append(key, {std::string{shared_word}, 0}); }
+void input_list::move_to_attribute() {
+  const contents listed = read();
+  // A worker of release 1.2.0 reads only files, and would remove an input that it shares with this attempt.
+  if (listed.attempt == 0 || !listed.shared.empty() || !folder_attribute::is_local(path_.parent_path())) return;
+  const std::string text = text_of_list(listed, /*has_signs=*/true);
+  if (!attribute_.hold(header_of_list(text)) || !attribute_.write(text)) return;
+  moved_header_ = header_of_list(text);
+  ::unlink(path_.c_str());
+  file_.reset();
+  is_writable_ = false;
+}
+
+void input_list::mark_shared(const std::string& key) {
+  if (!has_moved()) return append(key, {std::string{shared_word}, 0});
+  contents listed = read();
+  listed.shared.insert(key);
+  rewrite(listed);
+}
 
 bool input_list::rewrite(const contents& listed) {
-  std::string text =
-      std::to_string(listed.attempt) + " " + std::to_string(listed.created_unix_ms) + " " + listed.mount + "\n";
-  for (const auto& [key, one] : listed.entries) text += line_of(key, one);
-  for (const std::string& key : listed.folders) text += line_of(key, {std::string{folder_word}, 0});
+  const std::string text = text_of_list(listed, has_moved());
+  if (has_moved()) return attribute_.write(text);
   if (::ftruncate(file_.get(), 0) != 0 || !write_all(file_.get(), text)) return false;
   ::fsync(file_.get());
   return true;
 }
 
 void input_list::remove() {
-  if (!file_.is_open()) return;
-  [[maybe_unused]] const int ignored = ::ftruncate(file_.get(), 0);
+  if (!file_.is_open() && !has_moved()) return;
+  // A crash during the move leaves the list in both places.
+  attribute_.remove();
+  moved_header_.clear();
+  [[maybe_unused]] const bool is_emptied = file_.is_open() && ::ftruncate(file_.get(), 0) == 0;
   ::unlink(path_.c_str());
   file_.reset();
   is_writable_ = false;

@@ -6,14 +6,16 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "apps/hive-worker/folder_attribute.hpp"
 #include "base/file_io.hpp"
 #include "base/ids.hpp"
 
 namespace hive::apps {
 
-/// The hidden file `.hive-inputs-TASK` in a `cwd`, which lists the inputs that an attempt has put there.
+/// Lists the inputs that an attempt has put into a `cwd`. The list begins as the file `.hive-inputs-TASK` there. Where
+/// possible, it then moves to the folder's attribute `user.hive-inputs-TASK`, so that the task does not find it among
+/// its files. Changing another attempt's list, or one that has moved, needs the cwd_lock.
 class input_list {
  public:
   struct entry {
@@ -47,19 +49,22 @@ class input_list {
   /// Names this boot of this machine and the folder's file system. Workers with the same name see each other's locks.
   static std::string mount_of(const std::filesystem::path& folder);
   /// The tasks that have a list in `folder`.
-  static std::vector<task_id> tasks_in(const std::filesystem::path& folder);
+  static std::set<task_id> tasks_in(const std::filesystem::path& folder);
 
-  /// Opens the task's list, if there is one. This object keeps using that file, even if it is removed or replaced.
+  /// Opens the task's list, if there is one. This object never switches to a later attempt's list.
   input_list(const std::filesystem::path& folder, task_id task);
 
-  [[nodiscard]] const std::filesystem::path& path() const { return path_; }
+  /// Where the list is, for messages.
+  [[nodiscard]] std::string describe() const;
   [[nodiscard]] contents read() const;
-  /// Takes the file's lock without waiting, and holds it as long as this object lives.
+  /// Tries the list's lock without waiting. It is busy as long as the object that created the list lives.
   lock_state lock();
   /// Creates and locks a new list. Returns false if that fails.
   bool create(const contents& listed);
-  /// Adds or replaces one entry.
+  /// Adds or replaces one entry. Call before move_to_attribute().
   void append(const std::string& key, const entry& listed);
+  /// Leaves the list in its file if an attribute cannot hold it, or if another worker might not see it there.
+  void move_to_attribute();
   /// Notes that another attempt uses this input too.
   void mark_shared(const std::string& key);
   /// Returns false if the write fails.
@@ -68,9 +73,14 @@ class input_list {
   void remove();
 
  private:
+  [[nodiscard]] bool has_moved() const { return !moved_header_.empty(); }
+  [[nodiscard]] std::string read_text() const;
+
   std::filesystem::path path_;
   unique_fd file_;
   bool is_writable_ = true;
+  folder_attribute attribute_;
+  std::string moved_header_;  // the first line of the list in the attribute, which identifies its attempt
 };
 
 }  // namespace hive::apps

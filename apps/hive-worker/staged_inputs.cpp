@@ -22,8 +22,7 @@ namespace {
 
 constexpr std::chrono::milliseconds claim_pause_min{2};
 constexpr std::chrono::milliseconds claim_pause_max{250};
-/// After this wait for the cwd_lock, the inputs stay behind as after a crash.
-constexpr std::chrono::seconds release_wait_max{30};
+constexpr std::chrono::seconds lock_wait_max{30};
 
 bool is_path_taken(const std::filesystem::path& path) {
   std::error_code ignored;
@@ -81,6 +80,16 @@ void pause_unless_stopped(const std::stop_token& stop, std::chrono::milliseconds
   std::condition_variable_any{}.wait_for(lock, stop, pause, [] { return false; });
 }
 
+/// Returns false if the lock is still busy after lock_wait_max.
+bool wait_for_cwd_lock(const std::filesystem::path& folder, std::optional<cwd_lock>& lock) {
+  const auto deadline = std::chrono::steady_clock::now() + lock_wait_max;
+  while (lock.emplace(folder).is_busy()) {
+    if (std::chrono::steady_clock::now() > deadline) return false;
+    std::this_thread::sleep_for(claim_pause_min);
+  }
+  return true;
+}
+
 }  // namespace
 
 staged_inputs::staged_inputs(task_context& task, client& node, std::filesystem::path folder)
@@ -116,13 +125,13 @@ staged_inputs::claim_result staged_inputs::try_claim(input_list::contents own) {
   list_ = input_list{folder_, task_.id()};
   const input_list::contents earlier = list_.read();
   const auto refuse = [this](const std::string& why) {
-    return claim_result{{}, task_failure{why + ": see " + list_.path().string(), true, {}, {}}};
+    return claim_result{{}, task_failure{why + ": see " + list_.describe(), true, {}, {}}};
   };
   const bool is_foreign =
       own.created_unix_ms != 0 && earlier.created_unix_ms != 0 && earlier.created_unix_ms != own.created_unix_ms;
   if (is_foreign && list_.lock() == input_list::lock_state::busy)
     return refuse("a running task of another cluster has inputs in cwd");
-  if (earlier.attempt > own.attempt) return refuse("a later attempt has put its inputs into cwd");
+  if (!is_foreign && earlier.attempt > own.attempt) return refuse("a later attempt has put its inputs into cwd");
 
   std::vector<other_list> others = read_overlapping(own);
   if (std::string obstacle = find_obstacle(others, own); !obstacle.empty()) return {std::move(obstacle), {}};
@@ -257,7 +266,7 @@ void staged_inputs::clear_own_leftover(const std::string& path, const std::strin
 std::optional<task_failure> staged_inputs::clear_other_leftover(const std::string& path, const other_list& owner) {
   const std::filesystem::path leftover = folder_ / path;
   const std::string origin = "it is an input of " + to_string(owner.task);
-  const std::string by_hand = "; if that task no longer runs, remove the input and " + owner.file.path().string();
+  const std::string by_hand = "; if that task no longer runs, remove the input and " + owner.file.describe();
   if (!owner.why_kept.empty()) return path_is_taken(path, origin + ", " + owner.why_kept + by_hand, owner.is_retryable);
   // The time tells the input from a copy that the user has put in its place. It is read last, because hashing is slow.
   const input_list::entry& entry = owner.listed.entries.at(input_list::key_of(path));
@@ -265,7 +274,7 @@ std::optional<task_failure> staged_inputs::clear_other_leftover(const std::strin
     return path_is_taken(path, to_string(owner.task) +
                                    " left an input there when its worker crashed, but the file has changed since and "
                                    "may be yours; move or remove it, and remove " +
-                                   owner.file.path().string());
+                                   owner.file.describe());
   }
   executor::remove_folder(leftover.string());
   if (is_path_taken(leftover)) return path_is_taken(path, origin + ", and this worker cannot remove it" + by_hand);
@@ -301,6 +310,11 @@ result<void> staged_inputs::place(const v1::FileInput& input, const fetcher& fet
   return {};
 }
 
+void staged_inputs::hide_list() {
+  std::optional<cwd_lock> lock;
+  if (has_list_ && wait_for_cwd_lock(folder_, lock)) list_.move_to_attribute();
+}
+
 /// Folders are exempt, because programs add harmless files to them, such as Python's `__pycache__`.
 std::optional<task_failure> staged_inputs::check_shared_files() const {
   const input_list::contents listed = list_.read();
@@ -323,12 +337,8 @@ void staged_inputs::release() {
   const auto staged = std::exchange(staged_, {});
   const bool has_list = std::exchange(has_list_, false);
   if (staged.empty() && !has_list) return;
-  const auto deadline = std::chrono::steady_clock::now() + release_wait_max;
   std::optional<cwd_lock> lock;
-  while (lock.emplace(folder_).is_busy()) {
-    if (std::chrono::steady_clock::now() > deadline) return;
-    std::this_thread::sleep_for(claim_pause_min);
-  }
+  if (!wait_for_cwd_lock(folder_, lock)) return;  // the inputs stay behind, as after a crash
   // A worker that was cut off can still be here when the next attempt has begun.
   if (input_list{folder_, task_.id()}.read().attempt > task_.attempt().value) return;
   const input_list::contents listed = list_.read();

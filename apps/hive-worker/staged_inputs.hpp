@@ -15,7 +15,7 @@
 namespace hive::apps {
 
 /// The input files that an attempt puts into a `cwd`, among the user's own files and the inputs of other tasks. They
-/// are listed in a hidden file there, which reserves their paths. If this worker crashes, the list lets a later attempt
+/// are recorded in an input_list, which reserves their paths. If this worker crashes, the list lets a later attempt
 /// or task tell them from the user's files.
 ///
 /// Attempts that want the same content at a path share one copy, and the last of them removes it. Any other overlap
@@ -38,6 +38,8 @@ class staged_inputs {
   std::optional<task_outcome> claim_paths(const std::function<void(const std::string&)>& on_wait);
   /// Puts an input in place, unless it is shared. Replaces nothing, and leaves no partial download.
   result<void> place(const v1::FileInput& input, const fetcher& fetch);
+  /// Call before the process starts. Takes the list out of its sight where possible.
+  void hide_list();
   /// Call after the process has ended. Returns a failure if a shared file has changed, because the process may then
   /// have read another task's data.
   [[nodiscard]] std::optional<task_failure> check_shared_files() const;

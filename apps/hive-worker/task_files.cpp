@@ -150,6 +150,7 @@ std::optional<task_outcome> task_files::stage_inputs(client& node) {
       return task_returned{why, true};
     return task_failure{why, false, {}, {}};
   }
+  if (in_cwd_) in_cwd_->hide_list();
   if (std::exchange(shows_transfer_, false)) task_.progress(0);
   return std::nullopt;
 }

@@ -1,7 +1,9 @@
 """The input files of a step with `cwd`, among the user's own files and those of an earlier attempt."""
 
+import json
 import os
 import signal
+from pathlib import Path
 
 import pytest
 from file_rig import Rig
@@ -21,13 +23,14 @@ def rig(tmp_path):
         yield started
 
 
-def submit(rig, script):
+def submit(rig, script, paths=("in", "same")):
+    files = dict.fromkeys(paths, "${{ params.source }}")
     return rig.submit(
         f"""params: {{source: {{required: true}}}}
 steps:
   - name: use
     cwd: {rig.folder}/cwd
-    files: {{in: "${{{{ params.source }}}}", same: "${{{{ params.source }}}}"}}
+    files: {json.dumps(files)}
     run: '{script}'""",
         *("-p", f"source=@{rig.folder}/source"),
     )
@@ -35,6 +38,19 @@ steps:
 
 def contents(rig):
     return {path.name: path.read_text() for path in (rig.folder / "cwd").iterdir()}
+
+
+def test_a_step_finds_only_its_inputs_and_the_files_of_the_user(rig):
+    try:
+        os.setxattr(rig.folder / "cwd", "user.mine", b"1")
+    except OSError:
+        pytest.skip("the temporary folder has no extended attributes")
+    if (exports := Path("/var/lib/nfs/etab")).exists() and exports.stat().st_size:
+        pytest.skip("this machine has NFS exports")
+    plan = submit(rig, "flock --nonblock . ls -A")
+    assert rig.wait(plan)["use"]["state"] == "completed"
+    assert rig.ctl("task", "outputs", f"{plan}/use").split() == ["in", "notes", "same"]
+    assert [name for name in os.listxattr(rig.folder / "cwd") if name.startswith("user.")] == ["user.mine"]
 
 
 def test_after_a_crash_inputs_are_replaced_and_a_changed_one_is_saved(rig):
@@ -46,6 +62,15 @@ def test_after_a_crash_inputs_are_replaced_and_a_changed_one_is_saved(rig):
     assert rig.ctl("task", "outputs", f"{plan}/use") == "data\ndata\n"
     assert contents(rig) == {"notes": "mine\n", "in.hive-saved": "data\nmore\n"}
     assert "was saved as 'in.hive-saved'" in rig.try_ctl("task", "logs", rig.steps(plan)["use"]["task_id"]).stderr
+
+
+def test_a_dead_list_of_another_cluster_does_not_stop_the_task_with_its_id(rig):
+    rig.ctl("queue", "pause", "default")
+    plan = submit(rig, "cat in")
+    rig.write(f"cwd/.hive-inputs-{rig.steps(plan)['use']['task_id']}", "9 7 elsewhere\n")
+    rig.ctl("queue", "resume", "default")
+    assert rig.wait(plan)["use"]["state"] == "completed"
+    assert contents(rig) == {"notes": "mine\n"}
 
 
 def test_a_file_of_the_user_stays_even_if_it_equals_the_input(rig):
@@ -73,8 +98,8 @@ def test_a_worker_that_was_cut_off_leaves_the_inputs_of_the_next_attempt(rig):
     assert contents(rig) == {"notes": "mine\n"}
 
 
-def start_step_that_waits(rig):
-    plan = submit(rig, "touch ../begun; until [ -e ../go ]; do sleep 0.05; done; cat in")
+def start_step_that_waits(rig, **options):
+    plan = submit(rig, "touch ../begun; until [ -e ../go ]; do sleep 0.05; done; cat in", **options)
     eventually((rig.folder / "begun").exists, "the first task runs")
     return plan
 
@@ -137,17 +162,30 @@ def test_a_later_task_leaves_the_inputs_of_a_worker_that_is_only_cut_off(rig):
     assert rig.ctl("task", "outputs", f"{later}/use") == "other\n"
 
 
-def move_list_to_another_machine(rig, created=None):
+def test_a_list_that_fits_no_attribute_stays_a_file_and_still_guards_its_inputs(rig):
+    plan = start_step_that_waits(rig, paths=["in", *(f"{number}{'/d' * 30}" for number in range(30))])
+    assert (rig.folder / "cwd" / f".hive-inputs-{rig.steps(plan)['use']['task_id']}").is_file()
+    rig.workers[0].send_signal(signal.SIGSTOP)
+    end_without_worker(rig, plan)
+    later = next_run_waits_for(rig, plan)
+    rig.workers[0].kill()
+    assert rig.wait(later)["use"]["state"] == "completed"
+    assert rig.ctl("task", "outputs", f"{later}/use") == "other\n"
+
+
+def move_list_to_another_machine(rig, plan, created=None):
     """A copy of the list has no lock, like a list on a file system that keeps locks within each machine."""
-    (listed,) = (rig.folder / "cwd").glob(".hive-inputs-*")
-    header, entries = listed.read_text().split("\n", 1)
-    listed.unlink()
+    name = f".hive-inputs-{rig.steps(plan)['use']['task_id']}"
+    listed = rig.folder / "cwd" / name
+    text = listed.read_bytes() if listed.exists() else os.getxattr(listed.parent, "user" + name)
+    header, entries = text.decode().split("\n", 1)
+    listed.unlink(missing_ok=True)
     listed.write_text(f"1 {created or header.split()[1]} elsewhere\n{entries}")
 
 
 def test_a_free_lock_does_not_give_away_the_inputs_of_another_machine(rig):
     plan = start_step_that_waits(rig)
-    move_list_to_another_machine(rig)
+    move_list_to_another_machine(rig, plan)
     later = next_run_waits_for(rig, plan)
     (rig.folder / "go").touch()
     for one, text in ((plan, "data\n"), (later, "other\n")):
@@ -158,7 +196,7 @@ def test_a_free_lock_does_not_give_away_the_inputs_of_another_machine(rig):
 
 def test_a_free_lock_does_not_give_away_the_inputs_of_another_cluster(rig):
     plan = start_step_that_waits(rig)
-    move_list_to_another_machine(rig, created="7")
+    move_list_to_another_machine(rig, plan, created="7")
     assert "belongs to another cluster" in failure_of_next_run(rig)
     (rig.folder / "go").touch()
     assert rig.wait(plan)["use"]["state"] == "completed"
