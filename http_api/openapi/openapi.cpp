@@ -187,8 +187,8 @@ json describe_security() {
 
 constexpr const char* api_conventions =
     "The HTTP API of hive, a durable task queue and workflow engine. Any node of a cluster accepts any request.\n\n"
-    "- Responses leave out empty strings, and ids, times and objects that are not set. In requests, a missing field "
-    "takes its default, and so does 0 unless the description gives it a meaning.\n"
+    "- Responses leave out empty strings, except an output's `path`, and ids, times and objects that are not set. In "
+    "requests, a missing field takes its default, and so does 0 unless the description gives it a meaning.\n"
     "- Requests may write a 64-bit integer as a decimal string. Responses always use numbers.\n"
     "- The node counts the length of a string in bytes of UTF-8, so `maxLength` is exact only for ASCII.\n"
     "- Status 401 means that the credentials are missing or not valid. Status 403 means that the request is outside "

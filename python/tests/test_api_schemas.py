@@ -351,3 +351,16 @@ def test_sparse_responses_have_their_required_fields(api):
     )
     items = api.ask("WaitForTasks", {"task_ids": [task, "task-0000000000zzz"]})["items"]
     assert [("task" in item, "status" in item) for item in items] == [(True, False), (False, True)]
+
+
+def test_every_output_in_a_response_has_the_path_that_clients_of_release_1_1_require(api):
+    def stored(output):
+        gate = {"name": "gate", "wait": {"is_approval": True}}
+        step = {"name": "make", "needs": ["gate"], "task": {"type": "make", "outputs": [output]}}
+        api.ask("CreatePlan", {"document": {"steps": [gate, {**step, "has_templates": True}]}})
+        return [one for task in api.ask("ListTasks", type="make")["tasks"] for one in task["spec"]["outputs"]]
+
+    (output,) = stored({"name": "o", "path_template": "${{ 1 + 1 }}.txt"})
+    assert output["path"] == ""
+    assert stored(output) == [output, output]
+    assert "path" in schemas_of(api)["OutputSpec"]["x-required-in-responses"]

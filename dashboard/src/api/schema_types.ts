@@ -516,7 +516,7 @@ export interface components {
             /** @description The output's name. Later steps refer to it as `steps.STEP.files.NAME`. */
             name: string;
             /** @description Where the task writes it, relative to the task's folder. */
-            path?: string;
+            path: string;
             /** @description The task may complete without it. */
             is_optional: boolean;
             /** @description It is also kept after a failure. */
