@@ -1,14 +1,30 @@
 // The side of remote_worker that puts values in place of a payload's markers. A resolved payload is made when a worker
 // asks for tasks, and lasts until it is handed over, so the tasks that a session holds keep their stored size.
+#include <chrono>
 #include <exception>
 #include <utility>
 
+#include <spdlog/spdlog.h>
+
+#include "base/ids.hpp"
 #include "client/calls/request_caller.hpp"
 #include "client/markers/marker_resolver.hpp"
+#include "config/logging.hpp"
 #include "http_api/workers/remote_worker.hpp"
+#include "wire/gate/acceptor/log_limit.hpp"
 
 namespace hive::gateway {
 namespace {
+
+/// Only the worker can write to the task's own log, because it counts that log's bytes.
+void log_marker_warnings(const marker_resolver& resolver, const v1::TaskAssignment& assignment) {
+  thread_local gate::log_limit lines(10, std::chrono::seconds{10});
+  for (const std::string& warning : resolver.warnings()) {
+    if (!lines.allows(std::chrono::steady_clock::now())) return;
+    config::logger("gate")->warn("an HTTP worker gets an incomplete value task={}: {}",
+                                 to_string(task_id{assignment.task_id()}), warning);
+  }
+}
 
 /// Resolves one assignment on the pool's threads, and fetches the inputs that did not come with it.
 class resolution_job : public std::enable_shared_from_this<resolution_job> {
@@ -43,7 +59,10 @@ class resolution_job : public std::enable_shared_from_this<resolution_job> {
 
   void follow(const marker_resolver::progress& next) {
     if (!next) return done_(next.failure());
-    if (!*next) return done_(std::move(assignment_));
+    if (!*next) {
+      log_marker_warnings(resolver_, *assignment_);
+      return done_(std::move(assignment_));
+    }
     const auto node = node_.lock();
     if (!node || owner_.expired()) return;
     v1::GetStepInputsRequest request = **next;
@@ -74,12 +93,13 @@ bool must_resolve(const v1::TaskAssignment& stored, marker_choice choice) {
   return choice == marker_choice::node && (stored.has_marker_lookalikes() || !stored.marker_offsets().empty());
 }
 
-/// Null unless this takes no time and succeeds.
+/// Null unless this takes no time and succeeds without a warning.
 std::shared_ptr<v1::TaskAssignment> resolve_at_once(const v1::TaskAssignment& stored) {
   if (stored.ByteSizeLong() > json_pool::small_bytes_max) return nullptr;
   auto copy = std::make_shared<v1::TaskAssignment>(stored);
-  const auto next = marker_resolver{*copy, json_pool::small_bytes_max}.start();
-  return next && !*next ? copy : nullptr;
+  marker_resolver resolver{*copy, json_pool::small_bytes_max};
+  const auto next = resolver.start();
+  return next && !*next && resolver.warnings().empty() ? copy : nullptr;
 }
 
 }  // namespace

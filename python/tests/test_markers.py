@@ -254,16 +254,34 @@ def test_an_output_that_cannot_be_read_fails_the_function_that_takes_it(node, co
         plan.submit(client=node.client).result(SECONDS)
 
 
-@pytest.mark.parametrize(
-    "take",
-    [lambda plan, value: plan.call(same, value), lambda plan, value: plan.call(process, ["cat"], stdin=value)],
-    ids=["python", "node"],
-)
+def log_of(node, created, step):
+    steps = ask(node, "GET", f"/plans/{created.plan_id}?with_steps=true").json()["steps"]
+    (task_id,) = [one["task_id"] for one in steps if one["name"] == step.name]
+    return ask(node, "GET", f"/tasks/{task_id}/logs").content.decode()
+
+
+def test_a_function_gets_the_last_line_of_a_truncated_stdout_with_a_warning(node):
+    worker, plan = HttpWorker(node), PlanBuilder()
+    cut = plan.step("cut", "process", {"argv": ["sh", "-c", "seq 999; echo all passed"], "output_bytes_max": 200})
+    warned = plan.call(same, cut["stdout"])
+    quiet = [plan.call(pair, cut["stdout"], told) for told in (cut, cut["stdout_truncated"])]
+    quiet.append(plan.call(same, cut["exit_code"]))
+    plan.call(worker.take, [cut["stdout"], warned, *quiet])
+    with running(node, "hive-worker", "--slots", 1):
+        created = plan.submit(client=node.client)
+        (assignment,) = worker.claim()
+    assert [text.splitlines()[-1] for text in assignment["spec"]["payload"][:2]] == ["all passed"] * 2
+    warning = "the output of the step 'cut' was truncated because it is longer than output_bytes_max"
+    assert f"hive: {warning}" in log_of(node, created, warned)
+    assert [log_of(node, created, step) for step in quiet] == [""] * 3
+    eventually(lambda: f"task={assignment['task_id']}: {warning}" in node.log(), "the node logs the warning")
+
+
 @pytest.mark.parametrize(("argv", "member"), [(["seq", "9"], "stdout"), (["printf", r"\351" * 99], "stdout_base64")])
-def test_a_truncated_stdout_passes_only_with_a_value_that_says_so(node, take, argv, member):
+def test_a_command_takes_a_truncated_stdout_only_with_a_value_that_says_so(node, argv, member):
     def run(select):
         plan = PlanBuilder()
-        take(plan, select(plan.step("cut", "process", {"argv": argv, "output_bytes_max": 8})))
+        plan.call(process, ["cat"], stdin=select(plan.step("cut", "process", {"argv": argv, "output_bytes_max": 8})))
         return json.dumps(plan.submit(client=node.client).result(SECONDS))
 
     with running(node, "hive-worker", "--slots", 2):
@@ -293,12 +311,21 @@ def test_a_marker_gives_text_that_is_stored_as_base64_but_no_bytes(node, stream)
                 run(r"printf '\351'", lambda plan, step, function=function: plan.call(function, step[stream]))
 
 
-@pytest.mark.parametrize("function", [same, process], ids=["python", "node"])
-def test_the_omitted_result_of_a_sub_plan_fails_only_the_step_that_takes_it(node, function):
+def test_a_function_gets_null_and_a_warning_for_the_omitted_result_of_a_sub_plan(node):
+    inner, plan = PlanBuilder(), PlanBuilder()
+    inner.call(letters, 600_000)
+    inner.call(letters, 600_000)
+    step = plan.call(pair, "done", plan.sub_plan("sub", inner))
+    created = plan.submit(client=node.client)
+    assert created.result(SECONDS) == ["done", None]
+    assert "hive: the result of the step 'sub' is missing" in log_of(node, created, step)
+
+
+def test_the_omitted_result_of_a_sub_plan_fails_only_the_command_that_takes_it(node):
     inner, taking, following = PlanBuilder(), PlanBuilder(), PlanBuilder()
     inner.call(letters, 600_000)
     inner.call(letters, 600_000)
-    taking.call(function, [taking.sub_plan("sub", inner)])
+    taking.call(process, [taking.sub_plan("sub", inner)])
     following.step("follower", "same", {"value": 1}, needs=following.sub_plan("sub", inner))
     with running(node, "hive-worker", "--slots", 1):
         with pytest.raises(TaskFailedError, match="step 'sub' is missing: the sub-plan's outputs are too large"):

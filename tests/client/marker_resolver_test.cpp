@@ -164,3 +164,20 @@ TEST_CASE("a worker's handler gets a marker's value, unless the worker keeps mar
   CHECK(find_report(node.script(), 1, v1::TaskReport::kCompleted)->completed().result() ==
         (keeps_markers ? payload : "[7]"));
 }
+
+TEST_CASE("a C++ handler gets the omitted result of a sub-plan as null, and its log gets a warning") {
+  test::fake_node node;
+  worker subject{options_for(node)};
+  subject.on("echo", [](task_context& task) { return task.payload(); });
+  REQUIRE(subject.start());
+  REQUIRE(subject.wait_active(std::chrono::seconds{20}));
+  v1::TaskAssignment assignment = marked(R"([{"hive_result_of":"a"}])");
+  *assignment.add_inputs() = step_result("a", "null", "application/vnd.hive.omitted+json");
+  node.assign(assignment);
+  REQUIRE(wait_report(node, 1, v1::TaskReport::kLog));
+  REQUIRE(wait_report(node, 1, v1::TaskReport::kCompleted));
+  const std::lock_guard lock(node.script().mutex);
+  CHECK(find_report(node.script(), 1, v1::TaskReport::kCompleted)->completed().result() == "[null]");
+  CHECK_THAT(find_report(node.script(), 1, v1::TaskReport::kLog)->log().data(),
+             Catch::StartsWith("hive: the result of the step 'a' is missing"));
+}

@@ -1,4 +1,4 @@
-import { PlanBuilder, task } from "hive-orchestration";
+import { PlanBuilder, type PlanHandle, task } from "hive-orchestration";
 import { expect, test } from "vitest";
 import { sharedNode, work } from "./scene.js";
 
@@ -11,25 +11,35 @@ async function post(path: string, body: unknown) {
   return (await response.json()) as { session_id: string; tasks: { task_id: string }[] };
 }
 
-test("a truncated stdout passes only with a value that says so", async () => {
+/** The result and the log of a plan's step `echo`. */
+async function echoed(plan: PlanHandle) {
+  const result = await plan.result({ step: "echo" });
+  const response = await fetch(`${server.url}/api/v1/plans/${plan.id}?with_steps=true`);
+  const { steps } = (await response.json()) as { steps: { name: string; task_id: string }[] };
+  const log = await fetch(`${server.url}/api/v1/tasks/${steps.find((step) => step.name === "echo")?.task_id}/logs`);
+  return [result, await log.text()];
+}
+
+test("a truncated stdout passes with a warning, unless another value says so", async () => {
   await work([echo]);
   const opened = await post("/sessions", { name: "cutter", slots: 1, task_types: ["cut"], incarnation: 1 });
   const payload = { exit_code: 0, stdout: "1", stdout_truncated: true };
   const run = async (paths: string[][], type = "application/vnd.hive.process-result+json") => {
     const plan = new PlanBuilder("cut");
     const cut = plan.call("cut", undefined);
-    const step = plan.call(echo, { parts: paths.map((path) => ({ hive_result_of: "cut", path })) }, { needs: [cut] });
+    plan.call(echo, { parts: paths.map((path) => ({ hive_result_of: "cut", path })) }, { needs: [cut] });
     const handle = await client.submitPlan(plan);
     const { tasks } = await post(`/sessions/${opened.session_id}/claim?wait=30s`, {});
     const report = { task_id: tasks[0]?.task_id, attempt: 1, completed: { result: payload, content_type: type } };
     await post(`/sessions/${opened.session_id}/reports`, { reports: [report] });
-    return handle.result({ step });
+    return echoed(handle);
   };
-  await expect(run([["stdout"], ["exit_code"]])).rejects.toThrow(/step cut was truncated because it is longer/);
-  expect(await run([["stdout"], ["stdout_truncated"]])).toEqual({ parts: ["1", true] });
-  expect(await run([["stdout"], []])).toEqual({ parts: ["1", payload] });
-  expect(await run([["exit_code"]])).toEqual({ parts: [0] });
-  expect(await run([["stdout"]], "application/json")).toEqual({ parts: ["1"] });
+  const warning = expect.stringContaining("hive: the output of the step cut was truncated");
+  expect(await run([["stdout"], ["exit_code"]])).toEqual([{ parts: ["1", 0] }, warning]);
+  expect(await run([["stdout"], ["stdout_truncated"]])).toEqual([{ parts: ["1", true] }, ""]);
+  expect(await run([["stdout"], []])).toEqual([{ parts: ["1", payload] }, ""]);
+  expect(await run([["exit_code"]])).toEqual([{ parts: [0] }, ""]);
+  expect(await run([["stdout"]], "application/json")).toEqual([{ parts: ["1"] }, ""]);
 });
 
 /** Runs `echo` with one marker for each path, after a step that has left this result. */
@@ -54,7 +64,7 @@ test("an output that is stored as base64 passes if it is text", async () => {
   await expect(partsOf("bytes", result, type, [["stderr"]])).rejects.toThrow(/stderr of the step bytes is not UTF-8/);
 });
 
-test("a sub-plan's omitted result fails the task that takes it", async () => {
+test("a sub-plan's omitted result passes as null, with a warning", async () => {
   const large = task("large", () => "x".repeat(600_000));
   await work([echo, large]);
   const run = async (payload: unknown) => {
@@ -62,9 +72,10 @@ test("a sub-plan's omitted result fails the task that takes it", async () => {
     inner.call(large, undefined);
     inner.call(large, undefined);
     const sub = plan.add({ name: "sub", sub_plan: { document: inner.document() } });
-    const step = plan.call(echo, payload, { needs: [sub] });
-    return (await client.submitPlan(plan)).result({ step });
+    plan.call(echo, payload, { needs: [sub] });
+    return echoed(await client.submitPlan(plan));
   };
-  await expect(run({ hive_result_of: "sub" })).rejects.toThrow(/step sub is missing: the sub-plan's outputs are too/);
-  expect(await run(1)).toBe(1);
+  const warning = expect.stringContaining("hive: the result of the step sub is missing");
+  expect(await run([{ hive_result_of: "sub" }])).toEqual([[null], warning]);
+  expect(await run(1)).toEqual([1, ""]);
 });

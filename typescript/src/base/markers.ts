@@ -1,6 +1,7 @@
 // Placeholders in a payload for values that exist only when the task runs. Python workers read the same ones.
-import { invalid } from "./errors.js";
+
 import type * as Api from "../generated/api.js";
+import { invalid } from "./errors.js";
 import { isRecord, parse } from "./json.js";
 import { decode } from "./values.js";
 
@@ -80,12 +81,12 @@ function partsTaken(payload: unknown, step: string): unknown[] {
   return payload[kind] === step ? [path?.[0]] : [];
 }
 
-/** Throws if a payload takes a process's truncated stdout, but no value that says so, or a sub-plan's omitted outputs. */
-export function checkStdout(payload: unknown, inputs: readonly Api.StepInput[], results: Record<string, unknown>): void {
+/** Yields a warning for each truncated stdout that is taken without a value that says so, and each omitted result. */
+export function* incompleteValues(payload: unknown, inputs: readonly Api.StepInput[], results: Record<string, unknown>): Generator<string> {
   for (const { step_name: step, result } of inputs) {
     if (result?.content_type === OMITTED_RESULT && partsTaken(payload, step).length > 0) {
       const why = "the sub-plan's outputs are too large or not text; give the sub-plan a `result`";
-      throw invalid("payload", `the result of the step ${step} is missing: ${why}`);
+      yield `the result of the step ${step} is missing: ${why}`;
     }
     const value = results[step];
     if (result?.content_type !== PROCESS_RESULT || !isRecord(value) || value.stdout_truncated !== true) continue;
@@ -93,7 +94,7 @@ export function checkStdout(payload: unknown, inputs: readonly Api.StepInput[], 
     if ([undefined, "stdout_truncated", "truncated"].some((part) => taken.includes(part))) continue;
     if (!taken.includes("stdout") && !taken.includes("stdout_base64")) continue;
     const why = "was truncated because it is longer than output_bytes_max; raise that limit, or pass the data as a file";
-    throw invalid("payload", `the output of the step ${step} ${why}`);
+    yield `the output of the step ${step} ${why}`;
   }
 }
 

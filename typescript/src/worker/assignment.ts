@@ -1,5 +1,5 @@
 // The parts of an assignment that a handler starts from.
-import { checkStdout, withValues } from "../base/markers.js";
+import { incompleteValues, withValues } from "../base/markers.js";
 import type { TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
 import { sourceHashOf } from "../client/cache.js";
@@ -70,11 +70,11 @@ export function sourceHashFor(spec: Api.TaskSpec, task: TaskRef): string | undef
 }
 
 /** The payload, with values in place of its markers. */
-export function inputOf(attempt: { assignment: Api.TaskAssignment; inputs: Record<string, unknown> }): unknown {
+export function inputOf(attempt: { assignment: Api.TaskAssignment; inputs: Record<string, unknown>; warn(message: string): void }): unknown {
   const { assignment } = attempt;
   const payload = decode(assignment.spec.payload, assignment.spec.content_type);
   const isItem = assignment.item_count > 0;
   if ((!isItem && assignment.inputs.length === 0) || assignment.is_payload_resolved) return payload;
-  checkStdout(payload, assignment.inputs, attempt.inputs);
+  for (const warning of incompleteValues(payload, assignment.inputs, attempt.inputs)) attempt.warn(warning);
   return withValues(payload, attempt.inputs, isItem ? [assignment.item] : []);
 }

@@ -20,7 +20,7 @@ from ..errors import InvalidArgumentError
 from ..values.codec import Codec
 from ..values.hints import Hints, signature_of, text_of_annotation
 from ..values.set_order import with_sorted_sets
-from ..values.step_refs import ITEM, check_stdout, with_values
+from ..values.step_refs import ITEM, incomplete_values, with_values
 from ..values.step_refs import RESULT_OF as RESULT_OF  # noqa: PLC0414
 from ..values.value_types import is_union
 from .call_errors import keyword_hint, name_and_place
@@ -139,7 +139,8 @@ class Signature:
         """The keyword arguments that run a task: those of :meth:`arguments_of`, the item and the context."""
         item = (context.item,) if context.item_count else ()
         if (inputs or item) and not context._assignment.get("is_payload_resolved"):
-            check_stdout(payload, context._assignment.get("inputs", ()), inputs)
+            for warning in incomplete_values(payload, context._assignment.get("inputs", ()), inputs):
+                context.log(f"hive: {warning}", "stderr")
             payload = self._with_values(payload, inputs, item, context)
         arguments = self._decoded(self._checked(payload))
         return arguments if self._context is None else {**arguments, self._context.name: context}

@@ -256,16 +256,15 @@ def with_values(payload: Any, inputs: Mapping[str, Any], item: tuple[Any, ...] =
     return value
 
 
-def check_stdout(payload: Any, inputs: Sequence[Mapping[str, Any]], results: Mapping[str, Any]) -> None:
-    """Raises InvalidArgumentError if a payload takes a process's truncated stdout, but no value that says so, or a
-    sub-plan's omitted outputs. ``inputs`` are those of the assignment, and ``results`` their values by name."""
+def incomplete_values(payload: Any, inputs: Sequence[Mapping[str, Any]], results: Mapping[str, Any]) -> Iterator[str]:
+    """A warning for each truncated stdout that a payload takes without a value that says so, and for each omitted
+    result of a sub-plan. ``inputs`` are those of the assignment, and ``results`` their values by name."""
     for one in inputs:
         content_type = one.get("result", {}).get("content_type")
         if content_type == _OMITTED_RESULT and one["step_name"] in steps_in(payload):
-            raise InvalidArgumentError(
+            yield (
                 f"the result of the step {one['step_name']!r} is missing: the sub-plan's outputs are too large or not"
-                " text; give the sub-plan a `result`",
-                field="payload",
+                " text; give the sub-plan a `result`"
             )
         if content_type != _PROCESS_RESULT:
             continue
@@ -275,10 +274,9 @@ def check_stdout(payload: Any, inputs: Sequence[Mapping[str, Any]], results: Map
         taken = [marker.get("path", [])[:1] for kind, marker in _markers(payload) if marker[kind] == step]
         is_told = any(part in taken for part in ([], ["stdout_truncated"], ["truncated"]))
         if not is_told and (["stdout"] in taken or ["stdout_base64"] in taken):
-            raise InvalidArgumentError(
+            yield (
                 f"the output of the step {step!r} was truncated because it is longer than output_bytes_max; raise that"
-                " limit, or pass the data as a file",
-                field="payload",
+                " limit, or pass the data as a file"
             )
 
 
