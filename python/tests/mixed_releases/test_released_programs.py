@@ -31,3 +31,8 @@ def test_a_cancel_closes_the_server_of_an_earlier_step(run_program, release):
 @pytest.mark.parametrize("kind", ["workflow", "shielded"])
 def test_a_workflow_or_a_shield_keeps_that_server_for_the_cleanup(run_program, release, kind):
     assert {"listening=true aborted=false", "canceled"} <= set(run_program(release, "server_of_a_step.mjs", kind))
+
+
+@pytest.mark.parametrize("release", ["1.1.0", "today"])
+def test_a_function_runs_without_the_value_of_a_sub_plan_that_it_does_not_use(run_program, release):
+    assert "notified" in run_program(release, "unused_sub_plan.py")
