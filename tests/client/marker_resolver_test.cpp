@@ -166,6 +166,7 @@ TEST_CASE("a worker's handler gets a marker's value, unless the worker keeps mar
 }
 
 TEST_CASE("a C++ handler gets the omitted result of a sub-plan as null, and its log gets a warning") {
+  using namespace test::worker_script;
   test::fake_node node;
   worker subject{options_for(node)};
   subject.on("echo", [](task_context& task) { return task.payload(); });
