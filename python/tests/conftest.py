@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-pytest_plugins = ["hive_orchestration.pytest_plugin"]
+pytest_plugins = ["hive_orchestration.pytest_plugin", "cpu_report", "run_length"]
 pytest.register_assert_rewrite("release_scene")
 
 # Files that take long for their number of tests. The summary of scripts/test lists the slowest files.

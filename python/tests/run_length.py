@@ -1,0 +1,43 @@
+"""A pytest plugin that divides the tests between ``scripts/test`` and ``scripts/test --long``.
+
+HIVE_TEST_LENGTH is ``short`` or ``long``. Without it, every test runs at its full size.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import TypeVar
+
+import pytest
+
+_Size = TypeVar("_Size")
+
+LENGTH = os.environ.get("HIVE_TEST_LENGTH", "")
+
+
+def size(*, short: _Size, full: _Size) -> _Size:
+    """The value for this run. Mark the test as ``sized``, or the long run leaves it out."""
+    return short if LENGTH == "short" else full
+
+
+def long_case(*values: object) -> object:
+    """Parameters that only the long run tests."""
+    return pytest.param(*values, marks=pytest.mark.long)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if LENGTH not in ("", "short", "long"):
+        raise pytest.UsageError(f"HIVE_TEST_LENGTH must be short or long, not {LENGTH!r}")
+    config.addinivalue_line("markers", "long: only in the long run")
+    config.addinivalue_line("markers", "sized: in both runs, with a smaller size in the short one")
+
+
+def _is_selected(item: pytest.Item) -> bool:
+    if item.get_closest_marker("long"):
+        return LENGTH != "short"
+    return LENGTH != "long" or item.get_closest_marker("sized") is not None
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    config.hook.pytest_deselected(items=[item for item in items if not _is_selected(item)])
+    items[:] = filter(_is_selected, items)
