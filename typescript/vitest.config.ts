@@ -2,6 +2,7 @@ import { defineConfig } from "vitest/config";
 
 export default defineConfig({
   test: {
+    setupFiles: ["tests/setup.ts"],
     maxWorkers: 3,
     testTimeout: 60_000,
     hookTimeout: 60_000,

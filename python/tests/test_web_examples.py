@@ -23,7 +23,7 @@ SECONDS = 60
 def start(hive_server, tmp_path):
     """Starts Python with some arguments in a temporary folder, until the end of the test."""
     path = os.pathsep.join([str(EXAMPLES), *sys.path])
-    environment = {**os.environ, "PYTHONPATH": path, "PYTHONDONTWRITEBYTECODE": "1"}
+    environment = {**os.environ, "PYTHONPATH": path}
     with contextlib.ExitStack() as processes:
 
         def run(*arguments):

@@ -61,7 +61,7 @@ class Chat:
 
     def _start(self, *arguments):
         path = os.pathsep.join([str(EXAMPLE), str(Path(__file__).parent), *sys.path])
-        environment = {**os.environ, "PYTHONPATH": path, "PYTHONDONTWRITEBYTECODE": "1", "HIVE_URL": self.cluster.url}
+        environment = {**os.environ, "PYTHONPATH": path, "HIVE_URL": self.cluster.url}
         environment.pop("CHAT_MODEL", None)
         with (self.folder / "output").open("a") as output:
             command = [sys.executable, *map(str, arguments)]
