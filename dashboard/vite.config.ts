@@ -6,5 +6,4 @@ export default defineConfig({
   esbuild: { jsx: "automatic", jsxImportSource: "preact" },
   build: { target: "es2022", modulePreload: { polyfill: false }, assetsInlineLimit: 0, reportCompressedSize: false },
   server: { proxy: { "/api": { target: process.env.HIVE_HTTP ?? "http://127.0.0.1:7119", headers: { origin: "" } } } },
-  test: { include: ["tests/**/*.test.ts"], setupFiles: ["tests/setup.ts"], testTimeout: 120_000, hookTimeout: 120_000, minWorkers: 1, maxWorkers: 2 },
-} as never);
+});

@@ -1,7 +1,11 @@
 import { defineConfig } from "vitest/config";
+import { testFiles } from "./tests/test_files.js";
 
 export default defineConfig({
   test: {
+    include: testFiles(/\/run_length\.js"/),
+    passWithNoTests: Boolean(process.env.HIVE_TEST_LENGTH), // all tests of a group may belong to the other run
+    isolate: false, // a process for each file costs more than most files' tests
     setupFiles: ["tests/setup.ts"],
     maxWorkers: 3,
     testTimeout: 60_000,

@@ -2,8 +2,9 @@ import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { launch, open } from "./browser";
 import { System, until } from "./node";
+import { isShort } from "./run_length";
 
-const count = Number(process.env.HIVE_STEPS ?? 20_000);
+const count = Number(process.env.HIVE_STEPS ?? (isShort ? 2_000 : 20_000));
 let system: System;
 let browser: Browser;
 

@@ -2,8 +2,10 @@ import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import { findBarriers } from "./browser";
 import { until } from "./node";
+import { isShort } from "./run_length";
 
-/** Checks a page in the dark, on a phone and in the light. HIVE_SCREENSHOTS names a folder that gets a picture of each look. */
+/** Checks a page in the dark, on a phone and in the light. HIVE_SCREENSHOTS names a folder that gets a picture of each look.
+ * The short run looks for barriers only in the main views, in pages.test.ts. */
 export async function checkLooks(page: Page, name: string) {
   for (const [look, colorScheme, width] of [["dark", "dark", 1280], ["phone", "light", 390], ["light", "light", 1280]] as const) {
     await page.emulateMedia({ colorScheme });
@@ -11,6 +13,6 @@ export async function checkLooks(page: Page, name: string) {
     await until(`the tables of ${name} to fit, ${look}`, () => page.evaluate(() => [...document.querySelectorAll(".table")].every((one) => one.scrollWidth <= one.clientWidth)));
     if (process.env.HIVE_SCREENSHOTS) await page.screenshot({ path: `${process.env.HIVE_SCREENSHOTS}/${name}-${look}.png` });
     if (look === "phone") expect(await page.evaluate(() => document.documentElement.scrollWidth), `${name} on a phone`).toBeLessThanOrEqual(width);
-    else expect(await findBarriers(page), `${name}, ${look}`).toEqual([]);
+    else if (!isShort) expect(await findBarriers(page), `${name}, ${look}`).toEqual([]);
   }
 }

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { findBarriers, launch, open } from "./browser";
 import { fill, type Example } from "./example";
 import { System, until } from "./node";
+import { isShort } from "./run_length";
 
 let system: System;
 let browser: Browser;
@@ -45,6 +46,7 @@ for (const [name, options] of [
   ["in the dark", { colorScheme: "dark" }],
   ["on a phone", { colorScheme: "light", viewport: { width: 390, height: 800 } }],
 ] as const) {
+  if (isShort && name !== "in the light") continue;
   test(`every view has its data, no fault and no barrier ${name}`, async () => {
     const { page, faults } = await show("/", options);
     for (const [path, text] of views()) {

@@ -1,12 +1,14 @@
 // Batches and handlers that end early, and entities that fill their stream.
 import { type Context, TaskError, task, workflow } from "hive-orchestration";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
+import { longTest, shortOnlyIf } from "./run_length.js";
 import { z } from "zod";
 import { sharedNode, work } from "./scene.js";
 
 await sharedNode();
 
 describe.each(["workflow", "task"])("in a %s", (kind) => {
+  const test = shortOnlyIf(kind === "workflow");
   const define = <Result>(name: string, code: (ctx: Context) => Result) =>
     (kind === "task" ? task : workflow)(`${name}-${kind}`, (_: object, ctx: Context) => code(ctx));
 
@@ -129,7 +131,7 @@ describe.each(["workflow", "task"])("in a %s", (kind) => {
   });
 });
 
-test("an entity restarts before its stream is full, even with a backlog", async () => {
+longTest("an entity restarts before its stream is full, even with a backlog", async () => {
   const chat = workflow("chat", ({ state = [] }: { state?: number[] }, ctx) =>
     ctx.serve(state, {
       async say(said, value: number) {

@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type Context, type DirectOptions, StepFailed, type TaskFailedError, task, workflow } from "hive-orchestration";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, vi } from "vitest";
+import { longTest, test } from "./run_length.js";
 import { z } from "zod";
 import { ownNode, work } from "./scene.js";
 
@@ -137,7 +138,7 @@ describe.each([
   });
 });
 
-test("an endless function fails", async () => {
+longTest("an endless function fails", async () => {
   const endless = task("endless", async (_, ctx) => {
     for (;;) await ctx.sleep("tick", "1h");
   });

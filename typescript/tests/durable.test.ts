@@ -1,7 +1,8 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
 import { type Context, PlanBuilder, StepFailed, TaskError, TaskFailedError, task } from "hive-orchestration";
-import { describe, expect, expectTypeOf, test } from "vitest";
+import { describe, expect, expectTypeOf } from "vitest";
+import { longTest, test } from "./run_length.js";
 import { z } from "zod";
 import { gate, ownNode, reaches, sharedNode, work } from "./scene.js";
 
@@ -218,7 +219,7 @@ test("a cancel closes all that the function asks for before it meets the cancel"
   expect(outcomes).toEqual(["completed", "canceled", "canceled", "canceled", "completed"]);
 });
 
-test("a fan-out over several batches of records wakes once", async () => {
+longTest("a fan-out over several batches of records wakes once", async () => {
   const total = task("total", async (count: number, ctx) => {
     const squares = await ctx.all(Array.from({ length: count }, (_, index) => ctx.call(square, index)));
     return [squares.reduce((left, right) => left + right), ctx.attempt];

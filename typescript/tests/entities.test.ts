@@ -1,5 +1,6 @@
 import { type Context, type DirectOptions, TaskError, task, workflow } from "hive-orchestration";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
+import { longTest, test } from "./run_length.js";
 import { z } from "zod";
 import { openTimers, refuse } from "./flows.js";
 import { bugOf, sharedNode, work } from "./scene.js";
@@ -65,7 +66,7 @@ describe.each([
   });
 });
 
-test("an entity restarts with its state, and handles each of many concurrent requests once", async () => {
+longTest("an entity restarts with its state, and handles each of many concurrent requests once", async () => {
   const account = workflow("busy", serveAccount);
   await work([account]);
   const ada = account.keyed("busy", {});

@@ -1,6 +1,7 @@
 // An entity loses neither the work that its handlers leave running, nor a change to its state.
 import { type Context, type Handle, task, workflow } from "hive-orchestration";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
+import { shortOnlyIf, test } from "./run_length.js";
 import { z } from "zod";
 import { bugOf, gate, sharedNode, work } from "./scene.js";
 
@@ -25,6 +26,7 @@ async function countUntilRestart(run: Handle): Promise<void> {
 }
 
 describe.each([false, true])("with replayAlways %s, an entity", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
   let entities = 0;
 
   /** An entity whose first message goes to `go`. */

@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Context, type FileRef, PlanBuilder, type StepOptions, type TaskRef, task, workflow } from "hive-orchestration";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
+import { longTest, test } from "./run_length.js";
 import { childOf } from "../src/durable/children.js";
 import { fingerprintOf } from "../src/durable/digest.js";
 import { findMatches } from "../src/files/globs.js";
@@ -209,7 +210,7 @@ test("all input files have the same time", async () => {
   expect(await (await client.submitPlan(plan)).result({ step })).toBe(1);
 });
 
-test("a folder that has parts can be listed, read and staged", async () => {
+longTest("a folder that has parts can be listed, read and staged", async () => {
   const make = task("make", { outputs: { o: "o" } }, (text: string, { folder }) => {
     mkdirSync(join(folder, "o"));
     for (let index = 0; index < 5000; index++) mkdirSync(join(folder, `o/${index}`));

@@ -2,7 +2,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Client, RequestRejectedError, RequestUnansweredError, TaskError, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished } from "vitest";
+import { shortOnlyIf } from "./run_length.js";
 import { z } from "zod";
 import { flows, hang, openTimers, outcomes } from "./flows.js";
 import { bugOf, collect, gate, sharedNode, work } from "./scene.js";
@@ -10,6 +11,7 @@ import { bugOf, collect, gate, sharedNode, work } from "./scene.js";
 const { client } = await sharedNode();
 
 describe.each([false, true])("with replayAlways %s", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
   test.each(["workflow", "task"] as const)("a %s replies, rejects and takes plain signals", async (type) => {

@@ -1,5 +1,12 @@
 // Vitest runs this before each test file, and its hook after those of the file.
-import { afterAll } from "vitest";
+import { setClient } from "hive-orchestration";
+import { afterAll, vi } from "vitest";
 import { reportCpu } from "./cpu_report.js";
 
-afterAll(({ file }) => reportCpu(file.filepath));
+afterAll(({ file }) => {
+  // The next file runs in the same process.
+  setClient(undefined);
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+  reportCpu(file.filepath);
+});

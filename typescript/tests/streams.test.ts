@@ -5,7 +5,8 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Client, type Context, type StreamItem, StreamView, workflow } from "hive-orchestration";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished } from "vitest";
+import { longTest, shortOnlyIf } from "./run_length.js";
 import { StreamBudget } from "../src/durable/emitter.js";
 import { flows, hang } from "./flows.js";
 import { collect, gate, ownCluster, sharedNode, temporaryFolder } from "./scene.js";
@@ -36,6 +37,7 @@ function flaky(): (ctx: Context) => Promise<void> {
 }
 
 describe.each([false, true])("with replayAlways %s, a stream", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
   test.each(["workflow", "task"] as const)("of a %s retracts a failed try, and resumes", async (type) => {
@@ -178,7 +180,7 @@ describe("emit", () => {
   });
 });
 
-test("a request and its stream survive a killed worker and then a killed leader", async () => {
+longTest("a request and its stream survive a killed worker and then a killed leader", async () => {
   const { leader, url } = await ownCluster();
   const hold = join(temporaryFolder(), "hold");
   const startWorker = () => {

@@ -1,12 +1,14 @@
 import { once } from "node:events";
 import { type Context, type StepFailed, TaskError } from "hive-orchestration";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
+import { shortOnlyIf } from "./run_length.js";
 import { echo, flows, hang, listener, nameOf, outcomes } from "./flows.js";
 import { gate, reaches, sharedNode } from "./scene.js";
 
 const { client } = await sharedNode();
 
 describe.each([false, true])("with replayAlways %s", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
   test("a timeout aborts only its own step, and each try has its own signal", async () => {

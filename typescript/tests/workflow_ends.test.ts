@@ -1,6 +1,7 @@
 import { stat } from "node:fs/promises";
 import { type Context, TaskError } from "hive-orchestration";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
+import { shortOnlyIf } from "./run_length.js";
 import { flows, listener, nameOf, outcomes } from "./flows.js";
 import { sharedNode } from "./scene.js";
 
@@ -17,6 +18,7 @@ async function saga(ctx: Context, refund: () => unknown, wait: Promise<unknown> 
 }
 
 describe.each([false, true])("with replayAlways %s", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
   test.each([

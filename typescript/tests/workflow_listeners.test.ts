@@ -1,7 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Context, TaskError, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, vi } from "vitest";
+import { shortOnlyIf, test } from "./run_length.js";
 import { z } from "zod";
 import { flows, nameOf, outcomes } from "./flows.js";
 import { reaches, sharedNode } from "./scene.js";
@@ -14,6 +15,7 @@ function failLater(ctx: Context, error: Error): Promise<never> {
 }
 
 describe.each([false, true])("with replayAlways %s", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
   test("a listener goes on without a signal that does not fit its schema", async () => {

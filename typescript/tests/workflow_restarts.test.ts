@@ -1,5 +1,6 @@
 import { type Context, Restarting } from "hive-orchestration";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
+import { shortOnlyIf } from "./run_length.js";
 import { flows } from "./flows.js";
 import { reaches, sharedNode } from "./scene.js";
 
@@ -9,6 +10,7 @@ const END = -1;
 type Code = (ctx: Context) => unknown;
 
 describe.each([false, true])("with replayAlways %s", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
   /** Runs the code to the end of its restart. Returns the task's log. */

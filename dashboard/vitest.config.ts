@@ -1,0 +1,15 @@
+import { mergeConfig } from "vite";
+import { testFiles } from "../typescript/tests/test_files";
+import page from "./vite.config";
+
+export default mergeConfig(page, {
+  test: {
+    include: testFiles(/from "\.\/(looks|run_length)"/),
+    setupFiles: ["tests/setup.ts"],
+    isolate: false, // a process for each file would load Playwright each time
+    testTimeout: 120_000,
+    hookTimeout: 120_000,
+    minWorkers: 1,
+    maxWorkers: 3,
+  },
+});

@@ -1,0 +1,14 @@
+// Divides the tests between `scripts/test` and `scripts/test --long`. Without HIVE_TEST_LENGTH, all of them run.
+// The long run loads only the files that import this module. Those must take `test` from here too.
+import { test as always } from "vitest";
+
+const leftOut = Object.assign(() => {}, { each: () => () => {} }) as unknown as typeof always;
+
+/** Declares a test of the short run. */
+export const test = process.env.HIVE_TEST_LENGTH === "long" ? leftOut : always;
+
+/** Declares a test of the long run. */
+export const longTest = process.env.HIVE_TEST_LENGTH === "short" ? leftOut : always;
+
+/** For a group of tests that is repeated, with only some of the repetitions in the short run. */
+export const shortOnlyIf = (isShort: boolean) => (isShort ? test : longTest);
