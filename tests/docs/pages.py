@@ -5,6 +5,7 @@ import subprocess
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import cache
 from itertools import pairwise
 from pathlib import Path
 
@@ -52,6 +53,7 @@ def markdown_files() -> list[Path]:
     return [REPOSITORY / name for name in listed.split("\0") if (REPOSITORY / name).is_file()]
 
 
+@cache  # many links lead to the same page
 def tokens(text: str) -> list[Token]:
     return MarkdownIt("commonmark").enable("table").parse(text)
 

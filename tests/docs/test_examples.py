@@ -5,21 +5,23 @@ import pytest
 import sandbox
 from pages import REPOSITORY, manual
 
-SKIPPED = 77  # SKIP_RETURN_CODE in CMakeLists.txt
+FIRST_PAGES = {REPOSITORY / "README.md", *REPOSITORY.glob("docs/start/*.md")}
+PAGES = [pytest.param(page, marks=() if page in FIRST_PAGES else pytest.mark.long) for page in manual()]
 
 
 @pytest.fixture(scope="module", autouse=True)
 def _namespaces():
     if refusal := sandbox.refusal():
-        pytest.exit(f"\nSkipped: the examples need user namespaces ({refusal})\n", returncode=SKIPPED)
+        pytest.skip(f"the examples need user namespaces ({refusal})")
 
 
-@pytest.mark.parametrize("page", manual(), ids=lambda page: str(page.relative_to(REPOSITORY)))
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(REPOSITORY)))
 def test_the_examples_run(page):
     if problem := sandbox.run(page):
         pytest.fail(problem, pytrace=False)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
