@@ -1,5 +1,6 @@
 """The package's own fixtures, as if it were installed."""
 
+import gc
 from collections import Counter
 
 import pytest
@@ -20,6 +21,15 @@ LONG_FILES = {
     "test_paired_reads_example.py",
     "test_slow_links.py",
 }
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_collection():
+    """The modules and tests live until the end, so the garbage collector would search them in vain."""
+    gc.disable()
+    yield
+    gc.freeze()
+    gc.enable()
 
 
 @pytest.hookimpl(trylast=True)

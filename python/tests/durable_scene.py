@@ -17,7 +17,12 @@ from hive_orchestration.authoring.durable_options import WORKFLOW_DEFAULTS
 MODES = ["plain", "async"]
 ALL_MODES = [*MODES, "plain-processes", "async-processes"]
 
-in_all_modes = pytest.mark.parametrize("scene", ALL_MODES, indirect=True)
+
+def _sampled(modes):
+    return [pytest.param(mode, marks=pytest.mark.sampled) for mode in modes]
+
+
+in_all_modes = pytest.mark.parametrize("scene", _sampled(ALL_MODES), indirect=True)
 only_async = pytest.mark.parametrize("scene", ["async"], indirect=True)
 only_plain = pytest.mark.parametrize("scene", ["plain"], indirect=True)
 
@@ -135,7 +140,7 @@ def outcomes(handle):
     return [(entry.name, entry.outcome) for entry in handle.journal()]
 
 
-@pytest.fixture(params=MODES)
+@pytest.fixture(params=_sampled(MODES))
 def scene(request, hive_server, tmp_path):
     with ExitStack() as stack:
         yield Scene(hive_server, request.param, tmp_path, stack)

@@ -6,6 +6,8 @@ HIVE_TEST_LENGTH is ``short`` or ``long``. Without it, every test runs at its fu
 from __future__ import annotations
 
 import os
+import zlib
+from collections import defaultdict
 from typing import TypeVar
 
 import pytest
@@ -29,7 +31,20 @@ def pytest_configure(config: pytest.Config) -> None:
     if LENGTH not in ("", "short", "long"):
         raise pytest.UsageError(f"HIVE_TEST_LENGTH must be short or long, not {LENGTH!r}")
     config.addinivalue_line("markers", "long: only in the long run")
+    config.addinivalue_line("markers", "sampled: one case in the short run, and the others in the long run")
     config.addinivalue_line("markers", "sized: in both runs, with a smaller size in the short one")
+
+
+def _mark_other_cases_long(items: list[pytest.Item]) -> None:
+    """The test's name picks its short case, so that tests with the same parameters try different ones."""
+    tests = defaultdict(list)
+    for item in items:
+        if item.get_closest_marker("sampled"):
+            tests[item.parent, item.name.partition("[")[0]].append(item)
+    for (_, name), cases in tests.items():
+        del cases[zlib.crc32(name.encode()) % len(cases)]
+        for case in cases:
+            case.add_marker("long")
 
 
 def _is_selected(item: pytest.Item) -> bool:
@@ -38,6 +53,8 @@ def _is_selected(item: pytest.Item) -> bool:
     return LENGTH != "long" or item.get_closest_marker("sized") is not None
 
 
+@pytest.hookimpl(tryfirst=True)  # before -k removes cases
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    _mark_other_cases_long(items)
     config.hook.pytest_deselected(items=[item for item in items if not _is_selected(item)])
     items[:] = filter(_is_selected, items)

@@ -11,6 +11,7 @@ from api_files import do_files
 from api_fuzz import Generator
 from api_messages import do_messages
 from journal_session import Session, entry_key
+from run_length import size
 from webhook_receiver import Receiver
 
 from hive_orchestration.testing import Server
@@ -236,10 +237,11 @@ def ask_many(api: Connection, requests: Generator, count: int) -> Counter[int]:
     return seen
 
 
+@pytest.mark.sized
 def test_no_request_harms_a_node(hive_server: Server, receiver: Receiver) -> None:
-    """10,000 requests. HIVE_FUZZ_SEED asks for others, HIVE_FUZZ_REQUESTS for more."""
+    """HIVE_FUZZ_SEED asks for others, HIVE_FUZZ_REQUESTS for more."""
     seed = int(os.environ.get("HIVE_FUZZ_SEED", "1"))
-    count = int(os.environ.get("HIVE_FUZZ_REQUESTS", "10000"))
+    count = int(os.environ.get("HIVE_FUZZ_REQUESTS", size(short="500", full="10000")))
     print(f"HIVE_FUZZ_SEED={seed}")
     with closing(Connection(hive_server.url)) as first:
         known = try_everything(first, hive_server.url, receiver)

@@ -6,6 +6,7 @@ scripts/dev/stress/test-files runs it with 2,000 files, and against an S3 server
 import os
 from contextlib import closing
 
+import pytest
 import waiting_for
 from cluster import Cluster
 from file_rig import Rig
@@ -38,6 +39,7 @@ steps:
 """
 
 
+@pytest.mark.long
 def test_a_pipeline_survives_faults_reruns_only_what_changed_and_leaves_an_empty_store(tmp_path, monkeypatch):
     monkeypatch.setattr(waiting_for, "SECONDS", max(30, COUNT / 4))
     source = tmp_path / "source"

@@ -87,6 +87,7 @@ def read_stream(handle, view, stop):
         after = stream.after
 
 
+@pytest.mark.long
 def test_each_acknowledged_message_is_handled_once_and_in_order_while_workers_and_the_leader_are_killed():
     with ExitStack() as stack:
         cluster = stack.enter_context(Cluster({"HIVE_WORKERS_GRACE_MS": "2000"}))
@@ -184,6 +185,7 @@ Worker(tasks=[account], url=sys.argv[1], token="", slots=2).run()
 """
 
 
+@pytest.mark.long
 def test_an_entity_keeps_its_state_its_background_work_and_its_key_while_a_worker_and_the_leader_are_killed(tmp_path):
     with ExitStack() as stack:
         cluster = stack.enter_context(Cluster({"HIVE_WORKERS_GRACE_MS": "2000"}))

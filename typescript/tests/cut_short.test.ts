@@ -1,8 +1,8 @@
 // Batches and handlers that end early, and entities that fill their stream.
 import { type Context, TaskError, task, workflow } from "hive-orchestration";
 import { describe, expect } from "vitest";
-import { longTest, shortOnlyIf } from "./run_length.js";
 import { z } from "zod";
+import { longTest, shortOnlyIf } from "./run_length.js";
 import { sharedNode, work } from "./scene.js";
 
 await sharedNode();

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type Context, type DirectOptions, StepFailed, type TaskFailedError, task, workflow } from "hive-orchestration";
 import { describe, expect, onTestFinished, vi } from "vitest";
-import { longTest, test } from "./run_length.js";
 import { z } from "zod";
+import { longTest, test } from "./run_length.js";
 import { ownNode, work } from "./scene.js";
 
 const double = task("double", (value: number) => value * 2);

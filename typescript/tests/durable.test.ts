@@ -2,8 +2,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
 import { type Context, PlanBuilder, StepFailed, TaskError, TaskFailedError, task } from "hive-orchestration";
 import { describe, expect, expectTypeOf } from "vitest";
-import { longTest, test } from "./run_length.js";
 import { z } from "zod";
+import { longTest, test } from "./run_length.js";
 import { gate, ownNode, reaches, sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();

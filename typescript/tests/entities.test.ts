@@ -1,8 +1,8 @@
 import { type Context, type DirectOptions, TaskError, task, workflow } from "hive-orchestration";
 import { describe, expect } from "vitest";
-import { longTest, test } from "./run_length.js";
 import { z } from "zod";
 import { openTimers, refuse } from "./flows.js";
+import { longTest, test } from "./run_length.js";
 import { bugOf, sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();

@@ -1,8 +1,8 @@
 // An entity loses neither the work that its handlers leave running, nor a change to its state.
 import { type Context, type Handle, task, workflow } from "hive-orchestration";
 import { describe, expect } from "vitest";
-import { shortOnlyIf, test } from "./run_length.js";
 import { z } from "zod";
+import { shortOnlyIf, test } from "./run_length.js";
 import { bugOf, gate, sharedNode, work } from "./scene.js";
 
 await sharedNode();

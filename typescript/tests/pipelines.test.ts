@@ -5,12 +5,12 @@ import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileS
 import { dirname, join } from "node:path";
 import { type Context, type FileRef, PlanBuilder, type StepOptions, type TaskRef, task, workflow } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
-import { longTest, test } from "./run_length.js";
 import { childOf } from "../src/durable/children.js";
 import { fingerprintOf } from "../src/durable/digest.js";
 import { findMatches } from "../src/files/globs.js";
 import { listChosen } from "../src/files/listing.js";
 import { amountOf } from "../src/worker/held_shares.js";
+import { longTest, test } from "./run_length.js";
 import { collect, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { server, client, warnings } = await sharedNode();

@@ -3,9 +3,9 @@ import type { AddressInfo } from "node:net";
 import { Client, RequestRejectedError, RequestUnansweredError, TaskError, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { describe, expect, onTestFinished } from "vitest";
-import { shortOnlyIf } from "./run_length.js";
 import { z } from "zod";
 import { flows, hang, openTimers, outcomes } from "./flows.js";
+import { shortOnlyIf } from "./run_length.js";
 import { bugOf, collect, gate, sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Client, type Context, type StreamItem, StreamView, workflow } from "hive-orchestration";
 import { describe, expect, onTestFinished } from "vitest";
-import { longTest, shortOnlyIf } from "./run_length.js";
 import { StreamBudget } from "../src/durable/emitter.js";
 import { flows, hang } from "./flows.js";
+import { longTest, shortOnlyIf } from "./run_length.js";
 import { collect, gate, ownCluster, sharedNode, temporaryFolder } from "./scene.js";
 
 await sharedNode();

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { type Context, type StepFailed, TaskError } from "hive-orchestration";
 import { describe, expect } from "vitest";
-import { shortOnlyIf } from "./run_length.js";
 import { echo, flows, hang, listener, nameOf, outcomes } from "./flows.js";
+import { shortOnlyIf } from "./run_length.js";
 import { gate, reaches, sharedNode } from "./scene.js";
 
 const { client } = await sharedNode();

@@ -1,8 +1,8 @@
 import { stat } from "node:fs/promises";
 import { type Context, TaskError } from "hive-orchestration";
 import { describe, expect } from "vitest";
-import { shortOnlyIf } from "./run_length.js";
 import { flows, listener, nameOf, outcomes } from "./flows.js";
+import { shortOnlyIf } from "./run_length.js";
 import { sharedNode } from "./scene.js";
 
 const { client } = await sharedNode();

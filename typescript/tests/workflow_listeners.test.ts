@@ -2,9 +2,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Context, TaskError, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { describe, expect, onTestFinished, vi } from "vitest";
-import { shortOnlyIf, test } from "./run_length.js";
 import { z } from "zod";
 import { flows, nameOf, outcomes } from "./flows.js";
+import { shortOnlyIf, test } from "./run_length.js";
 import { reaches, sharedNode } from "./scene.js";
 
 await sharedNode();

@@ -1,7 +1,7 @@
 import { type Context, Restarting } from "hive-orchestration";
 import { describe, expect } from "vitest";
-import { shortOnlyIf } from "./run_length.js";
 import { flows } from "./flows.js";
+import { shortOnlyIf } from "./run_length.js";
 import { reaches, sharedNode } from "./scene.js";
 
 await sharedNode();

@@ -84,6 +84,7 @@ class TestHive(DurableEngineSuite):
         return HiveEngine(replay_always=self.replay_always, on_change="fail" if has_timer else "strict")
 
 
+@pytest.mark.long
 class TestHiveWithReplayAlways(TestHive):
     replay_always = True
 

@@ -4,8 +4,10 @@ import json
 import os
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from run_length import long_case, size
 from subjects import ROOT
 
 # What each kind of worker lacks. A driver that stops declaring a feature must not go unnoticed.
@@ -32,23 +34,49 @@ def conformance(*arguments):
 
 NEEDS = {one["name"]: set(one["needs"]) for one in json.loads(conformance("--list", "-o", "json").stdout)}
 FEATURES = set().union(*NEEDS.values())
+LACKS["http"] = FEATURES - HTTP_HAS
+
+# The files of scenarios that the short run plays, by the kinds of worker. The long run plays all files with all kinds.
+SHORT_RUN = {
+    tuple(LACKS): {"files", "tasks"},
+    ("cpp", "hive-worker"): {"broken_links", "containers", "credentials", "file_store", "journals", "markers"}
+    | {"refusals", "resources", "restarts", "signals"},
+    ("python-async",): {"changed_code", "journal_cache", "messages", "responses", "streams", "typed_errors"}
+    | {"entities", "workflow_bugs", "workflow_cancels", "workflow_ends"},
+}
+
+
+def kinds_for(name):
+    short = next((kinds for kinds, files in SHORT_RUN.items() if name.partition(":")[0] in files), ())
+    return size(short=short, full=tuple(LACKS))
+
+
+def supporting(name):
+    return {kind for kind in kinds_for(name) if not NEEDS[name] & LACKS[kind]}
 
 
 @pytest.fixture(scope="module")
 def verdicts(request):
-    """One run for all selected scenarios, because they share nodes and workers. Two jobs leave room for other tests."""
+    """One run for all selected scenarios with the same kinds, because they share nodes and workers."""
     tests = [item for item in request.session.items if getattr(item, "function", None) is test_scenario]
-    ended = conformance("-j", 2, "-o", "json", *(f"-k{test.callspec.params['name']}" for test in tests))
-    assert ended.returncode in (0, 1), ended.stderr
-    assert ended.stdout, ended.stderr
-    return {one["name"]: one["workers"] for one in json.loads(ended.stdout)["scenarios"]}
+    names = [test.callspec.params["name"] for test in tests]
+
+    def play(kinds):
+        scenarios = [f"-k{name}" for name in names if kinds_for(name) == kinds]
+        ended = conformance("-j", 2, "-o", "json", *scenarios, *(f"--worker={kind}" for kind in kinds))
+        assert ended.returncode in (0, 1), ended.stderr
+        assert ended.stdout, ended.stderr
+        return json.loads(ended.stdout)["scenarios"]
+
+    with ThreadPoolExecutor() as threads:
+        return {one["name"]: one["workers"] for run in threads.map(play, set(map(kinds_for, names))) for one in run}
 
 
-@pytest.mark.parametrize("name", NEEDS)
+@pytest.mark.sized
+@pytest.mark.parametrize("name", [name if supporting(name) else long_case(name) for name in NEEDS])
 def test_scenario(verdicts, name):
-    lacks = {**LACKS, "http": FEATURES - HTTP_HAS}
     supported = {kind: one for kind, one in verdicts[name].items() if one["outcome"] != "not supported"}
-    assert set(supported) == {kind for kind in lacks if not NEEDS[name] & lacks[kind]}
+    assert set(supported) == supporting(name)
     assert supported, "no worker has all the features that this scenario needs"
     failed = {kind: one for kind, one in supported.items() if one["outcome"] == "failed"}
     if failed:
@@ -75,6 +103,7 @@ def test_a_wrong_result_fails_and_a_missing_feature_is_not_a_pass(tmp_path):
     assert "[2/2]" in ended.stderr
 
 
+@pytest.mark.long
 def test_a_driver_that_exits_fails_with_its_output(tmp_path):
     driver = write_driver(tmp_path, '{"task_type": "t", "features": []}', "sys.exit('no licence')")
     ended = conformance("-o", "json", "-k", "a task completes with its result", *driver)
@@ -92,6 +121,7 @@ def test_a_driver_that_exits_fails_with_its_output(tmp_path):
         ('{"task_type": "t", "features": ["commands"]}', 'must print "command"'),
     ],
 )
+@pytest.mark.long
 def test_a_wrong_description_is_a_usage_error(tmp_path, description, message):
     ended = conformance(*write_driver(tmp_path, description))
     assert (ended.returncode, ended.stdout) == (2, "")

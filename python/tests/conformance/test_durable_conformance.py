@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 from cluster import Cluster
+from run_length import long_case
 from subjects import addresses_of, cpp_program, typescript_program
 from waiting_for import SECONDS, eventually
 
@@ -21,6 +22,7 @@ from hive_orchestration.base.ports import reserve_port
 from hive_orchestration.testing import Server
 
 KINDS = ("cpp", "cpp-replaying", "plain", "async-replaying", "async-processes", "typescript", "typescript-replaying")
+SHORT_KINDS = ("cpp", "cpp-replaying", "plain", "typescript")
 JOURNALED = [1, 2, "now", 1, True, True, "decline", True]
 ENTRIES = {
     "step": ["reserve", "charge", "decline", "v2", "ship"],
@@ -95,12 +97,13 @@ class Play:
         return task
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", [kind if kind in SHORT_KINDS else long_case(kind) for kind in KINDS])
 class TestFunctions:
     @pytest.fixture(scope="class")
-    def nodes(self):
+    def nodes(self, request):
+        kinds = {item.callspec.params["kind"] for item in request.session.items if item.cls is type(self)}
         with ExitStack() as stack:
-            nodes = {kind: stack.enter_context(Server()) for kind in KINDS}
+            nodes = {kind: stack.enter_context(Server()) for kind in kinds}
             for kind, node in nodes.items():
                 stack.enter_context(running(kind, [node]))
             yield nodes
@@ -127,7 +130,8 @@ class TestFunctions:
 
 
 @pytest.mark.parametrize(
-    ("first", "second"), [("cpp", "async"), ("plain", "cpp"), ("typescript", "plain"), ("async", "typescript")]
+    ("first", "second"),
+    [("cpp", "async"), long_case("plain", "cpp"), long_case("typescript", "plain"), long_case("async", "typescript")],
 )
 def test_another_language_continues_the_journal(first, second, tmp_path):
     with Server() as node:
@@ -184,12 +188,12 @@ def crash_at(point, function, victim, kind, folder):
 
 VICTIMS = ("worker", "node", "node and worker", "leader", "leader and worker")
 SOME_POINTS = [
-    ("journaled", "worker", "async", 2),
-    ("journaled", "node", "plain", 1),
+    long_case("journaled", "worker", "async", 2),
+    long_case("journaled", "node", "plain", 1),
     ("undoing", "node and worker", "plain", 4),
-    ("journaled", "leader", "async", 2),
-    ("journaled", "node", "typescript", 1),
-    ("undoing", "worker", "typescript", 4),
+    long_case("journaled", "leader", "async", 2),
+    long_case("journaled", "node", "typescript", 1),
+    long_case("undoing", "worker", "typescript", 4),
 ]
 ALL_POINTS = list(
     itertools.product(("journaled", "undoing", "restarting"), VICTIMS, ("plain", "async", "typescript"), ["all"])

@@ -32,6 +32,7 @@ def assert_sound(runs):
 
 @languages
 @pytest.mark.parametrize("first", SEEDS[::RUNS_PER_NODE])
+@pytest.mark.long
 def test_no_effect_is_doubled_lost_or_swapped(language, first, tmp_path):
     seeds = range(first, min(first + RUNS_PER_NODE, SEEDS.stop))
     cases = [generate(seed, *KINDS[seed % len(KINDS)], hangs=seed % HANGS_EVERY == 0) for seed in seeds]
@@ -46,6 +47,7 @@ def test_no_effect_is_doubled_lost_or_swapped(language, first, tmp_path):
 
 
 @languages
+@pytest.mark.long
 def test_the_same_edits_double_or_swap_calls_with_release_1_1(language, tmp_path):
     """Shows that the test above can fail. The unedited programs show that the edits are the cause."""
     cases = [generate(seed, "task", "free" if seed % 4 else "none", is_tame=True) for seed in range(1, 41)]
@@ -57,6 +59,7 @@ def test_the_same_edits_double_or_swap_calls_with_release_1_1(language, tmp_path
 
 
 @languages
+@pytest.mark.long
 def test_plain_tasks_move_between_workers_of_release_1_1_and_of_today(language, tmp_path):
     cases = [generate(seed, "task", "none", is_tame=True) for seed in SEEDS[: len(SEEDS) // 4 + 1]]
     runs = Scene(language, {"old": released("1.1.0"), "new": TODAY}, tmp_path).play(cases, kills=0)

@@ -2,10 +2,11 @@
 
 import pytest
 from release_scene import CASES, LANGUAGES, Scene, check_finishes, leave_journals
+from run_length import long_case
 from waiting_for import eventually
 
 
-@pytest.fixture(scope="module", params=LANGUAGES)
+@pytest.fixture(scope="module", params=[LANGUAGES[0], *map(long_case, LANGUAGES[1:])])
 def left(request, tmp_path_factory):
     with Scene(request.param, tmp_path_factory.mktemp("journals")) as scene:
         scene.start_node()
@@ -22,6 +23,7 @@ def test_a_journal_of_the_release_finishes_with_its_step_keys(left, case, task_t
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
+@pytest.mark.long
 def test_an_old_worker_shares_plain_tasks_but_gets_no_run_of_the_new_kind(language, tmp_path):
     with Scene(language, tmp_path) as scene:
         scene.start_node()

@@ -70,6 +70,7 @@ def find_faults(pipeline, edit, fresh, histories):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.long
 def test_the_cache_and_reruns_equal_a_fresh_run_after_every_edit(bare_rig, seed):
     for machine in MACHINES:
         bare_rig.environment["MACHINE"] = machine

@@ -5,10 +5,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+from run_length import size
 from waiting_for import eventually
 
 EXAMPLE = Path(__file__).parents[3] / "examples/paired_reads"
-SAMPLES = int(os.environ.get("HIVE_EXAMPLE_SAMPLES", "20"))
+SAMPLES = int(os.environ.get("HIVE_EXAMPLE_SAMPLES", size(short="8", full="20")))
 NEW = f"S{SAMPLES + 1:03}"
 
 
@@ -46,6 +48,7 @@ def read_results(folder):
     return {str(path.relative_to(folder)): path.read_text() for path in paths}
 
 
+@pytest.mark.sized
 def test_a_new_first_sample_runs_only_its_own_items_and_the_join(rig):
     rig.start_worker()
     eventually(lambda: len(rig.nodes[0].client.get_active_workers()) == 2, "both workers have registered")
