@@ -1,9 +1,13 @@
-import { defineConfig } from "vitest/config";
+import { defaultExclude, defineConfig } from "vitest/config";
 import { testFiles } from "./tests/test_files.js";
+
+// All tests of these files belong to the long run. Other files divide theirs with tests/run_length.ts.
+const LONG_FILES = ["tests/outbox/kills.test.ts", "tests/package.test.ts"];
 
 export default defineConfig({
   test: {
-    include: testFiles(/\/run_length\.js"/),
+    include: [...testFiles(/\/run_length\.js"/), ...LONG_FILES],
+    exclude: [...defaultExclude, ...(process.env.HIVE_TEST_LENGTH === "short" ? LONG_FILES : [])],
     passWithNoTests: Boolean(process.env.HIVE_TEST_LENGTH), // all tests of a group may belong to the other run
     isolate: false, // a process for each file costs more than most files' tests
     setupFiles: ["tests/setup.ts"],

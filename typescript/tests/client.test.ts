@@ -2,7 +2,8 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Api, Client, PlanBuilder, TaskCanceledError, TaskError, TaskFailedError, task } from "hive-orchestration";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
+import { longTest, test } from "./run_length.js";
 import { collect, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { client } = await sharedNode();
@@ -79,7 +80,7 @@ test.each(["", "127.0.0.1:7119", "http://127.0.0.1:7119/api/v1"])("the URL '%s' 
   expect(() => new Client({ url })).toThrow(/^url: /);
 });
 
-test("concurrent waits share requests, and an unknown id fails only its own", async () => {
+longTest("concurrent waits share requests, and an unknown id fails only its own", async () => {
   const handles = await Promise.all(Array.from({ length: 1001 }, (_, index) => square.submit(index)));
   await work([square]);
   const requests = vi.spyOn(globalThis, "fetch");

@@ -8,7 +8,8 @@ import { buffer } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { Client, type Context, PlanBuilder, TaskError, task, Worker, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
-import { expect, expectTypeOf, onTestFinished, test } from "vitest";
+import { expect, expectTypeOf, onTestFinished } from "vitest";
+import { longTest, test } from "./run_length.js";
 import { collect, gate, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { server, client, warnings } = await sharedNode();
@@ -192,7 +193,7 @@ test("replay() makes the same checks against a saved journal", async () => {
   await expect(replay(flow, {} as never, 2)).rejects.toMatchObject({ field: "journal" });
 });
 
-test("an error in an unawaited branch never ends the worker, and a stalled function gets a warning", async () => {
+longTest("an error in an unawaited branch never ends the worker, and a stalled function gets a warning", async () => {
   const worker = spawn(process.execPath, [pathOf("programs/branch_errors.js")], { env: { HIVE_URL: server.url } });
   onTestFinished(() => void worker.kill("SIGKILL"));
   const locked = await client.submit("locked");

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type Context, PlanBuilder, StepFailed, TaskError, TaskFailedError, task } from "hive-orchestration";
 import { describe, expect, expectTypeOf } from "vitest";
 import { z } from "zod";
-import { longTest, test } from "./run_length.js";
+import { longTest, shortOnlyIf, test } from "./run_length.js";
 import { gate, ownNode, reaches, sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();
@@ -13,6 +13,7 @@ const square = task("square", (number: number) => {
 });
 
 describe.each([false, true])("with replayAlways %s", (replayAlways) => {
+  const test = shortOnlyIf(!replayAlways);
   /** Starts a function with a worker of its own. */
   async function start<Result>(run: (ctx: Context) => Promise<Result>) {
     const flow = task("flow", { backoff: 1 }, (_, ctx) => run(ctx));

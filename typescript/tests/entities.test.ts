@@ -2,7 +2,7 @@ import { type Context, type DirectOptions, TaskError, task, workflow } from "hiv
 import { describe, expect } from "vitest";
 import { z } from "zod";
 import { openTimers, refuse } from "./flows.js";
-import { longTest, test } from "./run_length.js";
+import { longTest, shortOnlyIf, test } from "./run_length.js";
 import { bugOf, sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();
@@ -44,6 +44,7 @@ describe.each([
   ["workflow", true],
   ["task", false],
 ])("an entity in a %s with replayAlways %s", (kind, replayAlways) => {
+  const test = shortOnlyIf(kind === "workflow" && !replayAlways);
   const account = (kind === "task" ? task : workflow)(`account-${kind}-${replayAlways}`, serveAccount);
 
   test("rejects what fails, restores its state, and leaves one timer", async () => {
@@ -152,7 +153,7 @@ describe("in a direct call, an entity", () => {
   const direct = (code: (ctx: Context) => unknown, options?: DirectOptions) =>
     workflow("direct", (_: object, ctx) => code(ctx)).invoke({}, options);
 
-  test("replies and publishes across a restart, which keeps the input as it was", async () => {
+  longTest("replies and publishes across a restart, which keeps the input as it was", async () => {
     const heard: unknown[] = [];
     const counter = workflow("counter", (input: { starts: number; state?: { count: number } }, ctx) => {
       ctx.publish("starts", ++input.starts);

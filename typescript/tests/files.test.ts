@@ -11,8 +11,9 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { type Api, Client, type FileRef, PlanBuilder, task } from "hive-orchestration";
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 import { checkListing } from "../src/files/listing.js";
+import { longTest, test } from "./run_length.js";
 import { ownNode, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { client, server } = await sharedNode();
@@ -42,7 +43,7 @@ test("a folder keeps its content, empty folders, links and executable bits", asy
   await expect(client.files.get(folder, target)).rejects.toMatchObject({ code: "already_exists" });
 });
 
-test("an upload that does not fit into the store takes no space", async () => {
+longTest("an upload that does not fit into the store takes no space", async () => {
   const source = temporaryFolder();
   for (let number = 0; number < 1100; number++) writeFileSync(join(source, `${number}`), `${number}`.padEnd(1000));
   const { files } = await smallStore();

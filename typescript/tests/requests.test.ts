@@ -5,7 +5,7 @@ import { replay } from "hive-orchestration/testing";
 import { describe, expect, onTestFinished } from "vitest";
 import { z } from "zod";
 import { flows, hang, openTimers, outcomes } from "./flows.js";
-import { shortOnlyIf } from "./run_length.js";
+import { shortOnlyIf, test } from "./run_length.js";
 import { bugOf, collect, gate, sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();

@@ -1,5 +1,5 @@
 // Divides the tests between `scripts/test` and `scripts/test --long`. Without HIVE_TEST_LENGTH, all of them run.
-// The long run loads only the files that import this module. Those must take `test` from here too.
+// The long run loads the files that import this module, so those must take `test` from here too.
 import { test as always } from "vitest";
 
 const leftOut = Object.assign(() => {}, { each: () => () => {} }) as unknown as typeof always;

@@ -8,7 +8,7 @@ import { Client, type Context, type StreamItem, StreamView, workflow } from "hiv
 import { describe, expect, onTestFinished } from "vitest";
 import { StreamBudget } from "../src/durable/emitter.js";
 import { flows, hang } from "./flows.js";
-import { longTest, shortOnlyIf } from "./run_length.js";
+import { longTest, shortOnlyIf, test } from "./run_length.js";
 import { collect, gate, ownCluster, sharedNode, temporaryFolder } from "./scene.js";
 
 await sharedNode();

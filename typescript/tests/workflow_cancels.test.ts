@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type Context, type StepFailed, TaskError } from "hive-orchestration";
 import { describe, expect } from "vitest";
 import { echo, flows, hang, listener, nameOf, outcomes } from "./flows.js";
-import { shortOnlyIf } from "./run_length.js";
+import { shortOnlyIf, test } from "./run_length.js";
 import { gate, reaches, sharedNode } from "./scene.js";
 
 const { client } = await sharedNode();

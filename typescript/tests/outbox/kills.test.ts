@@ -1,8 +1,7 @@
 // Two relay processes run behind proxies. When either reaches a given message of a batch, the test kills something.
 import { fileURLToPath } from "node:url";
 import { outbox } from "hive-orchestration";
-import { afterAll, describe, expect, onTestFinished } from "vitest";
-import { shortOnlyIf, test } from "../run_length.js";
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { collect, gate, sharedNode } from "../scene.js";
 import { COMMAND, kill, sharedDatabase, spawnNode } from "./scene.js";
 import { type Inspect, openWire } from "./wire.js";
@@ -82,7 +81,6 @@ async function relayedKeys(type: string): Promise<unknown[]> {
 }
 
 describe.each(VICTIMS)("each committed row creates one task if the $name is killed", ({ name, cuts, crash }) => {
-  const test = shortOnlyIf(name === "relay");
   test.each(POINTS.map(([when], point) => [when, point] as const))("%s", async (_, point) => {
     await expect.poll(() => relays.every(({ listens }) => listens)).toBe(true);
     const type = `${name}-${point}`;

@@ -5,8 +5,9 @@ import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { type Api, Client, type Handle, outbox, type TaskOptions, task, Worker } from "hive-orchestration";
 import pg from "pg";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
+import { longTest, test } from "../run_length.js";
 import { collect, gate, ownNode, sharedNode, temporaryFolder, work } from "../scene.js";
 import { REPOSITORY } from "./postgres.js";
 import { COMMAND, kill, run, sharedDatabase, spawnNode, startRelay } from "./scene.js";
@@ -178,7 +179,7 @@ describe("a relay", () => {
     await warned(/the outbox needs attention.*set aside: 10/);
   });
 
-  test("sends more rows and bytes than one batch holds", async () => {
+  longTest("sends more rows and bytes than one batch holds", async () => {
     await transaction(async (db) => {
       for (let index = 0; index < 520; index++) await outbox.submit(db, "many", index < 3 ? "x".repeat(600_000) : "");
     });
@@ -314,7 +315,7 @@ describe("the commands", () => {
     expect((await command("outbox", "discard", url, "--all")).stdout).toBe("rows discarded: 1\n");
   });
 
-  test("without pg, tasks run and a relay says what to install", async () => {
+  longTest("without pg, tasks run and a relay says what to install", async () => {
     const folder = temporaryFolder();
     for (const name of ["dist", "package.json"]) {
       cpSync(join(REPOSITORY, "typescript", name), join(folder, name), { recursive: true });
@@ -344,7 +345,7 @@ describe("rows pass unchanged", () => {
     return stdout.trim();
   }
 
-  test("from each language through the relays of both, and make one task each", async () => {
+  longTest("from each language through the relays of both, and make one task each", async () => {
     await pool.query("DROP TABLE hive_outbox"); // Python creates it
     const keys = [
       await python(join(REPOSITORY, "typescript/tests/outbox/python_side.py"), url, json),

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import * as main from "hive-orchestration";
 import * as testing from "hive-orchestration/testing";
-import { expect, test } from "vitest";
+import { expect } from "vitest";
+import { longTest, test } from "../run_length.js";
 import { sharedNode, temporaryFolder } from "../scene.js";
 import { addPackage, createProject, MAIN_OUTPUT, PACKAGE, run, STRICT } from "./project.js";
 
@@ -23,7 +24,7 @@ test("a program that mixes both formats has one state, and needs no require(esm)
   expect(await run(project(), [process.execPath, ...flags, "main.mjs"], { HIVE_URL: server.url })).toBe(MAIN_OUTPUT);
 });
 
-test.each([
+longTest.each([
   { format: "cjs", minify: false },
   { format: "esm", minify: false },
   { format: "cjs", minify: true, target: "es2021" },
@@ -39,7 +40,7 @@ test.each([
   expect(await run(folder, [process.execPath, outfile], { HIVE_URL: server.url })).toBe(MAIN_OUTPUT);
 });
 
-test("both formats share their types under --module node16 and --target es2021", async () => {
+longTest("both formats share their types under --module node16 and --target es2021", async () => {
   const folder = project();
   const mixed = `import type { Server } from "hive-orchestration/testing";
     import { clientOf } from "./typed.js";
