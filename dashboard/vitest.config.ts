@@ -1,10 +1,14 @@
 import { mergeConfig } from "vite";
 import { testFiles } from "../typescript/tests/test_files";
+import { isShort } from "./tests/run_length";
 import page from "./vite.config";
+
+const LONG_FILES = ["tests/node_application.test.ts"];
 
 export default mergeConfig(page, {
   test: {
-    include: testFiles(/from "\.\/(looks|run_length)"/),
+    include: [...testFiles(/from "\.\/(looks|run_length)"/), ...LONG_FILES],
+    exclude: isShort ? LONG_FILES : [],
     setupFiles: ["tests/setup.ts"],
     isolate: false, // a process for each file would load Playwright each time
     testTimeout: 120_000,

@@ -3,8 +3,9 @@ import { expect, test } from "vitest";
 import { type Graph, graphOf } from "../src/plan/groups";
 import { type Box, type Layout, layOut, type Size } from "../src/plan/layout";
 import { joinShape } from "../src/plan/outline";
+import { isShort } from "./run_length";
 
-const seeds = Array.from({ length: Number(process.env.HIVE_LAYOUT_SEEDS ?? 20) }, (_, at) => at + 1);
+const seeds = Array.from({ length: Number(process.env.HIVE_LAYOUT_SEEDS ?? (isShort ? 3 : 20)) }, (_, at) => at + 1);
 
 /** Returns a generator of whole numbers below a bound. */
 function randomOf(seed: number) {
