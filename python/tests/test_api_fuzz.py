@@ -52,6 +52,7 @@ def texts(value, field, is_inside=False):
         ("/tasks", record(task=record(callback_url=TEXT)), "callback_url", f"http://{RECEIVER}/"),
     ],
 )
+@pytest.mark.sampled
 def test_an_address_in_a_body_is_always_the_receivers(path, body, field, expected):
     found = []
     for _, sent in requests(path, body):

@@ -3,6 +3,7 @@
 import re
 from contextlib import closing
 
+import pytest
 from api_document import API, Connection
 from api_files import CONTENT, PIECE, do_files
 from api_messages import do_messages
@@ -458,6 +459,7 @@ def try_call_ids(trial):
         trial.prove(operation, "Hive-Call-Id")
 
 
+@pytest.mark.long
 def test_every_documented_parameter_has_an_effect():
     settings = ["--set", "webhooks.allow_private_addresses=true", "--set", "workers.grace_ms=120000"]
     with closing(Receiver()) as receiver, Server(settings) as server, closing(Connection(server.url)) as api:

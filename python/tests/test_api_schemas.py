@@ -240,6 +240,7 @@ def test_every_integer_has_a_format_and_bookkeeping_is_marked(api):
     assert schemas_of(api)["TaskSpec"]["properties"]["made_for"]["readOnly"]
 
 
+@pytest.mark.long
 def test_the_node_refuses_a_request_without_a_required_field(api, places):
     api.ask("CreateTasks", {"type": "t", "unique": {"key": "function"}})
     wrong = []
@@ -252,6 +253,7 @@ def test_the_node_refuses_a_request_without_a_required_field(api, places):
     assert not wrong
 
 
+@pytest.mark.long
 def test_the_node_accepts_a_field_at_its_bound_and_refuses_it_beyond(api, places):
     wrong = []
     for name, schema in request_schemas(api).items():
@@ -263,6 +265,7 @@ def test_the_node_accepts_a_field_at_its_bound_and_refuses_it_beyond(api, places
     assert not wrong
 
 
+@pytest.mark.long
 def test_the_node_accepts_a_parameter_at_its_bound_and_refuses_it_beyond(api):
     api.ask("SetSchedule", {"spec": {"name": "s", "every_ms": 10**9, "task": {"type": "t"}}})
     worker = Session(api, "function")

@@ -63,6 +63,7 @@ def leap_day_task(name):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.long
 def test_each_row_creates_one_task_although_the_leader_dies_before_its_answer_arrives(cluster, client, tmp_path, kind):
     database, leader = Database(kind, tmp_path), cluster.leader()
     is_answered, is_killed = threading.Event(), threading.Event()
@@ -124,6 +125,7 @@ def test_a_failover_and_a_worker_restart_neither_double_nor_resume_a_declared_sc
     assert times == [times[0] + timedelta(seconds=number) for number in range(len(times))]
 
 
+@pytest.mark.long
 def test_a_restore_loses_the_rows_and_declared_schedules_from_after_the_backup(hive_server, tmp_path):
     def schedules():
         return {one.name: one.is_paused for one in client.list_schedules()}

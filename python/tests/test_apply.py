@@ -74,6 +74,7 @@ def test_applying_twice_changes_nothing(folder):
     assert folder.events() == events
 
 
+@pytest.mark.long
 def test_files_replace_settings_and_a_definition_changes_together_with_its_schedule(folder):
     folder.changes()
     folder.run("queue", "update", "night", "--weight", "3")
@@ -102,6 +103,7 @@ def test_prune_deletes_only_kinds_that_the_files_mention(folder):
     assert "night" in folder.run("queue", "list").stdout
 
 
+@pytest.mark.long
 def test_a_mistake_names_its_line_and_nothing_is_changed(folder):
     for old, new, message in [
         ("max_running: 2", "max_runing: 2", "settings.yml:2: queues.night.max_runing: "),
@@ -138,6 +140,7 @@ def test_an_included_file_changes_the_definition_and_its_diff(folder):
     assert [line[0] for line in folder.run("plan", "diff", "all").stdout.splitlines() if "after" in line] == ["+"]
 
 
+@pytest.mark.long
 def test_prune_keeps_a_definition_that_a_kept_one_includes(folder):
     def refusal():
         ended = folder.run("apply", "-f", str(folder.path), "--prune")

@@ -67,6 +67,7 @@ def test_a_restore_warns_that_revoked_tokens_work_again(rig):
     assert rig.json("restore", "with", "--data-dir", "third")["tokens"] == 1
 
 
+@pytest.mark.long
 def test_a_backup_of_a_cluster_restores_its_files_into_a_named_store(tmp_path):
     (tmp_path / "old").mkdir()
     with Cluster({"HIVE_FILES_STORE": str(tmp_path / "old")}) as cluster:
@@ -83,6 +84,7 @@ def test_a_backup_of_a_cluster_restores_its_files_into_a_named_store(tmp_path):
         assert read_files(Rig([node], tmp_path), references) == CONTENTS
 
 
+@pytest.mark.long
 def test_a_restore_repairs_a_store_in_use_and_leaves_its_mark(rig):
     references = put_files(rig)
     rig.ctl("backup", "copy", "--with-files")
@@ -96,6 +98,7 @@ def test_a_restore_repairs_a_store_in_use_and_leaves_its_mark(rig):
     assert read_files(rig, references) == CONTENTS
 
 
+@pytest.mark.long
 def test_a_backup_has_more_pieces_than_one_page_lists(rig, tmp_path):
     (tmp_path / "many").mkdir()
     for number in range(1001):
@@ -106,6 +109,7 @@ def test_a_backup_has_more_pieces_than_one_page_lists(rig, tmp_path):
     assert [path.name for path in objects_in(tmp_path / "data/files")] == [path.name for path in objects_in(rig.store)]
 
 
+@pytest.mark.long
 def test_a_lost_piece_is_reported_and_the_rest_is_saved(rig):
     put_files(rig)
     objects_in(rig.store)[0].unlink()
@@ -116,6 +120,7 @@ def test_a_lost_piece_is_reported_and_the_rest_is_saved(rig):
     assert (restored["pieces_restored"], restored["pieces_missing"]) == (PIECES - 1, 1)
 
 
+@pytest.mark.long
 def test_a_rerun_does_not_reuse_an_output_that_a_backup_has_found_lost(rig):
     rig.start_worker()
     plan, _ = rig.run("""steps:
@@ -136,6 +141,7 @@ def test_a_backup_without_its_store_does_not_blame_the_connection(rig):
     assert "is hived running" not in refusal
 
 
+@pytest.mark.long
 def test_a_damaged_piece_in_a_backup_leaves_the_folder_unchanged(rig, tmp_path):
     put_files(rig)
     rig.ctl("backup", "copy", "--with-files")
@@ -147,6 +153,7 @@ def test_a_damaged_piece_in_a_backup_leaves_the_folder_unchanged(rig, tmp_path):
     assert not (tmp_path / "data").exists()
 
 
+@pytest.mark.long
 def test_a_backup_that_was_not_copied_whole_is_refused_with_the_cause(rig, tmp_path):
     put_files(rig)
     rig.ctl("backup", "copy", "--with-files")
@@ -180,6 +187,7 @@ def test_the_suggested_command_quotes_a_folder_with_spaces(rig):
     assert shlex.split(suggested) == ["next:", "hived", "--data-dir", "Ann's data"]
 
 
+@pytest.mark.long
 def test_a_purge_during_a_backup_takes_no_file_from_it(tmp_path):
     is_open, is_purged = threading.Event(), threading.Event()
 
@@ -213,6 +221,7 @@ def test_a_purge_during_a_backup_takes_no_file_from_it(tmp_path):
         assert Rig([node], tmp_path).ctl("file", "get", f"{plan}/make/f", "-") == "kept\n"
 
 
+@pytest.mark.long
 def test_without_files_both_commands_say_where_the_store_must_go(rig):
     put_files(rig)
     assert f"copy the file store separately ({rig.store}" in rig.ctl("backup", "copy")

@@ -183,6 +183,7 @@ def test_a_registered_worker_is_known_by_id_and_name(hive_server: Server) -> Non
     assert client.get_cluster()["members"] == []
 
 
+@pytest.mark.long
 def test_a_node_holds_ten_thousand_sessions_of_workers_and_says_when_it_is_full() -> None:
     async def open_sessions(client: Client, numbers: range) -> None:
         def session(number: int) -> Any:

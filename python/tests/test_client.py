@@ -55,6 +55,7 @@ def test_tasks_have_all_that_they_were_given(hive_server: Server) -> None:
     assert client.get_task(task_id, wait=0.05).status in ("pending", "queued")
 
 
+@pytest.mark.long
 def test_lists_go_on_where_they_ended(hive_server: Server) -> None:
     client = hive_server.client
     ids = client.create_tasks({"task_type": "a", "payload": number} for number in range(1500))
@@ -167,6 +168,7 @@ def test_a_client_can_block_where_a_loop_runs(hive_server: Server) -> None:
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork")
+@pytest.mark.long
 def test_a_forked_process_has_connections_of_its_own(hive_server: Server) -> None:
     client = hive_server.client
     client.create_task("parent")

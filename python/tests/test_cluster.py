@@ -29,6 +29,7 @@ def with_a_pause(program: str) -> str:
 
 
 @pytest.mark.parametrize("snippet", SNIPPETS, ids=lambda path: str(path.stem))
+@pytest.mark.sampled
 def test_a_snippet_goes_on_when_the_leader_dies_halfway(snippet: Path) -> None:
     with Cluster() as cluster:
         environment = {**os.environ, "HIVE_URL": cluster.url, "PYTHONPATH": os.pathsep.join(sys.path)}
@@ -44,6 +45,7 @@ def test_a_snippet_goes_on_when_the_leader_dies_halfway(snippet: Path) -> None:
         assert told.startswith("done task-")
 
 
+@pytest.mark.long
 def test_of_changes_that_expect_the_same_revision_one_is_made_whatever_node_is_asked() -> None:
     with Cluster() as cluster, ThreadPoolExecutor(12) as threads:
         for _ in range(10):
@@ -92,6 +94,7 @@ def test_workers_and_subscribers_follow_the_leader() -> None:
         client.close()
 
 
+@pytest.mark.long
 def test_each_node_may_die_and_come_back_while_tasks_run() -> None:
     runs: List[int] = []
 

@@ -74,6 +74,7 @@ def test_worker_runs_the_task_functions_of_a_module(hive_server, tmp_path):
     ]
 
 
+@pytest.mark.long
 def test_flags_override_the_options_of_the_modules_worker(hive_server, tmp_path):
     (tmp_path / "app.py").write_text(WORKERS)
     with command(tmp_path, "worker", "app.py:first", "--slots", "3"):
@@ -92,6 +93,7 @@ def test_flags_override_the_options_of_the_modules_worker(hive_server, tmp_path)
         ("dev nothing.py --listen 127.0.0.1:0 --http-listen 127.0.0.1:0", "there is no file nothing.py"),
     ],
 )
+@pytest.mark.long
 def test_a_wrong_command_line_is_explained(hive_server, tmp_path, arguments, message):
     (tmp_path / "app.py").write_text(WORKERS)
     with command(tmp_path, *arguments.split()) as (process, output):

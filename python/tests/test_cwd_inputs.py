@@ -81,6 +81,7 @@ def test_a_file_of_the_user_stays_even_if_it_equals_the_input(rig):
     assert contents(rig) == {"notes": "mine\n", "same": "data\n"}
 
 
+@pytest.mark.long
 def test_a_worker_that_was_cut_off_leaves_the_inputs_of_the_next_attempt(rig):
     plan = submit(rig, "touch ../begun-$HIVE_ATTEMPT; until [ -e ../go ]; do sleep 0.05; done; cat in")
     eventually((rig.folder / "begun-1").exists, "the first attempt runs")
@@ -129,6 +130,7 @@ def failure_of_next_run(rig):
 
 
 @pytest.mark.parametrize("is_purged", [False, True])
+@pytest.mark.long
 def test_a_later_task_clears_the_inputs_of_a_crashed_one(rig, is_purged):
     crashed = start_step_that_waits(rig)
     rig.stop_workers()
@@ -142,6 +144,7 @@ def test_a_later_task_clears_the_inputs_of_a_crashed_one(rig, is_purged):
 
 
 @pytest.mark.parametrize("text", ["data\n", "edited\n"])
+@pytest.mark.long
 def test_a_later_task_leaves_what_the_user_has_put_in_place_of_a_leftover(rig, text):
     crashed = start_step_that_waits(rig)
     rig.stop_workers()
@@ -152,6 +155,7 @@ def test_a_later_task_leaves_what_the_user_has_put_in_place_of_a_leftover(rig, t
     assert contents(rig)["in"] == text
 
 
+@pytest.mark.long
 def test_a_later_task_leaves_the_inputs_of_a_worker_that_is_only_cut_off(rig):
     plan = start_step_that_waits(rig)
     rig.workers[0].send_signal(signal.SIGSTOP)
@@ -183,6 +187,7 @@ def move_list_to_another_machine(rig, plan, created=None):
     listed.write_text(f"1 {created or header.split()[1]} elsewhere\n{entries}")
 
 
+@pytest.mark.long
 def test_a_free_lock_does_not_give_away_the_inputs_of_another_machine(rig):
     plan = start_step_that_waits(rig)
     move_list_to_another_machine(rig, plan)
@@ -194,6 +199,7 @@ def test_a_free_lock_does_not_give_away_the_inputs_of_another_machine(rig):
     assert contents(rig) == {"notes": "mine\n"}
 
 
+@pytest.mark.long
 def test_a_free_lock_does_not_give_away_the_inputs_of_another_cluster(rig):
     plan = start_step_that_waits(rig)
     move_list_to_another_machine(rig, plan, created="7")

@@ -62,6 +62,7 @@ def left_in_cwd(rig):
 
 
 @pytest.mark.parametrize("workers", [1, 2])
+@pytest.mark.sampled
 def test_each_item_reads_its_own_input(rig, workers):
     if workers == 2:
         rig.start_worker("--name", "second")
@@ -94,6 +95,7 @@ steps:
     ],
     ids=["same path", "below", "above", "null input", "after a null input"],
 )
+@pytest.mark.long
 def test_a_task_waits_for_an_overlapping_path(rig, held, wanted):
     holder = start(rig, "holder", *held[:2])
     later = submit(rig, *wanted[:2])
@@ -103,6 +105,7 @@ def test_a_task_waits_for_an_overlapping_path(rig, held, wanted):
     assert left_in_cwd(rig) in ([], ["in"])
 
 
+@pytest.mark.long
 def test_a_waiting_task_holds_no_path_and_can_be_stopped(rig):
     holder = start(rig, "holder", {"d/b": "one"}, "cat d/b")
     canceled = submit(rig, {"d/a": "two", "d/b": "two"}, "true")
@@ -119,6 +122,7 @@ def test_a_waiting_task_holds_no_path_and_can_be_stopped(rig):
 
 
 @pytest.mark.parametrize(("source", "file"), [("one", "in"), ("tree", "in/x")])
+@pytest.mark.long
 def test_tasks_share_the_same_content_until_the_last_has_ended(rig, source, file):
     plans = {name: start(rig, name, {"in": source}, f"cat {file}") for name in ("a", "b")}
     for name, plan in plans.items():
@@ -128,6 +132,7 @@ def test_tasks_share_the_same_content_until_the_last_has_ended(rig, source, file
 
 
 @pytest.mark.parametrize(("source", "file"), [("one", "in"), ("tree", "in/x")])
+@pytest.mark.long
 def test_an_input_that_its_task_has_changed_is_not_shared(rig, source, file):
     holder = start(rig, "holder", {"in": source}, f"cat {file}", first=f"echo changed > {file}")
     later = submit(rig, {"in": source}, f"cat {file}")
@@ -138,6 +143,7 @@ def test_an_input_that_its_task_has_changed_is_not_shared(rig, source, file):
     assert left_in_cwd(rig) == []
 
 
+@pytest.mark.long
 def test_a_change_to_a_shared_file_fails_the_attempts_that_shared_it(rig):
     plans = [
         start(rig, "reader", {"in": "one"}, "cat in", retry={"max_attempts": 1}),
@@ -150,6 +156,7 @@ def test_a_change_to_a_shared_file_fails_the_attempts_that_shared_it(rig):
     assert left_in_cwd(rig) == []
 
 
+@pytest.mark.long
 def test_tasks_that_shared_an_input_run_again_after_a_crash(rig):
     plans = {name: start(rig, name, {"in": "one"}, "cat in") for name in ("a", "b", "c")}
     rig.stop_workers()
@@ -162,6 +169,7 @@ def test_tasks_that_shared_an_input_run_again_after_a_crash(rig):
     assert left_in_cwd(rig) == []
 
 
+@pytest.mark.long
 def test_a_canceled_download_leaves_nothing(rig):
     (rig.folder / "tree" / "x").write_text("only here\n")
     blocker = start(rig, "blocker", {"in": "one"}, "true")

@@ -219,6 +219,7 @@ def test_hivectl_defines_runs_lists_and_compares(node, tmp_path):
     assert "definition.deleted  cli@2" in run(node, "events tail --no-follow --name 'definition.*'")
 
 
+@pytest.mark.long
 def test_definitions_and_their_schedules_survive_a_failover():
     with Cluster() as nodes, closing(Client(nodes.url)) as client:
         client.define_plan("d.yaml", text=greeting("hi"))

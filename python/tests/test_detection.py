@@ -122,6 +122,7 @@ OLD_SLICE = f"MIG-{FIRST}/7/0"
         (LISTING.replace("\n", "\r\n"), {}, [FIRST, *SLICES]),
     ],
 )
+@pytest.mark.sampled
 def test_nvidia_smi_reports_lost_integrated_and_older_devices(detect, listing, variables, gpus):
     assert detect(NVIDIA, listing, **variables).get("gpus", "[]") == listed(*gpus)
 
@@ -205,6 +206,7 @@ def test_a_slurm_job_offers_only_its_cpus_and_memory(detect, variables, cpus, me
     }
 
 
+@pytest.mark.long
 def test_a_job_that_srun_creates_has_its_memory_only_in_a_resource_limit(tmp_path, monkeypatch):
     make_machine(tmp_path, monkeypatch, {}, **JOB, PYTHONPATH=os.pathsep.join(sys.path))
     (tmp_path / "tasks.py").write_text("from hive_orchestration import task\n@task\ndef nothing(): pass\n")
@@ -232,10 +234,12 @@ CONFINED = {name: text for name, text in NVIDIA.items() if name != "dev/nvidia1"
         ({**NVIDIA, **AMD}, {**ONE_GPU, "ROCR_VISIBLE_DEVICES": "1"}, ["amd:1"]),
     ],
 )
+@pytest.mark.sampled
 def test_a_slurm_job_offers_only_its_gpus(detect, files, variables, gpus):
     assert detect(files, **JOB, **variables).get("gpus", "[]") == listed(*gpus)
 
 
+@pytest.mark.long
 def test_options_replace_add_and_remove_pools(tmp_path):
     (tmp_path / "tasks.py").write_text("from hive_orchestration import task\n@task\ndef nothing(): pass\n")
     options = ["--resource", "cpus=1.5", "--resource", "memory=0", "--resource", "gpus=0", "--resource", "fpgas=[a,b]"]

@@ -128,6 +128,7 @@ def test_keywords_and_the_number_of_equal_calls_never_change():
 
 
 @pytest.mark.parametrize("seed", ["1", "2"])
+@pytest.mark.long
 def test_another_process_with_another_hash_seed_agrees(seed):
     program = "from test_digests import *; print(*(of(*args) for args, _ in VECTORS.values()))"
     environment = {**os.environ, "PYTHONHASHSEED": seed, "PYTHONPATH": os.pathsep.join(sys.path)}
@@ -195,6 +196,7 @@ def test_depth_is_limited():
     assert of(nested(33, 1)) == of(nested(100_000, 2))
 
 
+@pytest.mark.long
 def test_a_huge_argument_counts_by_its_upper_levels():
     shared = [0]
     for _ in range(30):  # a billion paths

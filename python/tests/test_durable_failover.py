@@ -19,6 +19,7 @@ def freeze(node):
 
 
 @pytest.mark.parametrize("is_at_leader", [True, False])
+@pytest.mark.sampled
 def test_the_leader_dies_after_an_event_loop_has_left_an_answer_to_the_reporting_thread(monkeypatch, is_at_leader):
     send_ahead, report = Session.send_ahead, Session.report
     unanswered, readers, runs = [], [], []

@@ -120,6 +120,7 @@ def server():
 
 
 @pytest.mark.parametrize("replay_always", [False, True])
+@pytest.mark.sampled
 def test_a_random_program_gives_its_result_and_every_replay_sees_the_same_order(server, replay_always):
     with Worker(tasks=[program, echo], slots=32, url=server.url, token="", replay_always=replay_always):
         handles = {seed: program.with_options(client=server.client).submit(seed) for seed in SEEDS}

@@ -128,6 +128,7 @@ def test_an_entry_is_known_by_name_and_count_and_not_by_its_arguments(scene):
 
 @only_plain
 @pytest.mark.parametrize("name", ["", "a#2", "é" * 65, "a\n", 5])
+@pytest.mark.sampled
 def test_a_bad_name_fails_the_task_and_names_the_field(scene, name):
     function = scene.task(lambda ctx: ctx.step(name, int))
     scene.work()

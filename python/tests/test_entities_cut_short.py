@@ -27,6 +27,7 @@ def test_a_batch_skips_values_that_do_not_fit():
 @only_async
 @both_kinds
 @pytest.mark.parametrize("how", ["loses", "is canceled"])
+@pytest.mark.sampled
 def test_a_batch_that_is_cut_short_gives_its_signals_back(scene, kind, how):
     async def function(ctx):
         batch = ctx.batch("edit", max_wait=HOUR, quiet=HOUR)
@@ -118,6 +119,7 @@ def test_a_batch_in_a_branch_that_has_lost_a_race_is_logged(scene, race):
 
 @only_async
 @both_kinds
+@pytest.mark.long
 def test_a_failed_handler_leaves_no_branch_behind(scene, kind):
     async def fail(ctx, state, _):
         async def late():
@@ -149,6 +151,7 @@ def test_a_failed_handler_leaves_no_branch_behind(scene, kind):
     assert (handle.request("read", timeout=SECONDS), scene.notes()) == ([], [])
 
 
+@pytest.mark.long
 def test_an_entity_restarts_before_its_stream_is_full_even_with_a_backlog(scene):
     def say(ctx, state, value):
         yield ctx.step("say", lambda: [ctx.emit("x" * 65_000) for _ in range(130)] and None)

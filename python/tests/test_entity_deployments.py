@@ -59,6 +59,7 @@ def test_new_handlers_and_defaults_do_not_change_the_past(scene):
 @only_plain
 @pytest.mark.parametrize("restart_every", [None, 1])
 @pytest.mark.parametrize("pattern", ["default", "merge"])
+@pytest.mark.sampled
 def test_the_keys_of_a_dict_do_not_depend_on_restarts(scene, pattern, restart_every):
     def version(initial):
         @scene.workflow

@@ -62,6 +62,7 @@ def test_a_failed_step_that_nobody_awaits_is_only_logged(scene, options):
 
 @only_async
 @both_ways
+@pytest.mark.long
 def test_a_restart_spares_a_branch_and_survives_its_failure(scene, replay_always):
     async def hold(ctx, state, _):
         async def release():
@@ -82,6 +83,7 @@ def test_a_restart_spares_a_branch_and_survives_its_failure(scene, replay_always
 @only_async
 @both_ways
 @pytest.mark.parametrize("ends_by", ["idle", "overdue restart"])
+@pytest.mark.sampled
 def test_the_end_waits_for_all_calls_of_a_branch(scene, monkeypatch, ends_by, replay_always):
     async def hold(ctx, state, _):
         async def release():

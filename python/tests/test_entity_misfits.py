@@ -86,6 +86,7 @@ def test_a_long_integer_elsewhere_is_named_as_the_cause():
 
 @only_async
 @pytest.mark.parametrize("work", ["child", "step", "task", "listed error"])
+@pytest.mark.sampled
 def test_awaiting_canceled_work_or_a_listed_error_rejects_the_request(scene, work):
     async def give_up(ctx, state, _):
         state.append("undone")

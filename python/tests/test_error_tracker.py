@@ -10,6 +10,8 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+import pytest
+
 MANUAL = Path(__file__).parents[2] / "docs" / "clients" / "sentry.md"
 APP = """
 from hive_orchestration import Worker
@@ -42,6 +44,7 @@ class Tracker(BaseHTTPRequestHandler):
         self.end_headers()
 
 
+@pytest.mark.long
 def test_each_last_failure_reaches_sentry_once(hive_server, tmp_path):
     recipe = next(one for one in re.findall(r"```python\n(.*?)```", MANUAL.read_text(), re.DOTALL) if "sentry" in one)
     (tmp_path / "app.py").write_text(APP)

@@ -95,6 +95,7 @@ def default_client(server):
 
 
 @pytest.mark.parametrize(("function", "use"), [(give, "result"), (give_async, "async_result")])
+@pytest.mark.sampled
 def test_a_result_is_uploaded_again(function, use):
     assert function.submit(use).result(timeout=20).path().read_text() == use
 
@@ -154,6 +155,7 @@ SMALL_AND_LARGE = {"argv": ["sh", "-c", "printf small > small; head -c 600000 /d
 
 
 @pytest.mark.parametrize("kind", ["result", "outputs", "process"])
+@pytest.mark.long
 def test_a_file_that_expires_while_the_next_one_waits_for_room_is_uploaded_again(tmp_path, kind):
     settings = ["--set", "files.hold_ms=4000", "--set", "files.bytes_max=1048576"]
     with Server(settings) as node, Rig([node], tmp_path) as rig, Worker(tasks=[small_and_large], url=node.url):

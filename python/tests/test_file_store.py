@@ -64,6 +64,7 @@ def test_an_upload_replaces_pieces_whose_loss_no_read_has_noticed(tmp_path):
         rig.check_tables()
 
 
+@pytest.mark.long
 def test_steps_of_a_restored_node_wait_while_its_store_is_copied(tmp_path):
     restored, plan = back_up_a_waiting_plan(tmp_path)
     with restored, Rig([restored], tmp_path) as rig:
@@ -80,6 +81,7 @@ def test_steps_of_a_restored_node_wait_while_its_store_is_copied(tmp_path):
         assert "warning" not in rig.ctl("status")
 
 
+@pytest.mark.long
 def test_adopting_an_empty_store_counts_the_missing_files_and_an_upload_brings_them_back(tmp_path):
     restored, _ = back_up_a_waiting_plan(tmp_path)
     with restored, Rig([restored], tmp_path) as rig:
@@ -90,6 +92,7 @@ def test_adopting_an_empty_store_counts_the_missing_files_and_an_upload_brings_t
         rig.check_tables()
 
 
+@pytest.mark.long
 def test_an_old_backup_finds_its_pieces_in_a_newer_store(tmp_path):
     store = SeaweedStore(tmp_path) if "HIVE_TEST_WEED" in os.environ else FolderStore(tmp_path)
     with closing(store):
@@ -123,6 +126,7 @@ def make_many_files(path):
 
 
 @pytest.mark.parametrize(("make", "bytes_max"), [(make_large_file, 70 * MIB), (make_many_files, MIB)])
+@pytest.mark.long
 def test_a_refused_upload_takes_no_space(tmp_path, make, bytes_max):
     make(tmp_path / "large")
     with Server(environment={"HIVE_FILES_BYTES_MAX": str(bytes_max)}) as node, Rig([node], tmp_path) as rig:
@@ -137,6 +141,7 @@ def test_a_refused_upload_takes_no_space(tmp_path, make, bytes_max):
         assert ("FULL" in rig.ctl("status")) == (bytes_max == MIB)
 
 
+@pytest.mark.long
 def test_a_piece_above_the_limit_is_refused_at_once():
     with Server() as node:
         for size in (4 * MIB + 1, 40 * MIB):

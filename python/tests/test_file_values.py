@@ -63,6 +63,7 @@ def note(tmp_path):
 
 
 @pytest.mark.parametrize("processes", [0, 1])
+@pytest.mark.sampled
 def test_files_travel_as_arguments_and_results_also_between_steps(hive_server, note, processes):
     with Worker(tasks=[shout, count], processes=processes):
         handle = shout.submit(File(note))
@@ -93,6 +94,7 @@ def test_a_python_step_gets_its_declared_files_in_its_folder(hive_server, note):
     assert not list(note.parent.glob("hive-task-*"))
 
 
+@pytest.mark.long
 def test_python_and_hivectl_give_a_folder_the_same_reference(hive_server, tmp_path):
     source = tmp_path / "source"
     (source / "empty").mkdir(parents=True)
@@ -137,6 +139,7 @@ def test_a_plan_built_in_python_has_files_and_a_cache(hive_server, tmp_path):
         assert [step["reason"] for step in run().values()] == ["cached", "cached"]
 
 
+@pytest.mark.long
 def test_only_a_worker_that_supports_files_gets_the_task_and_reads_only_its_files(hive_server, note):
     (note.parent / "other").write_text("secret")
     own, other = File(note).reference()["$file"], File(note.parent / "other").reference()["$file"]

@@ -128,6 +128,7 @@ steps:
 
 
 @pytest.mark.parametrize("timeout", ["run", "total"])
+@pytest.mark.long
 def test_a_step_that_times_out_keeps_its_outputs_marked_always(shared, timeout):
     for seconds in (1, 5, 25):  # on a busy machine, the step may time out before it has written its files
         plan, steps = shared.run(f"""steps:
@@ -207,6 +208,7 @@ def test_a_browser_downloads_one_file_of_a_tree(shared, tmp_path):
     assert ask(shared.nodes[0], "GET", f"/files/{tree}/content?path=bin").status == 404
 
 
+@pytest.mark.long
 def test_a_damaged_piece_is_data_loss_that_names_its_maker_and_a_rerun_stores_it_anew(shared):
     text = "steps:\n- {name: make, run: mkdir d; echo fragile > d/f; echo make >> $RUNS, outputs: {d: d}, cache: true}"
     plan, _ = shared.run(text)
@@ -240,6 +242,7 @@ def test_an_interrupted_download_continues_and_an_upload_sends_only_what_is_miss
     assert (tmp_path / "out").read_bytes() == first + second
 
 
+@pytest.mark.long
 def test_a_store_that_is_away_holds_up_only_tasks_with_files(tmp_path):
     store = tmp_path / "store"
     with Server(environment={"HIVE_FILES_STORE": str(store), **BRIEF_HOLD}) as node, Rig([node], tmp_path) as rig:
@@ -274,6 +277,7 @@ def test_a_cluster_without_a_store_refuses_files(tmp_path):
         assert "set files.store on every member" in rig.try_ctl("file", "put", "f").stderr
 
 
+@pytest.mark.long
 def test_a_restored_copy_lacks_the_bytes_and_removes_nothing_until_it_adopts_the_store(tmp_path):
     store = tmp_path / "store"
     settings = {"HIVE_FILES_STORE": str(store), **BRIEF_HOLD}
@@ -299,6 +303,7 @@ def test_a_restored_copy_lacks_the_bytes_and_removes_nothing_until_it_adopts_the
         eventually(lambda: not objects_in(store), "the store is empty")
 
 
+@pytest.mark.long
 def test_a_definition_and_a_schedule_take_a_file_as_a_parameter(shared, tmp_path):
     (tmp_path / "source").write_text("given\n")
     plan = shared.write_plan("""params: {source: {required: true}}
@@ -314,6 +319,7 @@ steps:
     assert tree in shared.ctl("-o", "json", "schedule", "show", "files")
 
 
+@pytest.mark.long
 def test_files_go_into_a_sub_plan_come_out_of_it_and_are_reused_by_a_rerun(shared):
     plan, _ = shared.run("""steps:
       - {name: make, run: echo make >> $RUNS; echo a > f, outputs: {f: f}}
@@ -334,6 +340,7 @@ def test_files_go_into_a_sub_plan_come_out_of_it_and_are_reused_by_a_rerun(share
     assert shared.runs() == ["make"]
 
 
+@pytest.mark.long
 def test_a_large_output_that_does_not_fit_after_a_timeout_costs_no_small_one(tmp_path):
     with Server(["--set", f"files.bytes_max={MIB}"]) as node, Rig([node], tmp_path) as rig:
         rig.start_worker()

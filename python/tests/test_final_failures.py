@@ -55,6 +55,7 @@ def end_of(handle):
 
 
 @pytest.mark.parametrize("mode", ["thread", "async", "process"])
+@pytest.mark.sampled
 def test_only_the_last_failure_is_an_error_also_after_a_manual_retry(hive_server, lines, mode):
     worker = new_worker(lines, processes=int(mode == "process"))
 
@@ -241,6 +242,7 @@ def test_new_work_in_the_last_attempt_earns_more_attempts(hive_server, lines):
 
 @pytest.mark.parametrize("mode", ["thread", "async", "process"])
 @pytest.mark.parametrize(("attempts", "expected"), [(1, ["1 True"]), (2, ["2 False", "3 True"])])
+@pytest.mark.sampled
 def test_work_that_is_not_recorded_yet_also_earns_more_attempts(hive_server, lines, mode, attempts, expected):
     worker = Worker(processes=int(mode == "process"))
 

@@ -79,6 +79,7 @@ worker.run()
 """
 
 
+@pytest.mark.long
 def test_a_task_can_end_the_processes_that_it_starts(hive_server: Server) -> None:
     environment = {**os.environ, "HIVE_URL": hive_server.url, "PYTHONPATH": os.pathsep.join(sys.path)}
     with subprocess.Popen([sys.executable, "-c", CHILDREN_OF_A_TASK], env=environment) as worker:
@@ -106,6 +107,7 @@ assert os.waitpid(child, 0)[1] == 0
 """
 
 
+@pytest.mark.long
 def test_a_forked_process_creates_although_a_thread_of_its_parent_did() -> None:
     has_begun, may_end = threading.Event(), threading.Event()
 
@@ -159,6 +161,7 @@ with worker:
 """
 
 
+@pytest.mark.long
 def test_a_forked_process_uses_an_executor_and_ends(hive_server: Server) -> None:
     run_program(FORK_WITH_EVERYTHING, hive_server.url)
 
@@ -187,6 +190,7 @@ with socket.create_server(("127.0.0.1", 0)) as server:
 
 
 @pytest.mark.parametrize("scheme", ["http", "https"])
+@pytest.mark.long
 def test_a_child_does_not_keep_the_socket_that_another_thread_is_connecting(scheme: str) -> None:
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     subprocess.run([sys.executable, "-c", FORK_WHILE_CONNECTING, scheme], env=environment, timeout=60, check=True)

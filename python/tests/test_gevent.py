@@ -16,6 +16,7 @@ import pytest
         *("timeouts", "timeout_in_record", "entities"),
     ],
 )
+@pytest.mark.sampled
 def test_a_program_under_gevent(hive_server, check):
     ended = subprocess.run(
         [sys.executable, Path(__file__).with_name("gevent_program.py"), check],

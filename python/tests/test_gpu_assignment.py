@@ -73,6 +73,7 @@ def variables_of(node, task):
     return dict(line.split("=", 1) for line in lines if line.startswith(("CUDA_", "ROCR_", "HIP_", "HIVE_GPUS")))
 
 
+@pytest.mark.long
 def test_a_list_without_prefixes_names_amd_gpus_on_a_machine_without_others(node, worker_on):
     with worker_on(AMD, NO_DRIVER, "--resource", "gpus=[1,GPU-0123456789abcdef]", "--cuda-indexes"):
         assert variables_of(node, start(node, 2)) == {
@@ -83,12 +84,14 @@ def test_a_list_without_prefixes_names_amd_gpus_on_a_machine_without_others(node
         }
 
 
+@pytest.mark.sampled
 def test_beside_nvidia_gpus_a_number_names_one_of_them(node, worker_on):
     with worker_on({**NVIDIA, **AMD}, CARDS, "--resource", "gpus=[1]"):
         seen = variables_of(node, start(node, 1))
     assert (seen["CUDA_VISIBLE_DEVICES"], seen["ROCR_VISIBLE_DEVICES"]) == ("1", "")
 
 
+@pytest.mark.sampled
 def test_a_task_with_an_amd_gpu_sees_no_nvidia_gpu(node, worker_on):
     with worker_on({**NVIDIA, **AMD}, CARDS, "--resource", "gpus=[amd:1]"):
         assert variables_of(node, start(node, 1)) == {
@@ -99,6 +102,7 @@ def test_a_task_with_an_amd_gpu_sees_no_nvidia_gpu(node, worker_on):
         }
 
 
+@pytest.mark.long
 def test_a_task_with_two_gpus_waits_for_whole_cards(node, worker_on, tmp_path):
     with worker_on(NVIDIA, SLICES_FIRST):
         holder = start(node, 2, f"touch {tmp_path}/held; until [ -e {tmp_path}/go ]; do sleep 0.05; done; env")
@@ -113,6 +117,7 @@ def test_a_task_with_two_gpus_waits_for_whole_cards(node, worker_on, tmp_path):
         assert variables_of(node, start(node, "all"))["HIVE_GPUS"] == ",".join([FIRST, THIRD, *SLICES])
 
 
+@pytest.mark.long
 def test_an_option_lets_a_task_have_a_card_and_a_slice(node, worker_on):
     with worker_on(NVIDIA, LISTING, "--combine-mig-slices"):
         assert variables_of(node, start(node, 2))["CUDA_VISIBLE_DEVICES"] == f"{FIRST},{SLICES[0]}"
@@ -158,6 +163,7 @@ CONFINED = {name: text for name, text in NVIDIA.items() if name != "dev/nvidia1"
     ],
     ids=["inherited list", "cgroup", "only slice"],
 )
+@pytest.mark.sampled
 def test_indexes_count_the_gpus_that_can_be_opened(node, worker_on, machine, variables, seen):
     with worker_on(*machine, "--cuda-indexes", CUDA_DEVICE_ORDER="FASTEST_FIRST", **variables):
         assert variables_of(node, start(node, "all")) == {
@@ -168,6 +174,7 @@ def test_indexes_count_the_gpus_that_can_be_opened(node, worker_on, machine, var
         }
 
 
+@pytest.mark.long
 def test_a_worker_does_not_start_with_indexes_that_could_name_other_gpus(node, command, tmp_path, monkeypatch):
     for listing, item, why in [
         (SLICES_FIRST, FIRST, "a GPU is in MIG mode"),
@@ -186,6 +193,7 @@ def test_a_worker_does_not_start_with_indexes_that_could_name_other_gpus(node, c
 
 
 @pytest.mark.parametrize(("listing", "item"), [(CARDS, "2"), (ONE_SLICE, "0")], ids=["cards", "only slice"])
+@pytest.mark.long
 def test_a_listed_number_is_its_own_index(node, worker_on, listing, item):
     with worker_on(NVIDIA, listing, "--cuda-indexes", "--resource", f"gpus=[{item}]"):
         assert variables_of(node, start(node, 1))["CUDA_VISIBLE_DEVICES"] == item

@@ -167,6 +167,7 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("name", REFUSED)
+@pytest.mark.sampled
 def test_a_refusal_takes_at_most_three_times_the_body(hive_server, name):
     path, body, field = REFUSED[name]()
     # The first request of a kind loads code and starts caches.

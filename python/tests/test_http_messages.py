@@ -135,6 +135,7 @@ def test_users_json_passes_through_unchanged(node, api, function):
     assert values[1:] == [None, "text", {"base64": "AA=="}]
 
 
+@pytest.mark.long
 def test_values_of_the_largest_size_share_one_message(api, function):
     largest = "x" * (MIB - 2)
     start = {"type": function.type, "payload": largest}
@@ -223,6 +224,7 @@ def test_a_reader_token_reads_until_it_is_revoked(node, api, function):
         assert refused.status == 403
 
 
+@pytest.mark.long
 def test_readers_that_stall_cost_little_memory_and_miss_nothing(node, function):
     path = f"/tasks/{function.begin()}/stream"
     items, stalled_count = 200, 20
@@ -266,6 +268,7 @@ def test_open_streams_and_waits_do_not_delay_a_stop():
         events.wait_until_closed()
 
 
+@pytest.mark.long
 def test_a_stream_and_a_request_through_a_follower_outlast_the_leader(later):
     with Cluster({"HIVE_WORKERS_GRACE_MS": "120000"}) as cluster:
         leader = cluster.leader()

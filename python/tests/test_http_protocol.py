@@ -94,6 +94,7 @@ def test_a_client_that_has_shut_down_its_sending_side_gets_the_response(hive_ser
         ("bytes=2-x", 200, b"123456"),
     ],
 )
+@pytest.mark.sampled
 def test_ranges(hive_server, wanted, status, content):
     task = ask(hive_server, "POST", "/tasks", {"type": "t", "payload": 123456}).json()["task_id"]
     answer = ask(hive_server, "GET", f"/tasks/{task}/payload", headers={"Range": wanted})

@@ -68,6 +68,7 @@ def proxy(request, tmp_path):
             nginx.terminate()
 
 
+@pytest.mark.sampled
 def test_only_pages_of_the_public_origin_may_make_changes(proxy):
     def create(origin):
         return proxy.request("POST", "/api/v1/tasks", {"type": "t"}, {"Origin": origin}).status
@@ -76,6 +77,7 @@ def test_only_pages_of_the_public_origin_may_make_changes(proxy):
     assert {create(other) for other in ("http://hive.example", ORIGIN + ":8443", ORIGIN + ".example", "null")} == {403}
 
 
+@pytest.mark.sampled
 def test_the_dashboard_and_the_description_stay_below_the_public_path(proxy):
     page = proxy.request("GET", "/tasks/task-0000000000001").content.decode()
     base = re.search('<base href="(.*?)"', page)[1]
@@ -89,6 +91,7 @@ def test_the_dashboard_and_the_description_stay_below_the_public_path(proxy):
     assert proxy.request("GET", "/api/v1/openapi.json").json()["servers"] == [{"url": proxy.prefix + "/api/v1"}]
 
 
+@pytest.mark.sampled
 def test_live_logs_and_events_are_not_held_back(proxy):
     task = ask(proxy.node, "POST", "/tasks", {"type": "t"}).json()["task_id"]
     session = "/sessions/" + ask(proxy.node, "POST", "/sessions", {"name": "w"}).json()["session_id"]
@@ -109,6 +112,7 @@ def test_a_node_with_a_public_url_still_refuses_other_hosts():
         assert statuses == [200, 200, 403]
 
 
+@pytest.mark.sampled
 def test_the_call_id_reaches_the_node(proxy):
     headers = {"Hive-Call-Id": "0123456789abcdef"}
     assert proxy.request("POST", "/api/v1/queues/mail/pause", {}, headers).status == 200

@@ -59,6 +59,7 @@ def complete(node: Server, task: str) -> None:
         assert answer.status == 200, answer.content
 
 
+@pytest.mark.sampled
 def test_whoami_shows_the_scope_and_its_operations(node: Server, app: Caller, ours: str) -> None:
     me = app.json("GET", "/whoami")
     assert (me["task_types"], me["queues"]) == ([ours], [])
@@ -75,6 +76,7 @@ def test_a_refusal_for_the_scope_differs_from_one_for_the_token(node: Server, ap
     assert (unknown.status, "www-authenticate" in unknown.headers) == (401, True)
 
 
+@pytest.mark.long
 def test_pages_about_the_whole_node_are_refused(node: Server, app: Caller) -> None:
     statuses = [
         request(port_of(node.url), "GET", "/metrics", headers=one.headers).status
@@ -203,6 +205,7 @@ def test_a_session_belongs_to_its_opener(node: Server, ours: str, theirs: str) -
     assert worker.json("POST", reopened + "/heartbeat")["is_draining"]
 
 
+@pytest.mark.long
 def test_a_session_reads_large_inputs_for_its_markers(node: Server, ours: str, theirs: str) -> None:
     worker, plan = Caller(node, "worker", task_types=[ours]), hive.PlanBuilder()
     session = "/sessions/" + worker.json("POST", "/sessions", {"name": ours, "task_types": [ours]})["session_id"]

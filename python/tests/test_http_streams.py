@@ -37,6 +37,7 @@ def test_every_stream_begins_with_an_id(hive_server, events_before):
             assert stream.read_through("\n\n") == f"id: {cursor}\n\n"
 
 
+@pytest.mark.long
 def test_unread_streams_share_one_memory_budget():
     def run(streams):
         """Returns the growth of the node's memory."""

@@ -103,6 +103,7 @@ def test_hivectl_shows_signals_approves_cancels_and_reruns(node, api):
     assert [one["key"]["name"] for one in worker.claim()["journal"]["entries"]] == ["build"]
 
 
+@pytest.mark.long
 def test_a_function_shields_withdraws_and_signals_over_http(node, api):
     worker = Session(api, "refunds", journal_level=21)
     task = worker.begin()
@@ -128,6 +129,7 @@ def test_a_function_shields_withdraws_and_signals_over_http(node, api):
     assert api.ask("Check")["violations"] == []
 
 
+@pytest.mark.long
 def test_hivectl_waits_until_a_function_asks(node, api):
     worker = Session(api, "asking")
     task = worker.begin()

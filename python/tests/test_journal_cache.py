@@ -59,6 +59,7 @@ def test_a_waking_carries_only_new_entries(scene, wakings):
 
 
 @pytest.mark.parametrize("scene", ["async", "plain-processes"], indirect=True)
+@pytest.mark.long
 def test_a_worker_that_has_lost_the_entries_fetches_all_pages(scene, wakings, monkeypatch):
     monkeypatch.setattr(JournalCache, "take", lambda *_: None)
     handle = counting(scene, 8, size=100_000)

@@ -73,6 +73,7 @@ def provider() -> Iterator[Provider]:
         (KEYS_FILE, KEYS_FILE, "keys_file of the issuer a: missing.json cannot be read"),
     ],
 )
+@pytest.mark.sampled
 def test_a_mistake_in_the_file_stops_the_start(tmp_path: Path, old: str, new: str, message: str) -> None:
     assert message in start_failure(ISSUER.replace(old, new), tmp_path)
 
@@ -87,6 +88,7 @@ def test_keys_come_over_plain_http_only_from_loopback(tmp_path: Path, url: str) 
     assert ":5: keys_url must be an https:// URL" in start_failure(issuers, tmp_path)
 
 
+@pytest.mark.long
 def test_a_file_without_a_usable_key_stops_the_start(tmp_path: Path) -> None:
     keys = tmp_path / "keys.json"
     keys.write_text(json.dumps({"keys": [{**OLD.jwk, "use": "sign"}]}))
@@ -104,6 +106,7 @@ def start_failure(issuers: str, folder: Path) -> str:
     return str(failure.value)
 
 
+@pytest.mark.long
 def test_a_new_key_works_at_once_and_a_withdrawn_one_ends_its_streams(provider: Provider, tmp_path: Path) -> None:
     with node_with(provider.issuers(), tmp_path) as node:
         old = provider.token()
@@ -203,6 +206,7 @@ def test_a_silent_provider_delays_neither_other_requests_nor_a_stop(provider: Pr
         assert "cannot read the keys" not in node.log()
 
 
+@pytest.mark.long
 def test_service_accounts_work_as_the_manual_says(tmp_path: Path) -> None:
     for words in (["init", "demo"], ["issue", "node", "api", "--host", "127.0.0.1"]):
         subprocess.run([program("hivectl"), "tls", *words, "--dir", tmp_path], check=True, capture_output=True)

@@ -68,6 +68,7 @@ def api_document(_):
 
 
 @pytest.mark.parametrize("prepare", [dry_run, task_list, event_page, claim, api_document])
+@pytest.mark.sampled
 def test_the_http_thread_does_little_of_the_work_for_a_large_response(node, prepare):
     http_thread = find_http_thread(node)
     request = prepare(node)

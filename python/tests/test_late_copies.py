@@ -84,6 +84,7 @@ def test_every_changing_operation_has_a_scenario_or_a_reason(description):
 
 
 @pytest.mark.parametrize("operation", SCENARIOS)
+@pytest.mark.sampled
 def test_a_late_copy_changes_nothing_and_gets_the_first_answer(scene, operation):
     steps = SCENARIOS[operation](scene)
     call, headers = next(steps), new_call()
@@ -147,6 +148,7 @@ def purge(scene, task_id):
     ],
     ids=["task", "plan", "staged plan"],
 )
+@pytest.mark.sampled
 def test_a_late_copy_does_not_create_purged_work_again(scene, operation, body):
     headers = new_call()
     first = scene.ask(operation, body, headers=headers)
@@ -162,6 +164,7 @@ def test_a_late_copy_does_not_create_purged_work_again(scene, operation, body):
 
 
 @pytest.mark.parametrize("step_count", [1000, 1500], ids=["one command", "staged"])
+@pytest.mark.sampled
 def test_a_create_waits_for_the_purge_of_the_plan_that_has_its_key(scene, step_count):
     steps = [{"name": f"s{i}", "task": TASK} for i in range(step_count)]
     body = {"document": {"name": "nightly", "steps": steps}, "idempotency_key": "nightly"}
@@ -179,6 +182,7 @@ def test_a_create_waits_for_the_purge_of_the_plan_that_has_its_key(scene, step_c
 
 
 @pytest.mark.parametrize("step_count", [1000, 1500], ids=["one command", "staged"])
+@pytest.mark.sampled
 def test_a_plan_that_is_being_purged_never_answers_for_its_unique_key(scene, step_count):
     steps = [{"name": f"s{i}", "task": TASK} for i in range(step_count)]
     parent = {"type": "plan", "unique": {"key": "nightly", "lasting": "always"}}
@@ -240,6 +244,7 @@ def test_a_call_about_an_unknown_worker_name_stays_refused(scene):
 
 
 @pytest.mark.parametrize("step_count", [1500, 5000], ids=["staged", "uploaded in parts"])
+@pytest.mark.long
 def test_a_large_plan_is_created_once(scene, step_count):
     steps = [{"name": f"step-{index}", "type": "idle", "title": "x" * 200} for index in range(step_count)]
     if step_count == 1500:

@@ -105,6 +105,7 @@ def test_a_change_is_carried_out_if_its_sender_closes_at_once_without_a_call_id(
     eventually(lambda: not is_paused(hive_server, "forgotten"), "the queue is resumed")
 
 
+@pytest.mark.long
 def test_a_follower_without_a_leader_drops_a_call_whose_client_has_given_up():
     queues = ("abandoned", "forgotten", "awaited")
     with Cluster() as cluster:

@@ -224,6 +224,7 @@ def printing(plan, *commands):
     return plan.step("printed", "process", {"argv": ["sh", "-c", 'eval "$HIVE_ITEM"']}, items=list(commands))
 
 
+@pytest.mark.long
 def test_an_output_that_is_stored_as_base64_reaches_every_worker(node):
     worker, plan, for_http = HttpWorker(node), PlanBuilder(), PlanBuilder()
     printed = printing(plan, CSV_COMMAND, *UNREADABLE)

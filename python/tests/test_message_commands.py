@@ -126,6 +126,7 @@ def test_a_signal_waits_for_a_holder_that_is_being_stopped(node, function):
         assert ended(patient)[1].endswith(" sent to a new task\n")
 
 
+@pytest.mark.long
 def test_published_values_are_printed_whole_and_followed(node, function):
     with started(node, "task", "published", "--by-unique-key", function.type, "n", "--follow") as by_key:
         running = function.begin()
@@ -146,6 +147,7 @@ def test_published_values_are_printed_whole_and_followed(node, function):
     assert hivectl(node, "task", "published", "--by-unique-key", "unknown")[0] == 12
 
 
+@pytest.mark.long
 def test_a_stream_is_shown_without_its_discarded_tries(node, function):
     running = function.begin()
     function.emit("wrong\n")
@@ -166,6 +168,7 @@ def test_a_stream_is_shown_without_its_discarded_tries(node, function):
     assert hivectl(node, "task", "stream", "--by-unique-key", "unknown")[0] == 12
 
 
+@pytest.mark.long
 def test_users_text_cannot_control_the_terminal(node, function):
     running = function.begin()
     function.publish(state=HOSTILE)
@@ -178,6 +181,7 @@ def test_users_text_cannot_control_the_terminal(node, function):
     assert hivectl(node, "task", "stream", running)[1].startswith(HOSTILE)
 
 
+@pytest.mark.long
 def test_a_failed_entity_outlasts_its_retention_and_its_rerun_names_the_lost_message(node, function):
     assert hivectl(node, "queue", "create", "brief", "--retention", "1s")[0] == 0
     send = ["task", "signal", function.type, "say", "--by-unique-key", "--start", function.type]

@@ -25,6 +25,7 @@ def loaded(name):
     return pickle.loads(base64.b64decode(RELEASED["pickles"][name]))
 
 
+@pytest.mark.long
 def test_every_released_module_can_be_imported_by_a_new_process():
     program = (
         "import functools, importlib, sys, hive_orchestration\n"

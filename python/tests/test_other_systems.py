@@ -45,6 +45,7 @@ def stored(folder, *names):
 
 
 @pytest.mark.parametrize(("name", "processes"), [("windows", "0"), ("macos", "1")])
+@pytest.mark.long
 def test_clients_workers_files_and_the_outbox_work(hive_server, tmp_path, name, processes):
     done = run_on(name, tmp_path, "other_systems_program", processes)
     assert (done.returncode, "Traceback" in done.stderr) == (0, False), done.stderr
@@ -55,6 +56,7 @@ def test_clients_workers_files_and_the_outbox_work(hive_server, tmp_path, name, 
     ("arguments", "advice"),
     [(["worker", "other_systems_program", "--processes", "2"], "use slots instead"), (["dev"], "in a container")],
 )
+@pytest.mark.long
 def test_a_command_that_cannot_work_on_windows_says_what_to_do(hive_server, tmp_path, arguments, advice):
     done = run_on("windows", tmp_path, "hive_orchestration", *arguments)
     assert done.returncode != 0

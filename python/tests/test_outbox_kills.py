@@ -9,6 +9,7 @@ from outbox_scene import KINDS, child_environment
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.long
 def test_each_committed_row_creates_one_task_whatever_is_killed(tmp_path, kind):
     command = [sys.executable, "-m", "outbox_kill_program", kind, tmp_path, os.environ.get("HIVE_OUTBOX_KILLS", "5")]
     ended = subprocess.run(command, env=child_environment(), stdout=subprocess.PIPE, text=True, check=False)

@@ -32,6 +32,7 @@ def update(database, assignments, key, **values):
         execute(connection, Sql(f"UPDATE hive_outbox SET {assignments} WHERE task_key = :key"), key=key, **values)
 
 
+@pytest.mark.long
 def test_invalid_rows_are_set_aside_and_block_nothing(hive_server, database, caplog):
     start = '{"idempotency_key":"KEY","type":"echo",'
     reasons = {
@@ -68,6 +69,7 @@ def test_chosen_and_unique_keys_prevent_a_second_task(hive_server, database):
     assert database.counts() == (0, 2)
 
 
+@pytest.mark.sampled
 def test_a_full_queue_delays_only_its_own_rows(hive_server, database, monkeypatch):
     monkeypatch.setattr(stores, "BATCH_ROWS_MAX", 2)
     hive_server.client.set_queue("small", max_queued=1)
@@ -82,6 +84,7 @@ def test_a_full_queue_delays_only_its_own_rows(hive_server, database, monkeypatc
     assert sorted(created_values(hive_server.client)) == [0, 1, 2, 3, 4]
 
 
+@pytest.mark.long
 def test_a_row_waits_while_the_node_has_no_space(tmp_path):
     database, data = Database("sqlite", tmp_path), tmp_path / "data"
     with Server(["--set", "storage.map_bytes_max=67108864"], data_dir=data) as full:
@@ -201,6 +204,7 @@ def test_locked_rows_are_skipped_until_a_frozen_relay_loses_them(hive_server, tm
     assert created_values(hive_server.client) == ["free", "held"]
 
 
+@pytest.mark.long
 def test_a_batch_is_bounded_in_rows_and_bytes(database):
     database.submit(*["x" * 600_000] * 2, *range(501))
     sizes = []
@@ -251,6 +255,7 @@ def test_the_commands_show_and_repair_rows(hive_server, tmp_path, capsys, kind):
     assert created_values(hive_server.client) == ["retried", "old"]
 
 
+@pytest.mark.long
 def test_the_relay_command_logs_an_old_row_and_stops_on_sigterm(hive_server, tmp_path):
     database = Database("sqlite", tmp_path)
     update(database, "created_ms = created_ms - 3600000", *database.submit(1))

@@ -69,6 +69,7 @@ def test_sqlalchemy_submits_only_if_it_commits(hive_server, tmp_path, scheme, be
 
 
 @pytest.mark.parametrize("scheme", ["postgresql", "postgresql+psycopg", "postgresql+asyncpg", "sqlite+aiosqlite"])
+@pytest.mark.sampled
 def test_an_async_caller_submits_only_if_it_commits(hive_server, tmp_path, scheme):
     require(scheme.partition("+")[2] or "psycopg")
     url = f"{scheme}:///{tmp_path}/app.db"

@@ -53,6 +53,7 @@ def test_hivectl_and_the_metrics_show_a_parked_run_until_it_is_fixed(node, api):
     assert "parked" not in hivectl(node, "status")
 
 
+@pytest.mark.long
 def test_hivectl_names_the_workflow_that_keeps_a_limit(node, api):
     hivectl(node, "limit", "set", "account", "--max-running", "1")
     workflows = [{"type": "order", "keeps_limits": True}]

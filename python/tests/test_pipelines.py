@@ -54,6 +54,7 @@ def test_a_rerun_with_one_changed_or_added_input_runs_only_its_items_in_every_st
     assert rerun(rig, plan, "--failed", "-p", "source=@source") == ["first e", "second ee"]
 
 
+@pytest.mark.long
 def test_an_item_ignores_the_rest_of_its_list_but_not_other_output(rig):
     text = """params: {all: "1,2", mode: a}
 steps:
@@ -69,6 +70,7 @@ steps:
     assert rerun(rig, plan, "--failed", "-p", "mode=b") == ["1", "2", "part"]
 
 
+@pytest.mark.long
 def test_bypassing_the_cache_reaches_into_sub_plans(rig):
     text = """steps:
   - {name: a, plan: {steps: [{name: deep, plan: {steps: [{name: work, run: echo a >> $RUNS, cache: true}]}}]}}
@@ -82,6 +84,7 @@ def test_bypassing_the_cache_reaches_into_sub_plans(rig):
     assert rig.runs() == ["b"]
 
 
+@pytest.mark.long
 def test_a_rerun_of_the_failed_steps_makes_a_lost_file_again(rig):
     text = """steps:
   - {name: make, run: echo make >> $RUNS; echo fragile > f, outputs: {f: f}}
@@ -99,6 +102,7 @@ failure_policy: continue
     assert rerun(rig, plan, "--failed") == ["fragile", "make"]
 
 
+@pytest.mark.long
 def test_a_retry_and_a_rerun_name_the_command_that_restores_what_finally_removed(rig):
     text = """steps:
   - {name: unrelated, run: "true"}
@@ -117,6 +121,7 @@ finally: [{name: tidy, run: rm -f $RUNS.db}]
     assert (mended.returncode, "warning" in mended.stderr) == (0, False)
 
 
+@pytest.mark.long
 def test_a_plan_keeps_the_files_that_its_text_and_its_approvals_name_until_it_is_purged(tmp_path):
     text = """steps:
   - {name: go, wait: {signal: go}}

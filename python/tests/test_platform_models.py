@@ -47,6 +47,7 @@ def test_the_models_are_importable_beside_the_records():
         assert (type(built), built["status"]) == (top.Task, "running")
 
 
+@pytest.mark.long
 def test_without_pydantic_only_the_models_are_missing():
     program = """
 import sys

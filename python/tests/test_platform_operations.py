@@ -71,6 +71,7 @@ def test_a_task_has_the_platforms_defaults_and_any_title(hive_server):
     assert [found[name] for name in names] == ["é" * 300, 1, 3, "start", "", None, None, []]
 
 
+@pytest.mark.long
 def test_any_status_follows_any_other_and_can_be_listed(hive_server):
     words = ["queued", "assigned", "in_progress", "Needs Review, again", "completed", "failed", "cancelled", "canceled"]
     states = ["queued", "running", "running", "running", "completed", "failed", "canceled", "canceled"]
@@ -118,6 +119,7 @@ def test_lists_have_payloads_and_come_by_priority_then_age(hive_server):
     assert [one["payload"]["n"] for one in tasks.get_tasks_by_status("approved")] == order
 
 
+@pytest.mark.long
 def test_a_list_by_status_is_not_cut(hive_server):
     get_client().create_tasks([{"task_type": "a", "priority": n // 1000, "payload": "x" * 3000} for n in range(1001)])
     found = tasks.get_tasks_by_status("queued")

@@ -180,6 +180,7 @@ def order(ctx, cents):
 
 
 @only_plain
+@pytest.mark.long
 def test_the_command_has_a_status_for_pipelines(scene, tmp_path):
     def rehearse(mode, *arguments):
         command = [sys.executable, "-m", "hive_orchestration", "rehearse", "shop", *arguments]

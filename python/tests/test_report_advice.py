@@ -111,6 +111,7 @@ def test_a_refused_retry_option_of_a_step_is_named(send):
 
 
 @pytest.mark.parametrize("case", MALFORMED)
+@pytest.mark.sampled
 def test_a_bad_report_fails_the_request_only_if_it_is_alone(send, case):
     report, field, expected = MALFORMED[case]
     assert send(report).status == 400

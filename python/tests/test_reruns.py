@@ -66,6 +66,7 @@ def test_files_pass_through_sub_plans_and_outlive_the_plan_that_a_rerun_reused(r
     assert result_of(rig, third) == '"HO"'
 
 
+@pytest.mark.long
 def test_a_rerun_repeats_a_set_up_that_finally_removed_although_it_is_cached(rig):
     text = """defaults: {retry: {max_attempts: 1}}
 steps:
@@ -91,6 +92,7 @@ def test_the_node_reads_included_files_from_the_request(rig):
     client.close()
 
 
+@pytest.mark.long
 def test_sub_plans_and_signal_waits_survive_a_failover(tmp_path):
     with Cluster() as cluster, Rig(cluster.nodes, tmp_path) as rig:
         plan = rig.submit("steps: [{name: each, foreach: [1, 2], plan: {steps: [{name: go, wait: {signal: go}}]}}]")

@@ -53,6 +53,7 @@ def test_a_suspended_function_frees_its_resources_for_the_functions_that_it_call
     assert not node.client.check().get("violations")
 
 
+@pytest.mark.long
 def test_a_request_that_fits_no_worker_is_reported_everywhere(node, tmp_path, caplog):
     with pytest.raises(InvalidArgumentError, match=r"resources\.memory"):
         node.client.create_task("process", resources={"memory": "4 gigs"})
@@ -108,6 +109,7 @@ defaults: {retry: {max_attempts: 1}}
 """
 
 
+@pytest.mark.long
 def test_steps_and_items_ask_for_resources_and_follow_a_worker(node, tmp_path):
     slow = process_worker(node, "slow", "--resource", "licences=4")
     with slow, process_worker(node, "fast", "--resource", "licences=3", "--label", "disk=ssd"):
@@ -174,6 +176,7 @@ def test_explain_and_the_metrics_show_a_reservation(node):
         assert [client.get_task(one, wait=SECONDS).state for one in (large, small)] == ["completed"] * 2
 
 
+@pytest.mark.long
 def test_no_item_is_given_out_twice_across_a_failover():
     guard, in_use, clashes = threading.Lock(), set(), []
     with Cluster() as cluster, closing(Client(cluster.url)) as client:

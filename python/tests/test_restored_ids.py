@@ -141,6 +141,7 @@ def test_a_worker_does_not_report_the_result_of_a_run_that_its_new_session_has_n
 
 
 @pytest.mark.parametrize("options", [(), ("--paused",)])
+@pytest.mark.sampled
 def test_a_function_that_runs_during_a_restore_replays_from_the_restored_journal(node, tmp_path, options):
     reserving, backed_up, paying, restored = (threading.Event() for _ in range(4))
     reservations = []
@@ -180,6 +181,7 @@ def test_a_function_that_runs_during_a_restore_replays_from_the_restored_journal
     rig.check_tables()
 
 
+@pytest.mark.long
 def test_hive_worker_keeps_a_listed_process_and_never_starts_an_attempt_beside_its_stale_run(node, tmp_path):
     def create(name):
         # It ignores the request to stop, so a stale run is still there when the task is leased again.

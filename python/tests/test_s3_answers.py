@@ -59,6 +59,7 @@ def refused_upload(rig, text, reason):
 @pytest.mark.parametrize(
     ("answer", "reason"), [(PAGE, NOT_S3), ((200, b""), NOT_S3), (refusal(200, "InternalError"), "200 InternalError")]
 )
+@pytest.mark.sampled
 def test_status_200_alone_does_not_acknowledge_a_piece(bucket, rig, answer, reason):
     bucket.interfere = for_pieces(answer, "PUT")
     with refused_upload(rig, "content", reason):
@@ -72,6 +73,7 @@ def test_an_upload_to_a_bucket_that_has_just_lost_its_mark_waits(bucket, rig):
         bucket.objects = real
 
 
+@pytest.mark.long
 def test_concurrent_pieces_share_a_read_of_the_mark(bucket, rig):
     round_trip(rig, "before")
     pair = threading.Barrier(2)
@@ -89,6 +91,7 @@ def test_concurrent_pieces_share_a_read_of_the_mark(bucket, rig):
     assert 0 < methods.count("GET") < methods.count("PUT") == 4
 
 
+@pytest.mark.long
 def test_other_answers_than_those_of_s3_never_mark_a_piece_as_lost(bucket, rig):
     tree = rig.put("file", b"content")
     for answer, reason in [(PAGE, NOT_S3), (NO_ROUTE, NOT_S3), (refusal(200, "InternalError"), "200 InternalError")]:
@@ -125,6 +128,7 @@ def test_a_server_without_etags_and_error_codes_works(bucket, settings, tmp_path
         assert rig.try_ctl("file", "check").returncode == DATA_LOSS
 
 
+@pytest.mark.long
 def test_an_unreadable_piece_is_a_warning_although_the_mark_is_readable(bucket, rig):
     rig.put("file", b"content")
     (piece,) = bucket.pieces()

@@ -273,6 +273,7 @@ def test_web_identity_by_variables_over_tls_through_a_proxy(bystander, tmp_path)
         ("first:secret", {"HIVE_FILES_STORE": "s3://other"}, "404 NoSuchBucket"),
     ],
 )
+@pytest.mark.sampled
 def test_a_node_logs_at_the_start_why_the_server_refuses_it(with_keys_file, tmp_path, keys, settings, message):
     (tmp_path / "keys").write_text(keys)
     with node_with({**with_keys_file, **settings}, tmp_path) as rig:
@@ -294,6 +295,7 @@ def test_the_missing_right_to_list_is_named_and_an_adopted_store_works_without_i
 
 
 @pytest.mark.parametrize("code", ["AccessDenied", "InvalidAccessKeyId"])
+@pytest.mark.long
 def test_a_403_never_marks_a_piece_as_lost(bucket, with_keys_file, tmp_path, code):
     with node_with(with_keys_file, tmp_path) as rig:
         tree = rig.put("file", b"content")

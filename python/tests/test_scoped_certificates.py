@@ -91,6 +91,7 @@ def test_a_certificate_keeps_its_scope_when_it_is_renewed(tmp_path: Path) -> Non
         (["client", "x", "--type", ""], "--type"),
     ],
 )
+@pytest.mark.sampled
 def test_no_certificate_is_issued_for_a_bad_scope(admin: Rig, folder: Path, words: list[str], message: str) -> None:
     ended = admin.try_ctl("tls", "issue", *words, "--dir", folder)
     assert ended.returncode != 0
@@ -104,6 +105,7 @@ def test_the_largest_scope_fits_a_handshake(admin: Rig, folder: Path) -> None:
     assert holding(admin, folder, "large").json("task", "list").get("tasks", []) == []
 
 
+@pytest.mark.long
 def test_tasks_are_created_and_followed_within_the_scope(admin: Rig, shop: Rig) -> None:
     outside = admin.ctl("task", "create", "--", "true").split()[0]
     task = shop.ctl("task", "create", "--queue", "builds", "--", "echo", "hello").split()[0]
@@ -147,6 +149,7 @@ def test_a_plan_with_files_and_an_approval_runs_within_the_scope(admin: Rig, sho
     shop.ctl("plan", "rerun", plan, "--from", "twice", "--watch")
 
 
+@pytest.mark.long
 def test_a_file_is_read_only_by_who_has_uploaded_it(admin: Rig, shop: Rig) -> None:
     reference = admin.put("secret.txt", b"secret")
     assert shop.try_ctl("file", "get", reference, "-").returncode != 0
@@ -154,6 +157,7 @@ def test_a_file_is_read_only_by_who_has_uploaded_it(admin: Rig, shop: Rig) -> No
     assert shop.content(reference) == "secret"
 
 
+@pytest.mark.long
 def test_definitions_and_schedules_run_within_the_scope(admin: Rig, shop: Rig) -> None:
     admin.ctl("plan", "define", admin.write_plan("steps: [{name: a, run: 'true', queue: builds}]"))
     shop.ctl("plan", "run", "test", "--watch")
@@ -164,6 +168,7 @@ def test_definitions_and_schedules_run_within_the_scope(admin: Rig, shop: Rig) -
         shop.ctl("schedule", command, "nightly")
 
 
+@pytest.mark.long
 def test_a_worker_shows_its_scope_and_says_why_it_is_refused(admin: Rig, folder: Path) -> None:
     eventually(lambda: "types process in queues builds" in admin.ctl("worker", "list"), "the worker has registered")
     shown = admin.ctl("worker", "get", "builder")
@@ -212,6 +217,7 @@ def test_hivectl_makes_tokens_with_a_scope_and_for_one_task(
     assert "--expires" in shop.try_ctl("task", "token", packing, "--expires", "2h").stderr
 
 
+@pytest.mark.long
 def test_a_worker_keeps_its_task_with_a_certificate_of_another_name(tmp_path: Path) -> None:
     def owner() -> str:
         return str(admin.json("worker", "list")["workers"][0].get("owner"))

@@ -25,6 +25,7 @@ MODES = {
 
 
 @pytest.mark.parametrize(("mode", "setup"), [*((mode, "default") for mode in MODES), ("fork", "log events")])
+@pytest.mark.sampled
 def test_each_final_failure_is_one_event(hive_server, tmp_path, mode, setup):
     expected = FAILURES if mode == "threads" else {**FAILURES, "dies": "TaskError"}
     program = Path(__file__).with_name("sentry_program.py")

@@ -34,6 +34,7 @@ def count_events(folder: Path, options: dict[str, Any], names: list[str]) -> tup
 
 
 @pytest.mark.parametrize("mode", MODES)
+@pytest.mark.long
 def test_the_worker_reports_only_what_the_program_has_not(tmp_path: Path, mode: str) -> None:
     unreported = ["silent", "reports_another", "in_failure_hook"]
     own, added = count_events(tmp_path, MODES[mode], REPORTED + unreported)
@@ -42,6 +43,7 @@ def test_the_worker_reports_only_what_the_program_has_not(tmp_path: Path, mode: 
 
 
 @pytest.mark.parametrize("mode", MODES)
+@pytest.mark.sampled
 def test_the_workers_events_can_be_turned_off(tmp_path: Path, mode: str) -> None:
     names = ["silent", "silent_after_retry", "wraps", "in_failure_hook"]
     own, added = count_events(tmp_path, {**MODES[mode], "sentry": False}, names)

@@ -17,6 +17,7 @@ def rig(tmp_path):
         yield made
 
 
+@pytest.mark.long
 def test_a_piece_may_take_longer_than_the_timeouts_of_heartbeats_and_pings(rig, tmp_path):
     stored, new = os.urandom(4 * MIB), os.urandom(4 * MIB)
     tree = rig.put("stored", stored)

@@ -53,6 +53,7 @@ def run(snippet: Path, url: str) -> "subprocess.CompletedProcess[str]":
 
 
 @pytest.mark.parametrize("snippet", SNIPPETS, ids=lambda path: str(path.stem))
+@pytest.mark.sampled
 def test_a_snippet_runs_as_written(snippet: Path, hive_server: Server) -> None:
     ended = run(snippet, hive_server.url)
     assert (ended.returncode, ended.stderr) == (0, "")

@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Dict, List, Sequence
 
+import pytest
 from cluster import free_ports
 from file_rig import Rig
 
@@ -96,6 +97,7 @@ def member(number: int, endpoints: Sequence[str]) -> Server:
     return Server(environment={"HIVE_NODE_LISTEN": endpoint, **cluster})
 
 
+@pytest.mark.long
 def test_keys_and_labels_survive_a_kill_a_restore_a_snapshot_and_a_failover(tmp_path: Path) -> None:
     orders = Orders()
     with Server() as single:

@@ -87,6 +87,7 @@ def test_reading_the_items_index_without_vary_gives_a_warning(load, caplog):
 
 @pytest.mark.usefixtures("hive_server")
 @pytest.mark.parametrize("text", [SCALE, f"async {SCALE}", DURABLE], ids=["plain", "async", "durable"])
+@pytest.mark.long
 def test_an_edit_runs_the_step_again_and_an_outdated_worker_stores_nothing(load, text):
     old, new = load(text), load(text.replace("* 2", "* 30"))
     with Worker(tasks=[old], replay_always=True):
@@ -133,6 +134,7 @@ def test_only_a_worker_that_declares_another_version_stores_nothing(load):
 
 @pytest.mark.usefixtures("hive_server")
 @pytest.mark.parametrize("shape", ["flat", "versioned", "reader inside", "writer inside"])
+@pytest.mark.sampled
 def test_an_edit_of_an_uncached_function_runs_the_cached_step_after_it(load, tmp_path, shape):
     shared, seen = tmp_path / "shared", []
     read = task("read", cache=True)(lambda: seen.append(shared.read_text()))

@@ -5,6 +5,7 @@ import signal
 import time
 from contextlib import closing
 
+import pytest
 from api_document import Connection
 from cluster import Cluster
 from journal_session import Session
@@ -29,6 +30,7 @@ def test_an_http_worker_keeps_its_task_when_the_node_stalls_between_two_claims()
         assert (task.state, task.attempt) == ("completed", 1)
 
 
+@pytest.mark.long
 def test_an_http_worker_keeps_its_task_when_its_follower_stalls():
     grace_seconds = 4  # also bounds each pause between this test's requests
     settings = {"HIVE_WORKERS_GRACE_MS": f"{grace_seconds * 1000}", "HIVE_WORKERS_HEARTBEAT_INTERVAL_MS": "50"}

@@ -42,6 +42,7 @@ def test_a_hit_needs_no_worker_and_outlives_the_first_plan(rig):
     assert "\nhive_cache_hits_total 2" in rig.metrics()
 
 
+@pytest.mark.long
 def test_a_step_that_gives_equal_files_lets_those_behind_it_hit_and_explain_names_the_difference(rig):
     rig.run(PIPELINE)
     rig.runs()
@@ -69,6 +70,7 @@ def test_no_cache_and_drop_make_steps_run_again(rig):
     assert rig.ctl("cache", "drop", "--all") == "entries dropped: 1\n"
 
 
+@pytest.mark.long
 def test_a_definition_or_a_plan_file_can_be_run_without_the_cache(rig):
     client, path = rig.nodes[0].client, rig.write_plan(PIPELINE)
     client.define_plan(path)
@@ -86,6 +88,7 @@ def test_a_definition_or_a_plan_file_can_be_run_without_the_cache(rig):
         client.submit_plan_file(path, no_cache="tset")
 
 
+@pytest.mark.long
 def test_of_equal_steps_one_runs_and_the_next_takes_over_if_it_fails(rig):
     gate = rig.folder / "gate"
     text = f"""steps:

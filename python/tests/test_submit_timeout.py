@@ -101,6 +101,7 @@ def test_a_frozen_node(connect, node):
         gives_up(*all_ways_to_submit(connect(node.url)))
 
 
+@pytest.mark.long
 def test_a_cluster_without_a_leader(connect):
     with Cluster() as cluster:
         leader = cluster.leader()

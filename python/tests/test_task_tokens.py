@@ -152,6 +152,7 @@ def test_lifetimes(node: Server) -> None:
     assert seconds_left(Caller(node, "reader", lifetime_ms=60_000).json("POST", path)) <= 61
 
 
+@pytest.mark.long
 def test_a_token_does_not_outlast_a_jwt(tmp_path: Path) -> None:
     with Provider(Key("one")) as provider, node_with(provider.issuers(), tmp_path) as node:
         jwt = provider.token(exp=int(time.time()) + 60)
@@ -244,6 +245,7 @@ def test_each_token_has_its_own_rate_limit() -> None:
         assert creator("GET", f"/tasks/{task}").status == 200
 
 
+@pytest.mark.long
 def test_every_member_accepts_a_token_also_after_a_failover(node: Server) -> None:
     foreign = token_for(node, create(node))
     with Cluster() as cluster:
@@ -266,6 +268,7 @@ def test_every_member_accepts_a_token_also_after_a_failover(node: Server) -> Non
         assert follow(followers[1], token_for(followers[0], task), task).status == 200
 
 
+@pytest.mark.long
 def test_a_follower_accepts_tokens_that_have_just_been_created() -> None:
     with Cluster() as cluster:
         leader = cluster.leader()
@@ -278,6 +281,7 @@ def test_a_follower_accepts_tokens_that_have_just_been_created() -> None:
         assert ask(follower, "GET", "/whoami", None, {"Authorization": "Bearer hive_" + "0" * 64}).status == 401
 
 
+@pytest.mark.long
 def test_a_member_that_lost_its_data_does_not_call_a_token_invalid() -> None:
     with Cluster() as cluster:
         leader = cluster.leader()

@@ -85,6 +85,7 @@ def test_calls_become_tasks_with_readable_payloads(worker: Worker) -> None:
         add.submit()  # type: ignore[call-arg]
 
 
+@pytest.mark.long
 def test_many_calls_travel_together(worker: Worker) -> None:
     assert wait_all(add.map(range(2500)), 6 * SECONDS) == list(range(1, 2501))
     assert [handle.result(SECONDS) for handle in add.map([1, 2], [10, 20])] == [11, 22]
@@ -176,6 +177,7 @@ for word in "abc":
 
 
 @pytest.mark.parametrize("end", ["", "executor.shutdown(wait=False)"], ids=["as it is", "shut down"])
+@pytest.mark.long
 def test_a_program_that_ends_loses_no_call(end: str, hive_server: Server) -> None:
     worker = Worker()
     worker.add(plain)

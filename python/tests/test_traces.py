@@ -76,6 +76,7 @@ def test_a_stopping_node_sends_its_last_spans_with_the_otel_variables(node, coll
     ("status", "body"),
     [(500, b""), (408, b""), (308, b""), (200, b'{"partialSuccess":{"rejectedSpans":"1","errorMessage":"too old"}}')],
 )
+@pytest.mark.sampled
 def test_spans_that_are_refused_for_good_are_reported_and_not_retried(node, collector, status, body):
     collector.answer = lambda handler, _: reply(handler, status, body=body)
     finish(node, "first")

@@ -103,6 +103,7 @@ def test_the_function_gets_the_same_class_and_fields_live_and_on_replay(scene):
 @only_plain
 @pytest.mark.parametrize("kind", ["task", "workflow"])
 @pytest.mark.parametrize("failure", [KeyError("user"), TaskError("busy")])
+@pytest.mark.sampled
 def test_an_uncaught_one_fails_the_task_like_a_failed_step(scene, kind, failure):
     def function(ctx):
         scene.note("attempt")

@@ -269,6 +269,7 @@ def test_a_result_that_does_not_fit_completes_and_stays_plain(hive_server, caplo
     assert "result.x" in caplog.text
 
 
+@pytest.mark.long
 def test_plain_tasks_import_neither_msgspec_nor_pydantic():
     program = """
 import sys

@@ -55,6 +55,7 @@ def request(port, method, path, body=None, content_type="application/json"):
             return answer.status, json.loads(answer.read() or "null")
 
 
+@pytest.mark.long
 def test_fastapi_starts_an_export_once_and_returns_its_typed_result(start, port):
     start("-m", "uvicorn", "fastapi_app:app", "--host", "127.0.0.1", "--port", port)
     order = json.dumps({"customer": "acme", "month": "2027-01-01"})
@@ -67,6 +68,7 @@ def test_fastapi_starts_an_export_once_and_returns_its_typed_result(start, port)
     assert request(port, "GET", "/exports/unknown")[0] == 404
 
 
+@pytest.mark.long
 def test_django_sends_a_mail_only_for_a_committed_sign_up(start, port, tmp_path):
     assert start(EXAMPLES / "django_app.py", "migrate").wait(SECONDS) == 0
     start(EXAMPLES / "django_app.py", "runserver", "--noreload", f"127.0.0.1:{port}")

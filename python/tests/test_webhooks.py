@@ -56,6 +56,7 @@ def try_post(node):
         ("a phrase!", b"a phrase!"),
     ],
 )
+@pytest.mark.sampled
 def test_the_standard_webhooks_library_verifies_a_post(node, peer, given, key):
     from standardwebhooks import Webhook, WebhookVerificationError  # scripts/dev/suites/test-python installs it
 
@@ -144,6 +145,7 @@ def test_a_test_event_reports_the_receivers_status_and_changes_nothing(node, pee
 @pytest.mark.parametrize(
     ("name", "meant"), [("task.faild", "task.failed"), ("task.cancelled", "task.canceled"), ("plans.*", "plan.*")]
 )
+@pytest.mark.sampled
 def test_a_misspelled_event_is_pointed_out(node, peer, name, meant):
     assert f"did you mean '{meant}'" in hivectl(node, "webhook", "create", "chat", peer.url, "--event", name).stderr
     assert "check --event" in hivectl(node, "webhook", "list").stdout
@@ -174,6 +176,7 @@ def test_setting_a_webhook_again_keeps_its_secret_without_revealing_it(node, pee
     assert Webhook(secret).verify(peer.posts[0].body, peer.posts[0].headers)["webhook"] == "chat"
 
 
+@pytest.mark.long
 def test_the_101st_webhook_and_the_1001st_token_are_refused_at_once(node, peer):
     for i in range(100):
         create(node, peer.url, name=str(i))
@@ -200,6 +203,7 @@ def certificates(tmp_path_factory):
 
 
 @pytest.mark.parametrize("variable", ["HIVE_WEBHOOKS_CA_FILE", "SSL_CERT_FILE", "UNRELATED"])
+@pytest.mark.sampled
 def test_an_https_receiver_with_a_private_ca_needs_that_ca(certificates, variable):
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificates / "n1.crt", certificates / "n1.key")

@@ -81,6 +81,7 @@ def check_spawned(folder, results, hooks):
     ],
     ids=["global worker", "worker under the guard", "hook under the guard"],
 )
+@pytest.mark.sampled
 def test_spawned_children_import_a_script_themselves(hive_server, tmp_path, setup, hooks):
     ended = run_script(tmp_path, APP + setup.replace("GUARD", 'if __name__ == "__main__":') + SUBMIT)
     assert ended.returncode == 0, ended.stderr
@@ -105,11 +106,13 @@ if __name__ == "__main__":
 """
 
 
+@pytest.mark.long
 def test_an_exception_of_the_script_keeps_its_type_in_a_spawned_child(hive_server, tmp_path):
     ended = run_script(tmp_path, FAILING)
     assert ended.stdout == "__main__.Declined\n", ended.stderr
 
 
+@pytest.mark.long
 def test_the_command_line_spawns_children_with_connections_of_their_own(hive_server, tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as database:
         connect = f"database = socket.create_connection({database.getsockname()})\n"
@@ -127,6 +130,7 @@ def test_the_command_line_spawns_children_with_connections_of_their_own(hive_ser
     check_spawned(tmp_path, [(one.id, one.result) for one in ended], ["around"])
 
 
+@pytest.mark.long
 def test_a_script_without_a_guard_is_told_to_add_one(hive_server, tmp_path):
     ended = run_script(tmp_path, APP + 'new_worker(start_method="spawn").run()')
     assert ended.returncode == 1
@@ -244,6 +248,7 @@ def test_a_thread_that_never_ends_is_named_and_dropped(hive_server, tmp_path, mo
 
 
 @pytest.mark.parametrize("is_durable", [False, True])
+@pytest.mark.long
 def test_an_attempt_fails_if_a_subprocess_was_killed_for_memory(hive_server, tmp_path, is_durable):
     """A folder stands for a cgroup of version 1, and the task writes there what the kernel would."""
     (tmp_path / "memory.limit_in_bytes").touch()

@@ -54,6 +54,7 @@ def waiting_row(tmp_path):
         yield f"sqlite:///{tmp_path}/db", lambda: outbox.find(database, key)
 
 
+@pytest.mark.long
 def test_a_spawning_worker_of_several_modules_declares_and_relays(hive_server, project, waiting_row):
     client, (url, find) = hive_server.client, waiting_row
     words = "worker of_shop of_base of_user of_mail.py --processes 1 --start-method spawn --app shop --outbox"

@@ -87,6 +87,7 @@ def start(node, tmp_path):
 
 @pytest.mark.parametrize("pool", ["gpus", "seats"])  # a child of its own, and a reused one
 @pytest.mark.parametrize("name", ["hangs", "awaits_thread", "crashes"])
+@pytest.mark.sampled
 def test_a_stopped_task_ends_with_its_processes_and_spares_earlier_daemons(node, start, name, pool):
     earlier, daemons = start("completes", pool)
     assert ended_task(node, earlier)["state"] == "completed"

@@ -82,6 +82,7 @@ def test_what_runs_too_long_is_canceled_when_the_worker_ends(way: str, hive_serv
     assert not handle.is_done()  # another worker shall do it
 
 
+@pytest.mark.long
 def test_without_prefetch_a_worker_holds_no_more_than_its_slots(hive_server: Server) -> None:
     worker = Worker(slots=2, prefetch_max=0)
 

@@ -130,6 +130,7 @@ def test_a_child_is_replaced_after_so_many_tasks(hive_server):
     assert [pids.index(pid) for pid in pids] == [0, 0, 2, 2, 4]
 
 
+@pytest.mark.long
 def test_a_child_is_replaced_above_its_memory_bound(hive_server):
     with open("/proc/self/statm") as sizes:
         resident = int(sizes.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
@@ -211,6 +212,7 @@ def start_program(processes):
     return subprocess.Popen([sys.executable, "-c", PROGRAM, str(processes)], env=environment, stdout=subprocess.PIPE)
 
 
+@pytest.mark.long
 def test_children_die_with_their_worker(hive_server):
     with start_program(1) as worker:
         create_task("nap", {"seconds": 600})
@@ -219,6 +221,7 @@ def test_children_die_with_their_worker(hive_server):
     eventually(lambda: not is_alive(child), "the child is dead")
 
 
+@pytest.mark.long
 def test_a_sigterm_to_every_process_still_drains(hive_server):
     with start_program(1) as worker:
         task_id = create_task("nap", {"seconds": 0.5})
@@ -228,6 +231,7 @@ def test_a_sigterm_to_every_process_still_drains(hive_server):
     assert get_task(task_id).result == "rested"
 
 
+@pytest.mark.long
 def test_a_forked_child_does_not_keep_a_dead_worker_connected(hive_server):
     with start_program(0) as worker:
         task_id = create_task("fork")

@@ -244,6 +244,7 @@ def test_hooks_run_in_the_process_of_the_functions(hive_server, tmp_path, mode):
 
 @MODES
 @pytest.mark.parametrize("is_async", [False, True], ids=["plain", "async"])
+@pytest.mark.sampled
 def test_an_async_hook_runs_around_any_function(hive_server, mode, is_async):
     worker = Worker(**mode)
 

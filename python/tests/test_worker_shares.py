@@ -94,6 +94,7 @@ def test_a_process_gets_its_share_and_the_next_one_does_not(node, worker_command
         }
 
 
+@pytest.mark.long
 def test_usage_stands_beside_the_request_and_pools_have_bars(node, worker_command, tmp_path):
     hungry = f"{sys.executable} -Sc \"import time; b'x' * (150 << 20)\nwhile time.process_time() < 0.2: pass\""
     os.mkfifo(tmp_path / "gate")
@@ -113,6 +114,7 @@ def test_usage_stands_beside_the_request_and_pools_have_bars(node, worker_comman
         assert ended_task(node, small)["usage"]["peak_memory_bytes"] < 150 << 20
 
 
+@pytest.mark.sampled
 def test_a_task_that_was_killed_for_memory_says_so_and_retries_with_more(node, worker_command, tmp_path):
     """A folder stands for the cgroup, and the task acts as the kernel."""
     (tmp_path / "cgroup.controllers").write_text("cpu memory\n")
@@ -128,6 +130,7 @@ def test_a_task_that_was_killed_for_memory_says_so_and_retries_with_more(node, w
 
 
 @pytest.mark.parametrize("name", ["memory.peak", "memory.max_usage_in_bytes"])
+@pytest.mark.long
 def test_peak_memory_is_that_of_the_cgroup(node, worker_command, tmp_path, name):
     (tmp_path / "cgroup.controllers").write_text("memory\n")
     with running(node, *worker_command, "--cgroup", tmp_path):
@@ -136,6 +139,7 @@ def test_peak_memory_is_that_of_the_cgroup(node, worker_command, tmp_path, name)
         assert ended_task(node, task)["usage"]["peak_memory_bytes"] == 987654321
 
 
+@pytest.mark.sampled
 def test_a_gpu_is_free_only_when_its_canceled_process_has_ended(node, worker_command, tmp_path):
     stubborn = f"trap '' TERM; echo $$ > {tmp_path}/new; mv {tmp_path}/new {tmp_path}/pid; exec sleep 60"
     grace = "300ms" if worker_command == ("hive-worker",) else "0.3"
@@ -148,6 +152,7 @@ def test_a_gpu_is_free_only_when_its_canceled_process_has_ended(node, worker_com
 
 
 @pytest.mark.parametrize("ending", ["cancel", "timeout", "forced state"])
+@pytest.mark.long
 def test_a_gpu_is_not_used_while_a_process_runs_that_the_node_has_given_up(worker_command, tmp_path, ending):
     stubborn = f"exec 9> {tmp_path}/gpu; flock 9; trap '' TERM; touch {tmp_path}/held; sleep 60"
     grace = "1s" if worker_command == ("hive-worker",) else "1"
@@ -181,6 +186,7 @@ def test_a_subprocess_that_outlives_its_python_task_keeps_the_gpu(monkeypatch):
     eventually(lambda: not lingering.find_conflict(gpu), "the GPU is free")
 
 
+@pytest.mark.long
 def test_a_python_task_with_a_gpu_has_a_process_of_its_own(node, tmp_path):
     (tmp_path / "functions.py").write_text(FUNCTIONS)
     with running(node, sys.executable, "-m", "hive_orchestration", "worker", tmp_path / "functions.py", *POOLS):
@@ -221,6 +227,7 @@ def test_tasks_with_a_request_run_beside_the_slots(node, tmp_path, grants_max, t
         assert node.client.get_demand(task_types=["process"], resources={"seats": 1})["held"] == together
 
 
+@pytest.mark.long
 def test_short_tasks_that_are_prefetched_never_share_a_gpu(node, tmp_path):
     script = f"mkdir {tmp_path}/$HIVE_GPUS && rmdir {tmp_path}/$HIVE_GPUS"
     with running(node, "hive-worker", "--slots", "8", "--resource", "gpus=[0,1]"):

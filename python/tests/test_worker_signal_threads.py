@@ -23,6 +23,7 @@ worker.run()
 
 
 @pytest.mark.parametrize("name", ["SIGTERM", "SIGINT"])
+@pytest.mark.sampled
 def test_a_signal_that_reaches_another_thread_drains_the_worker(hive_server, name):
     subprocess.run([sys.executable, "-c", PROGRAM, name], env=child_environment(), timeout=SECONDS, check=True)
     assert [task.state for task in hive_server.client.list_tasks()] == ["completed"]

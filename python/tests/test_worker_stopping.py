@@ -85,6 +85,7 @@ def test_a_stopping_worker_requeues_the_functions_that_noticed(hive_server, mode
 
 
 @MODES
+@pytest.mark.long
 def test_a_cancel_cancels_the_functions_that_noticed(hive_server, mode):
     with Worker(tasks=STOPPED, **mode):
         for task_id in [begin(function) for function in STOPPED]:
@@ -164,6 +165,7 @@ class HostileError(Exception):
     ],
     ids=lambda value: type(value).__name__,
 )
+@pytest.mark.sampled
 def test_any_exception_fails_only_its_task(hive_server, mode, failure, message):
     worker = Worker(**dict.fromkeys(mode, 1))
 

@@ -50,6 +50,7 @@ def test_no_function_holds_up_the_heartbeat(strict_server: Server) -> None:
         assert wait_all([blocks_the_loop.submit(), keeps_the_processor.submit()], SECONDS) == [1, 1]
 
 
+@pytest.mark.long
 def test_prefetched_tasks_that_arrive_after_the_grace_do_not_start(strict_server: Server) -> None:
     late: List[str] = []
     first_attempts: List[str] = []
@@ -101,6 +102,7 @@ def test_the_cpp_worker_starts_no_task_that_it_reads_after_the_grace(strict_serv
     assert attempts.read_text() == f"{lost + 1}\n"
 
 
+@pytest.mark.long
 def test_short_tasks_do_not_wait_behind_a_long_one(hive_server: Server) -> None:
     long_may_end = threading.Event()
 
@@ -129,6 +131,7 @@ def test_short_tasks_do_not_wait_behind_a_long_one(hive_server: Server) -> None:
             long_may_end.set()
 
 
+@pytest.mark.long
 def test_reports_whose_answers_are_lost_are_told_again(hive_server: Server) -> None:
     with LossyProxy(hive_server.url) as proxy:
         worker = Worker(url=proxy.url, slots=4)

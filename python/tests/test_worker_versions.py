@@ -122,6 +122,7 @@ def test_a_refused_registration_leaves_the_open_session_alone(api):
     api.ask("ClaimTasks", {}, session_id=worker.id, wait="0s", status=404)
 
 
+@pytest.mark.long
 def test_a_worker_learns_that_too_many_versions_have_runs(api):
     for number in range(100):
         suspended_run(Session(api, "order", journal_level=21, version=f"v{number}"))
@@ -139,12 +140,14 @@ def test_a_worker_learns_that_too_many_versions_have_runs(api):
         ("worker", "drain", "old", "--version", "v1"),
     ],
 )
+@pytest.mark.sampled
 def test_hivectl_refuses_an_empty_or_ambiguous_version(node, tmp_path, arguments):
     done = Rig([node], tmp_path).try_ctl(*arguments)
     assert done.returncode == 2
     assert "version" in done.stderr
 
 
+@pytest.mark.long
 def test_bulk_commands_select_by_version_and_by_parking(node, api, tmp_path):
     rig = Rig([node], tmp_path)
     old = Session(api, "order", journal_level=21, version="v1")
@@ -185,6 +188,7 @@ def test_bulk_commands_select_by_version_and_by_parking(node, api, tmp_path):
     assert [task in listed for task in (parked, other_failed)] == [False, True]
 
 
+@pytest.mark.long
 def test_scale_starts_a_worker_only_for_the_version_that_a_run_is_pinned_to(node, api, tmp_path):
     rig = Rig([node], tmp_path)
     task = suspended_run(Session(api, "order", journal_level=21, version="v1"))

@@ -185,6 +185,7 @@ def worker_command(request, tmp_path):
     return (sys.executable, "-m", "hive_orchestration", "worker", tmp_path / "functions.py", "--drain-timeout", "0.01")
 
 
+@pytest.mark.sampled
 def test_a_worker_is_not_idle_while_it_runs_a_task(node, worker_command):
     tasks = [node.client.create_task("process", shell("sleep 0.4")) for _ in range(2)]
     with running(node, *worker_command, "--slots", "1", "--idle-exit", "300ms", HIVE_WORKER_NAME="given") as worker:
@@ -193,6 +194,7 @@ def test_a_worker_is_not_idle_while_it_runs_a_task(node, worker_command):
     assert node.client.get_worker("given").status == "gone"
 
 
+@pytest.mark.sampled
 def test_a_worker_finishes_its_task_after_its_lifetime_and_takes_no_longer_one(node, worker_command, tmp_path):
     os.mkfifo(tmp_path / "gate")
     too_long = node.client.create_task("process", shell("true"), run_timeout=60)

@@ -289,6 +289,7 @@ PROGRAM = """
 """
 
 
+@pytest.mark.long
 def test_the_values_of_a_killed_worker_are_retracted(hive_server):
     command = (sys.executable, "-c", textwrap.dedent(PROGRAM))
 

@@ -39,6 +39,7 @@ async def leave(ctx, branch):
 
 @only_async
 @pytest.mark.parametrize("end", ["return", "cancel", "restart", "step", "error"])
+@pytest.mark.sampled
 def test_every_final_end_waits_for_the_cleanup_of_a_branch(scene, end):
     @scene.workflow(max_attempts=2)
     async def function(ctx, is_restarted=False):

@@ -216,6 +216,7 @@ def test_a_value_that_cannot_be_sent_back_does_not_stop_an_entity():
 
 
 @only_plain
+@pytest.mark.long
 def test_a_state_reply_or_value_that_is_too_large_rejects_the_request(scene):
     @scene.workflow
     def log(ctx, state):

@@ -2,6 +2,7 @@
 
 from contextlib import closing
 
+import pytest
 from api_document import Connection
 from cluster import Cluster
 from file_rig import Rig
@@ -49,6 +50,7 @@ def test_a_parked_run_keeps_its_version_and_its_limit_when_the_leader_is_killed(
         rig.check_tables()
 
 
+@pytest.mark.long
 def test_a_retry_of_a_failed_cleanup_stays_canceled_when_the_leader_is_killed(tmp_path):
     refund = entry_key("step", "refund")
     with Cluster({"HIVE_WORKERS_GRACE_MS": "600000"}) as cluster:

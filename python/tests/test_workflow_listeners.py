@@ -19,6 +19,7 @@ replays = pytest.mark.parametrize("replay_always", [False, True])
 @only_async
 @replays
 @pytest.mark.parametrize("kind", ["task", "workflow"])
+@pytest.mark.sampled
 def test_a_later_signal_does_not_overtake_false_guards(scene, kind, replay_always):
     guards = []
 
@@ -102,6 +103,7 @@ def test_a_mistake_in_an_unawaited_branch_parks_the_run_that_waits(scene):
 @only_async
 @replays
 @pytest.mark.parametrize("way", ["raises", "returns"])
+@pytest.mark.sampled
 def test_a_mistake_in_an_unawaited_branch_does_not_hold_up_a_cancel(scene, way, replay_always):
     @scene.workflow
     async def order(ctx):
@@ -189,6 +191,7 @@ def test_a_stall_names_the_error_of_a_branch(scene, monkeypatch):
 @only_async
 @replays
 @pytest.mark.parametrize("way", ["left", "joined", "canceled", "stubborn", "branch"])
+@pytest.mark.sampled
 def test_a_listener_leaves_its_signals_to_the_next_generation_after_a_restart(scene, way, replay_always):
     @scene.workflow
     async def function(ctx, items=None):

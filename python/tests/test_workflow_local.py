@@ -295,6 +295,7 @@ def test_a_new_call_does_not_take_the_entry_of_a_branch_that_waits_at_a_new_guar
 
 
 @pytest.mark.parametrize("is_concurrent", [False, True])
+@pytest.mark.long
 def test_a_long_replay_with_changed_arguments_warns_once(is_concurrent):
     count = 5000
 

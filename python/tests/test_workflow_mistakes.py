@@ -210,6 +210,7 @@ def test_a_new_check_that_would_fail_a_run_is_rehearsed_and_parks_it(scene, is_r
 @only_async
 @pytest.mark.parametrize("wrap", [asyncio.create_task, asyncio.ensure_future, lambda call: call])
 @pytest.mark.parametrize("kind", ["step", "signal", "all"])
+@pytest.mark.sampled
 def test_a_polled_call_becomes_done_at_the_same_point_in_every_replay(scene, wrap, kind):
     @scene.workflow
     async def function(ctx):

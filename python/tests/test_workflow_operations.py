@@ -82,6 +82,7 @@ def pay_in_turn(scene, rig, task_id):
 
 @only_async
 @pytest.mark.parametrize("is_item", [False, True])
+@pytest.mark.sampled
 def test_the_retry_of_a_plan_does_not_start_its_workflow_over(scene, rig, is_item):
     bank = Bank("a", "c")
     payout = define_payout(scene, bank)
@@ -276,6 +277,7 @@ def test_a_cancel_ends_a_workflow_that_only_shields_and_restarts(scene, rig):
 
 @only_async
 @pytest.mark.parametrize("ending", ["rejection", "timeout", "cancel"])
+@pytest.mark.sampled
 def test_a_rerun_that_keeps_a_refunded_charge_warns_in_hivectl_and_in_python(scene, rig, caplog, ending):
     bank = Bank()
 

@@ -80,6 +80,7 @@ OUTSIDE = {
 
 @only_async
 @pytest.mark.parametrize(("work", "on_change"), [*((work, "fail") for work in OUTSIDE), ("sleep", "warn")])
+@pytest.mark.sampled
 def test_a_suspension_and_a_replay_wait_for_outside_work(scene, work, on_change):
     @scene.task(on_change=on_change)
     async def function(ctx):
@@ -236,6 +237,7 @@ async def with_deadline(ctx, call):
 @only_async
 @pytest.mark.parametrize("limited", [with_watchdog, with_deadline])
 @pytest.mark.parametrize("edit", ["name", "argument", "guard"])
+@pytest.mark.sampled
 def test_a_replay_of_an_edited_plain_task_does_not_wait_for_its_deadline(scene, monkeypatch, limited, edit):
     monkeypatch.setattr(outside, "stalls", SimpleNamespace(WAIT_SECONDS=2 * HOUR))  # not for the shared watcher
     edits = []

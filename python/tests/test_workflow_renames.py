@@ -74,6 +74,7 @@ def test_a_renamed_field_is_rehearsed_and_parks_the_run(scene):
 @only_plain
 @pytest.mark.parametrize("make", [dataclass_of, model_of])
 @pytest.mark.parametrize("names", ["cents", "cents tax"])
+@pytest.mark.sampled
 def test_a_step_may_return_more_than_its_type_reads(scene, make, names):
     run = suspended_run(scene, quoting(make(*names.split()), {"cents": 5, "etag": "x"}))
     scene.workflow(quoting(make("cents", "tax")))

@@ -262,6 +262,7 @@ def test_should_restart_counts_results_and_their_size():
 
 @pytest.mark.parametrize(("number", "size"), [(-12, 3), (0.25, 4), (1e22, 5), (False, 5)])
 @pytest.mark.parametrize("missing", [0, 1])
+@pytest.mark.sampled
 def test_should_restart_counts_the_bytes_of_a_number(number, size, missing):
     ctx = Context(signals={"value": ["x" * (2**20 - 2)] * 7 + ["x" * (2**20 - 2 - size - missing), number]})
     for _ in range(9):

@@ -22,6 +22,7 @@ def held(name):
 
 
 @pytest.mark.skipif(sys.version_info < (3, 10), reason="Django's tasks API needs Python 3.10")
+@pytest.mark.long
 def test_tasks_that_are_enqueued_around_a_failover_run_once_and_have_their_results(tmp_path):
     project = Project(tmp_path)
     project.append("shop/tasks.py", HELD)

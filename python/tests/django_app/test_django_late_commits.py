@@ -41,6 +41,7 @@ def counts_after(project, task_type, state="completed", **options):
 
 
 @pytest.mark.parametrize("flags", [(), ("--processes=1", "--cgroup=none")], ids=["threads", "processes"])
+@pytest.mark.sampled
 def test_a_timeout_rolls_back_a_plain_step_but_a_cancel_does_not(project, flags):
     with project.worker(*flags):
         assert counts_after(project, "inline_charge", run_timeout=2) == [1, 1, 1]

@@ -61,6 +61,7 @@ def use_postgres(project, server, **more):
 
 
 @needs_tasks_api
+@pytest.mark.long
 def test_no_task_fails_after_a_restart_of_postgresql(project, postgres):
     use_postgres(project, postgres, CONN_MAX_AGE=None)
     with project.worker():
@@ -76,6 +77,7 @@ def test_no_task_fails_after_a_restart_of_postgresql(project, postgres):
 
 @needs_tasks_api
 @pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
+@pytest.mark.sampled
 def test_no_task_inherits_an_open_transaction(project, postgres, vendor):
     if vendor == "postgresql":
         use_postgres(project, postgres)
@@ -88,6 +90,7 @@ def test_no_task_inherits_an_open_transaction(project, postgres, vendor):
 
 
 @needs_tasks_api
+@pytest.mark.long
 def test_a_step_does_not_inherit_a_broken_connection(project, postgres):
     use_postgres(project, postgres, CONN_MAX_AGE=None)
     with project.worker():
@@ -95,6 +98,7 @@ def test_a_step_does_not_inherit_a_broken_connection(project, postgres):
 
 
 @needs_tasks_api
+@pytest.mark.long
 def test_each_outbox_flag_gets_a_relay(project):
     program = """
 from django.core.management import call_command
@@ -110,6 +114,7 @@ for alias in ("default", "other"):
 
 
 @needs_tasks_api
+@pytest.mark.long
 def test_forked_children_get_their_own_pool_and_return_each_connection(project, postgres):
     use_postgres(project, postgres, CONN_HEALTH_CHECKS=True, OPTIONS={"pool": {"min_size": 1, "max_size": 1}})
     with project.worker("--processes=1", "--cgroup=none"):

@@ -66,6 +66,7 @@ def test_a_change_without_a_set_keeps_the_set(rig):
     assert apply(rig, "a", "--set=a") == set()
 
 
+@pytest.mark.long
 def test_a_set_adopts_entries_without_a_set_and_takes_others_only_on_request(rig):
     write_team(rig, "a")
     apply(rig, "a")
@@ -80,6 +81,7 @@ def test_a_set_adopts_entries_without_a_set_and_takes_others_only_on_request(rig
 
 
 @pytest.mark.parametrize("options", [["--set=a"], []])
+@pytest.mark.sampled
 def test_a_definition_that_another_set_uses_is_not_pruned(rig, options):
     apply(rig, rig.write("shared.yaml", "steps: [{name: s}]"), *options)
     write_team(rig, "a")

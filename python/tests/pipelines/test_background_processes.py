@@ -44,6 +44,7 @@ def test_the_output_of_a_process_substitution_is_whole(rig):
         f"({OUTLIVE}; (sleep 0.1; LATE) &) &",
     ],
 )
+@pytest.mark.sampled
 def test_a_strict_step_waits_for_its_background_processes(rig, code):
     plan, steps = rig.run(plan_of(run=code.replace("LATE", f"{OUTLIVE}; echo late")))
     assert steps["a"]["state"] == "completed"
@@ -59,11 +60,13 @@ def test_a_strict_step_waits_for_its_background_processes(rig, code):
         ("sleep 1000 & echo $! > $RUNS; false", "failed"),
     ],
 )
+@pytest.mark.sampled
 def test_daemons_stopped_servers_and_failed_steps_are_not_waited_for(rig, code, state):
     assert rig.run(plan_of(run=code))[1]["a"]["state"] == state
     assert not Path("/proc", *rig.runs()).exists()
 
 
+@pytest.mark.long
 def test_log_and_explanation_name_what_was_left_running_and_a_cancel_kills_it(rig):
     plan = rig.submit(plan_of(run="sleep 1000 & tail -f /dev/null &"))
     eventually(lambda: log_of(rig, plan).count("waits for its background process") == 2, "the log names both")
@@ -76,6 +79,7 @@ def test_log_and_explanation_name_what_was_left_running_and_a_cancel_kills_it(ri
 
 
 @pytest.mark.parametrize("limit", [{"time_limit": "2s"}, {"timeouts": {"run": "2s"}}])
+@pytest.mark.sampled
 def test_a_timeout_during_the_wait_is_no_success_and_allows_a_cleanup(rig, limit):
     code = '(trap "sleep 0.2; echo saved >> $RUNS; exit" TERM; sleep 1000 & wait) &'
     _, steps = rig.run(plan_of(run=code, on_exit={"0": "complete"}, **limit))
@@ -83,17 +87,20 @@ def test_a_timeout_during_the_wait_is_no_success_and_allows_a_cleanup(rig, limit
     assert rig.runs() == ["saved"]
 
 
+@pytest.mark.long
 def test_a_failed_step_keeps_the_message_that_it_logs_through_a_background_process(rig):
     plan, steps = rig.run(plan_of(run=f"exec 2> >({OUTLIVE}; cat); ls /no/such/input"))
     assert steps["a"]["state"] == "failed"
     assert "/no/such/input" in log_of(rig, plan)
 
 
+@pytest.mark.long
 def test_a_killed_daemon_gets_a_warning_if_work_is_kept(rig):
     plan, _ = rig.run(plan_of(run=DAEMON, cache=True))
     assert "its outputs may be incomplete]" in log_of(rig, plan)
 
 
+@pytest.mark.long
 def test_a_step_with_outputs_waits_for_a_daemon_even_if_it_has_none_open(rig):
     code = f'echo half > o; setsid -f sh -c "cd /; {OUTLIVE}; sleep 0.3; echo whole >> $PWD/o" >/dev/null 2>&1'
     plan, _ = rig.run(plan_of(run=code, outputs={"o": "o"}, cache=True))
@@ -101,6 +108,7 @@ def test_a_step_with_outputs_waits_for_a_daemon_even_if_it_has_none_open(rig):
     assert "were killed" not in log_of(rig, plan)
 
 
+@pytest.mark.long
 def test_other_plans_kill_background_processes_and_warn_if_work_is_kept(rig):
     for code, keys, is_warned in (
         ("sleep 1000 & touch o", {"outputs": {"o": "o"}}, True),
@@ -116,6 +124,7 @@ def test_other_plans_kill_background_processes_and_warn_if_work_is_kept(rig):
 
 
 @pytest.mark.parametrize("step", [{"run": "true"}, {"type": "${{ 'process' }}", "payload": {"argv": ["true"]}}])
+@pytest.mark.sampled
 def test_a_strict_command_needs_a_worker_that_waits(bare_rig, step):
     session = {"name": "old", "slots": 8, "supports_files": True, "grace_ms": 600_000}
     post(bare_rig, "/sessions", session)

@@ -11,6 +11,7 @@ PLAN = plan_of(run=f'echo started >> "$RUNS.starts"; {WRITER}', outputs={"o": "o
 
 
 @pytest.mark.parametrize("outlasts_failover", [False, True])
+@pytest.mark.sampled
 def test_the_step_runs_once_and_caches_its_whole_output(tmp_path, outlasts_failover):
     with Cluster({"HIVE_FILES_STORE": str(tmp_path / "store")}) as cluster, Rig(cluster.nodes, tmp_path) as rig:
         rig.start_worker("--grace", "1h")

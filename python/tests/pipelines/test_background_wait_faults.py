@@ -1,5 +1,6 @@
 """A strict step from Python waits for a background writer through retries, drains and crashes."""
 
+import pytest
 from cluster import free_ports
 from file_rig import Rig
 from test_background_processes import OUTLIVE
@@ -42,6 +43,7 @@ def test_a_retry_waits_after_the_failed_attempt_has_lost_its_background_process(
     assert finish_writing(rig, plan) == "attempt 2\nwhole\n"
 
 
+@pytest.mark.long
 def test_a_draining_worker_finishes_the_wait(rig):
     plan = submit(rig)
     awaited_writer(rig)
@@ -51,6 +53,7 @@ def test_a_draining_worker_finishes_the_wait(rig):
     assert rig.workers[0].wait(SECONDS) == 0
 
 
+@pytest.mark.long
 def test_the_writer_dies_with_its_worker_and_the_step_runs_again(rig):
     plan = submit(rig)
     writer = awaited_writer(rig)

@@ -2,6 +2,8 @@
 
 import socket
 
+import pytest
+
 PLAN = """
 max_parallel: 1
 params: {texts: {type: object}, word: a}
@@ -47,6 +49,7 @@ def test_a_dry_run_says_which_steps_would_hit_the_cache_and_changes_nothing(bare
     assert (rig.totals(), rig.json("plan", "list")) == before
 
 
+@pytest.mark.long
 def test_a_dry_rerun_does_not_list_cached_steps_as_running(rig):
     rig.write("texts/a", "a")
     rig.run(PLAN, *TEXTS, "-p", "word=b")
@@ -67,6 +70,7 @@ def test_a_dry_run_without_a_node_still_validates(bare_rig):
     assert "cannot tell which steps would hit the cache" in ended.stderr
 
 
+@pytest.mark.long
 def test_a_dry_run_of_a_definition_predicts_cache_hits(rig):
     rig.write("texts/a", "a")
     rig.ctl("plan", "define", rig.write_plan(PLAN))
@@ -78,6 +82,7 @@ def test_a_dry_run_of_a_definition_predicts_cache_hits(rig):
     assert "1 of 2 items are cached" in rig.try_ctl(*command).stderr
 
 
+@pytest.mark.long
 def test_a_plan_that_exceeds_the_usual_size_of_a_request_gets_a_forecast(bare_rig):
     steps = "".join(f"- {{name: s{n}, type: t{n}, payload: {'x' * 60_000}, cache: true}}\n" for n in range(40))
     answer = bare_rig.json("plan", "submit", "--dry-run", bare_rig.write_plan("steps:\n" + steps))

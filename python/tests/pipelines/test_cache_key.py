@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from file_rig import Rig
 
 
@@ -24,12 +25,14 @@ def test_steps_for_different_workers_do_not_share_a_result(bare_rig: Rig) -> Non
     assert "the key differs in: worker_labels." in bare_rig.explain(plan, "build")
 
 
+@pytest.mark.long
 def test_swapping_the_names_of_two_needs_misses(rig: Rig) -> None:
     use = step("use", "cat $HIVE_INPUTS_DIR/a >> $RUNS", needs=["a", "b"])
     assert run_steps(rig, {"name": "a", "run": "echo 1"}, {"name": "b", "run": "echo 2"}, use) == ["1", "use"]
     assert run_steps(rig, {"name": "b", "run": "echo 1"}, {"name": "a", "run": "echo 2"}, use) == ["2", "use"]
 
 
+@pytest.mark.long
 def test_a_variable_counts_only_if_it_is_named_or_listed(rig: Rig) -> None:
     def run(items: list[str], suffix: str = "") -> list[str]:
         steps = [
@@ -49,6 +52,7 @@ def test_a_variable_counts_only_if_it_is_named_or_listed(rig: Rig) -> None:
     assert "cannot be part of the key; choose from HIVE_ITEM, " in refused.stderr
 
 
+@pytest.mark.long
 def test_a_need_without_outputs_contributes_its_own_key(rig: Rig) -> None:
     def run(version: int) -> list[str]:
         work = {"run": f"true {version}"}
@@ -77,6 +81,7 @@ def test_a_need_without_outputs_contributes_its_own_key(rig: Rig) -> None:
     assert run(2) == [name for name in everything if name != "same_file"]
 
 
+@pytest.mark.long
 def test_a_new_first_item_runs_alone_unless_a_stage_reads_positions_or_all_items(rig: Rig) -> None:
     def run(items: list[str]) -> list[str]:
         files = {"needs": "first", "foreach": "${{ steps.first.files.out }}"}
@@ -99,6 +104,7 @@ def test_a_new_first_item_runs_alone_unless_a_stage_reads_positions_or_all_items
     )
 
 
+@pytest.mark.long
 def test_items_that_read_all_their_inputs_cover_the_step_that_lists_them(rig: Rig) -> None:
     def run(items: str) -> list[str]:
         listed = {"needs": ["numbers", "settings"], "foreach": "${{ steps.numbers.json }}"}
@@ -117,6 +123,7 @@ def test_items_that_read_all_their_inputs_cover_the_step_that_lists_them(rig: Ri
     assert run("[1,2]") == ["all", "all", "both", "both", "computed", "computed", "one", "quoted"]
 
 
+@pytest.mark.long
 def test_a_name_that_the_command_can_extend_counts_as_the_listing_step(rig: Rig) -> None:
     def run(items: str) -> list[str]:
         listed = {"needs": ["numbers", "num"], "foreach": "${{ steps.numbers.json }}"}
@@ -133,6 +140,7 @@ def test_a_name_that_the_command_can_extend_counts_as_the_listing_step(rig: Rig)
     assert run("[1,2]") == ["glob", "glob", "suffix", "suffix", "variable", "variable"]
 
 
+@pytest.mark.long
 def test_an_item_covers_the_key_of_its_own_earlier_item(rig: Rig) -> None:
     def run(changed: str) -> list[str]:
         load = {"name": "load", "foreach": ["a", "b"], "run": "true ${{ item == '" + changed + "' }}"}
@@ -142,6 +150,7 @@ def test_an_item_covers_the_key_of_its_own_earlier_item(rig: Rig) -> None:
     assert run("b") == ["b", "use"]
 
 
+@pytest.mark.long
 def test_a_step_behind_reused_needs_has_the_key_of_a_fresh_plan(rig: Rig) -> None:
     steps = [
         {"name": "one", "run": "true"},
@@ -157,6 +166,7 @@ def test_a_step_behind_reused_needs_has_the_key_of_a_fresh_plan(rig: Rig) -> Non
     assert rig.runs() == []
 
 
+@pytest.mark.long
 def test_reruns_of_a_sub_plan_still_cover_the_needs_of_its_calling_step(rig: Rig) -> None:
     def rerun(plan: str, number: int) -> str:
         printed = rig.ctl("-o", "json", "plan", "rerun", plan, "--failed", "-p", f"n={number}", "--wait")
@@ -172,6 +182,7 @@ def test_reruns_of_a_sub_plan_still_cover_the_needs_of_its_calling_step(rig: Rig
         assert rig.runs() == []
 
 
+@pytest.mark.long
 def test_of_many_equal_items_one_runs_and_the_status_counts_the_rest(rig: Rig) -> None:
     plan, steps = rig.run("steps: " + json.dumps([step("each", foreach=[1] * 1500)]))
     assert rig.runs() == ["each"]
@@ -180,6 +191,7 @@ def test_of_many_equal_items_one_runs_and_the_status_counts_the_rest(rig: Rig) -
     assert "1500 of 1500 done, 1499 cached" in rig.ctl("plan", "status", "--steps", plan)
 
 
+@pytest.mark.long
 def test_a_rerun_warns_that_the_cache_cannot_see_the_new_work_of_a_step_without_outputs(rig: Rig) -> None:
     steps = [step("fetch"), step("use", "touch o", needs="fetch", outputs={"o": "o"}), step("last", needs="use")]
     plan, _ = rig.run("steps: " + json.dumps(steps))

@@ -12,6 +12,7 @@ ITEMS = int(os.environ.get("HIVE_GATHERED_ITEMS", "3"))
 FILES = 3400
 
 
+@pytest.mark.long
 def test_workers_hivectl_and_http_read_a_folder_with_parts(rig: Rig) -> None:
     plan = rig.submit(f"""
         steps:

@@ -16,6 +16,7 @@ steps:
 
 
 @pytest.mark.parametrize("text", [ITEMS, RECORDS], ids=["items", "records"])
+@pytest.mark.sampled
 def test_a_rerun_notices_how_a_number_inside_a_parameter_is_written(rig, text):
     plan, _ = rig.run(text)
     assert rig.runs() == ["+49", ".5"]
@@ -34,6 +35,7 @@ def test_a_rerun_notices_how_a_number_inside_a_parameter_is_written(rig, text):
     ],
     ids=["until", "max"],
 )
+@pytest.mark.long
 def test_the_step_after_a_loop_without_outputs_runs_if_the_loop_is_given_more_rounds(rig, repeat):
     text = f"""
 params: {{rounds: N}}
@@ -47,6 +49,7 @@ steps:
         assert rig.runs() == expected
 
 
+@pytest.mark.long
 def test_the_number_of_polls_does_not_count_for_the_next_step(rig):
     text = """
 steps:
@@ -60,6 +63,7 @@ steps:
     assert rig.runs() == ["work"]
 
 
+@pytest.mark.long
 def test_an_approval_is_asked_again_if_a_guarded_step_gets_another_try_of_an_allowed_failure(rig):
     plan = rig.submit("""
 steps:

@@ -63,6 +63,7 @@ def attempt(ctx: Context, name: str) -> int:
         (attempt, True, [1, 1], ["a"]),
     ],
 )
+@pytest.mark.sampled
 def test_a_new_first_item_runs_alone_unless_the_function_can_read_the_list(
     function: Any, cache: Any, results: list[Any], ran: list[str]
 ) -> None:
@@ -124,6 +125,7 @@ def stub(name: str) -> int:
     ("called", "real", "cache"),
     [(decorated, decorated, True), (forking, forking, True), (in_step, in_step, True), (stub, count, {"version": "1"})],
 )
+@pytest.mark.sampled
 def test_items_that_read_the_list_unseen_get_it_and_are_not_cached(called: Any, real: Any, cache: Any) -> None:
     def run(*names: str) -> Any:
         plan = PlanBuilder("items")
@@ -163,6 +165,7 @@ def run_each(rig: Rig, names: list[str], **each: object) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("cache", "ran", "needs"), [(True, ["a", "b"], ["scan", "settings"]), ({"item_only": True}, ["a"], ["settings"])]
 )
+@pytest.mark.long
 def test_a_function_in_a_plan_file_gets_the_list_unless_it_is_item_only(
     rig: Rig, cache: object, ran: list[str], needs: list[str]
 ) -> None:
@@ -177,6 +180,7 @@ def test_a_function_in_a_plan_file_gets_the_list_unless_it_is_item_only(
     assert [one["step_name"] for one in fetched] == needs
 
 
+@pytest.mark.long
 def test_a_script_file_finds_the_list_only_if_the_command_names_it(rig: Rig) -> None:
     script = rig.write("look.sh", 'cd "$HIVE_INPUTS_DIR"; echo $HIVE_ITEM $(ls -d s*) >> "$RUNS"')
 
@@ -199,6 +203,7 @@ def test_a_script_file_finds_the_list_only_if_the_command_names_it(rig: Rig) -> 
         ('"$(printenv HIVE_IN""PUTS_DIR)/scan"', False),
     ],
 )
+@pytest.mark.long
 def test_a_command_gets_the_list_if_it_names_it_or_item_only_is_false(rig: Rig, path: str, is_item_only: bool) -> None:
     for names in (["b"], ["a", "b"]):
         run_each(rig, names, run=f'echo $HIVE_ITEM $(cat {path}) >> "$RUNS"', cache={"item_only": is_item_only})

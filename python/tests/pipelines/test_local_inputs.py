@@ -42,6 +42,7 @@ def test_a_local_file_is_relative_to_its_plan_file_and_part_of_the_key(rig):
     assert runs_of(rig, "plan", "rerun", first, "--failed", "--file", outer) == ["two"]
 
 
+@pytest.mark.long
 def test_definitions_schedules_and_apply_upload_local_files(rig):
     schedule = ("schedule", "create", "nightly", "--every", "300d", "--plan", "ops/job.yaml")
     for word, store, start in [
@@ -89,6 +90,7 @@ def test_skipped_links_are_named_and_a_strict_plan_is_refused(rig):
         assert 'skips the link "b"' in ended.stderr
 
 
+@pytest.mark.long
 def test_a_run_of_a_definition_names_skipped_links_once_and_before_the_upload(bare_rig):
     rig = bare_rig
     rig.write("in/a", "a\n").with_name("b").symlink_to("a")
@@ -107,6 +109,7 @@ def test_a_schedule_of_a_task_names_the_parameter_option_that_it_refuses(bare_ri
         assert f"add --plan or --definition (field: {option})" in ended.stderr
 
 
+@pytest.mark.long
 def test_links_in_the_output_of_a_step_are_reported_when_foreach_starts(rig):
     text = """steps:
 - {name: make, run: mkdir d; touch d/a; ln -s a d/b, outputs: {d: d}}
@@ -134,6 +137,7 @@ def test_follow_links_uploads_targets_and_refuses_loops_and_broken_links(rig):
         (rig.folder / "far/bad").unlink()
 
 
+@pytest.mark.long
 def test_every_command_takes_a_parameter_file_and_follows_links(rig):
     (rig.folder / "in").mkdir()
     (rig.folder / "in/link").symlink_to(rig.write("target", "first\n"))

@@ -4,6 +4,7 @@ import json
 import os
 from typing import Any
 
+import pytest
 from file_rig import Rig
 
 PIPELINE = """
@@ -52,6 +53,7 @@ def test_names_reach_paths_lists_and_later_stages(rig: Rig) -> None:
     assert "call[b-2] " in rig.ctl("task", "list", "--array", steps["call"]["task_id"])
 
 
+@pytest.mark.long
 def test_a_new_first_sample_runs_only_its_own_items(rig: Rig) -> None:
     """HIVE_SAMPLES=10000 runs this at full size."""
     names = [f"s{number}" for number in range(int(os.environ.get("HIVE_SAMPLES", "40")))]
@@ -63,6 +65,7 @@ def test_a_new_first_sample_runs_only_its_own_items(rig: Rig) -> None:
         assert rig.content(f"{plan}/call/vcf") == "".join(f"r{name}\nindex\n{name} 8\n" for name in sorted(given))
 
 
+@pytest.mark.long
 def test_a_rerun_keeps_the_names_and_files_of_reused_items(rig: Rig) -> None:
     plan, _ = rig.run(PIPELINE.replace("cache: true", ""), "-p", samples("b", "a"))
     rig.runs()
@@ -71,6 +74,7 @@ def test_a_rerun_keeps_the_names_and_files_of_reused_items(rig: Rig) -> None:
     assert rig.content(f"{again}/pack[a]/all") == "ra\nra\nindex\na 8\n"
 
 
+@pytest.mark.long
 def test_bad_names_are_refused_with_their_item(rig: Rig) -> None:
     for name, fault in [
         ("ok", '0 and 1 are both named "ok"'),
@@ -91,6 +95,7 @@ def test_bad_names_are_refused_with_their_item(rig: Rig) -> None:
     assert rig.runs() == []
 
 
+@pytest.mark.long
 def test_mistakes_in_a_plan_are_refused(bare_rig: Rig) -> None:
     for old, new, fault in [
         ("name_by: id", "name_by: idd", 'has no field "idd"'),
@@ -105,6 +110,7 @@ def test_mistakes_in_a_plan_are_refused(bare_rig: Rig) -> None:
         assert fault in bare_rig.try_submit(PIPELINE.replace(old, new), "-p", samples("a")).stderr
 
 
+@pytest.mark.long
 def test_sources_match_by_name_or_else_by_position_and_value(rig: Rig) -> None:
     _, steps = rig.run("""
         failure_policy: continue
@@ -121,6 +127,7 @@ def test_sources_match_by_name_or_else_by_position_and_value(rig: Rig) -> None:
     assert steps["y"]["items"]["failed"] == 2
 
 
+@pytest.mark.long
 def test_an_item_behind_a_failed_one_is_skipped(rig: Rig) -> None:
     plan, steps = rig.run("""
         steps:
@@ -137,6 +144,7 @@ def test_an_item_behind_a_failed_one_is_skipped(rig: Rig) -> None:
     assert items(rig, steps["two"]["task_id"])[1]["status"]["reason_text"] == "one[1] did not complete"
 
 
+@pytest.mark.long
 def test_a_rerun_brings_back_the_item_behind_a_retried_one(rig: Rig) -> None:
     plan, _ = rig.run("""
         steps:
@@ -151,6 +159,7 @@ def test_a_rerun_brings_back_the_item_behind_a_retried_one(rig: Rig) -> None:
     assert rig.runs() == ["2"]
 
 
+@pytest.mark.long
 def test_the_input_of_an_item_is_its_earlier_item_and_counts_in_its_key(rig: Rig) -> None:
     text = """
         params: {more: {type: integer}}
@@ -172,6 +181,7 @@ def test_an_array_outside_a_plan_names_its_items(rig: Rig) -> None:
     assert "[x y] hi" in rig.ctl("task", "logs", array)
 
 
+@pytest.mark.long
 def test_a_scheduled_array_names_its_items(rig: Rig) -> None:
     rig.write("items.json", '[{"id": "a", "lane": "b"}]')
     for command, name in (

@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 
+import pytest
 from file_rig import objects_in
 
 NOTICE = "HIVE-OUT-OF-DATE.txt"
@@ -48,6 +49,7 @@ def test_only_changes_are_written_and_stale_results_go(rig):
     assert content_of(results) == {"out": "folder", "out/notes": "mine", "qc": "folder", "qc/report.txt": "3"}
 
 
+@pytest.mark.long
 def test_every_kind_of_output_replaces_every_other(rig):
     made = []
     for script in (
@@ -68,6 +70,7 @@ def test_every_kind_of_output_replaces_every_other(rig):
             assert content_of(rig.folder / "results") == expected
 
 
+@pytest.mark.long
 def test_own_and_edited_files_stop_the_update_before_any_change(rig):
     produce(rig, "mkdir out; echo 1 | tee out/edited out/stale out/other")
     out = rig.folder / "results/out"
@@ -93,6 +96,7 @@ def test_an_own_file_that_equals_an_output_is_never_removed(rig):
     assert own.read_text() == "1\n"
 
 
+@pytest.mark.long
 def test_nothing_is_written_or_removed_through_a_link(rig):
     produce(rig, "mkdir out; echo 1 > out/a")
     elsewhere = (rig.folder / "results/out").rename(rig.folder / "elsewhere")
@@ -102,6 +106,7 @@ def test_nothing_is_written_or_removed_through_a_link(rig):
     assert content_of(elsewhere) == {"a": "1"}
 
 
+@pytest.mark.long
 def test_a_failed_plan_or_download_marks_the_earlier_results(rig):
     results = rig.folder / "results"
     produce(rig, "echo 1 > out")
@@ -131,6 +136,7 @@ def test_unfit_names_and_folders_are_refused_before_the_plan_starts(bare_rig):
     assert not rig.json("plan", "list").get("plans")
 
 
+@pytest.mark.long
 def test_definitions_and_reruns_write_outputs_but_another_plan_does_not_remove_them(rig):
     rig.ctl("plan", "define", rig.write_plan(plan_of("echo $HIVE_TASK_ID > out")))
     first = rig.json("plan", "run", "test", "--output-dir", "results")["id"]
@@ -151,6 +157,7 @@ outputs: {a: steps.a.files.o, b: steps.b.files.o}
 """
 
 
+@pytest.mark.long
 def test_a_partial_plan_neither_removes_other_results_nor_passes_them_off_as_current(rig):
     file = rig.write_plan(CHAIN)
     rig.ctl("plan", "define", file)
@@ -173,6 +180,7 @@ def test_a_partial_plan_neither_removes_other_results_nor_passes_them_off_as_cur
         assert content_of(rig.folder / "part") == {"a": "2"}
 
 
+@pytest.mark.long
 def test_a_rerun_of_only_one_step_says_how_to_get_outputs(rig):
     only = rig.json("plan", "rerun", rig.run(CHAIN)[0], "--only", "a", "-p", "v=2", "--wait")["id"]
     for options in ((), ("--output-dir", "results")):
@@ -181,6 +189,7 @@ def test_a_rerun_of_only_one_step_says_how_to_get_outputs(rig):
     assert content_of(rig.folder / "results") == {"a": "2", "b": "2"}
 
 
+@pytest.mark.long
 def test_a_folder_within_an_upload_is_refused_before_anything_is_created(rig):
     texts = rig.write("texts/a", "1").parent
     rig.write("linking/a", "1").with_name("link").symlink_to(texts)
@@ -195,6 +204,7 @@ def test_a_folder_within_an_upload_is_refused_before_anything_is_created(rig):
     assert len(rig.json("plan", "list")["plans"]) == 1
 
 
+@pytest.mark.long
 def test_every_command_refuses_unfit_outputs_before_it_starts_a_plan(rig):
     produce(rig, "echo 1 > out")
     for text, message in {

@@ -4,6 +4,8 @@ import fnmatch
 import json
 import random
 
+import pytest
+
 NAMED = """
 strict: true
 params: {suffix: {default: txt}}
@@ -25,6 +27,7 @@ def paths_of(rig, output):
     return [entry["path"] for entry in rig.json("file", "list", output)["entries"]]
 
 
+@pytest.mark.long
 def test_values_are_literal_and_keep_their_names_in_cached_runs_and_reruns(rig):
     for expected_runs in (["each"] * 3 + ["plain"], ["plain"]):
         plan, _ = rig.run(NAMED)
@@ -38,6 +41,7 @@ def test_values_are_literal_and_keep_their_names_in_cached_runs_and_reruns(rig):
     assert rig.content(f"{other}/plain/one") == "table\n"
 
 
+@pytest.mark.long
 def test_items_keep_their_file_names_when_only_the_failed_ones_run_again(rig):
     plan, _ = rig.run("""
         failure_policy: continue
@@ -54,6 +58,7 @@ def test_items_keep_their_file_names_when_only_the_failed_ones_run_again(rig):
     assert paths_of(rig, f"{again}/each/out") == paths_of(rig, f"{plan}/each/out") == ["0000/a.txt", "0001/b.txt"]
 
 
+@pytest.mark.long
 def test_an_unfit_value_fails_its_step_before_it_starts(bare_rig):
     cases = {"'../x'": "contains '..'", "'/x'": "is absolute", "''": "is empty", "null": "got null", "[1]": "a list"}
     for value, message in cases.items():
@@ -79,6 +84,7 @@ def test_submit_refuses_an_unfit_path_or_pattern(bare_rig):
         assert ".yaml:2: steps[0].outputs" in ended.stderr
 
 
+@pytest.mark.long
 def test_a_glob_stores_links_as_their_targets_and_does_not_loop(rig):
     plan, _ = rig.run("""
         steps:
@@ -94,6 +100,7 @@ def test_a_plain_path_with_a_star_stays_literal_and_gives_a_hint(rig):
     assert "did not create *.txt; for a pattern, write {glob: PATTERN}" in steps["a"]["reason_text"]
 
 
+@pytest.mark.long
 def test_random_patterns_match_as_in_python(rig):
     choose = random.Random(1).choices
     names = sorted({"".join(choose("abé]-\\", k=length)) for length in (1, 2, 3, 4) for _ in range(40)})
@@ -108,6 +115,7 @@ def test_random_patterns_match_as_in_python(rig):
         assert (paths_of(rig, stored[name]) if name in stored else []) == fnmatch.filter(names, pattern), pattern
 
 
+@pytest.mark.long
 def test_a_glob_does_not_reach_inputs_through_their_links(rig):
     rig.write("ref/v1/old", "").parents[1].joinpath("latest").symlink_to("v1")
     plan, _ = rig.run("""

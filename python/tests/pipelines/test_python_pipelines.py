@@ -122,6 +122,7 @@ def count_files(folder: File) -> list:
     return [sum(len(names) for _, _, names in os.walk(root)), *(path.read_text() for path in sorted(root.glob("**/l")))]
 
 
+@pytest.mark.long
 def test_a_function_gets_a_folder_that_has_parts(rig):
     script = "mkdir o; cd o; seq 5001 | xargs touch; printf $HIVE_ITEM > 1; ln -s 1 l"
     plan = PlanBuilder()
@@ -187,6 +188,7 @@ def run(script):
 """
 
 
+@pytest.mark.long
 def test_child_processes_hide_gpus_notice_memory_kills_and_fill_the_cache(hive_server, tmp_path):
     """A folder stands for the cgroup, and the task acts as the kernel."""
     client, module = hive_server.client, tmp_path / "children.py"

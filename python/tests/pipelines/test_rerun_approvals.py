@@ -58,6 +58,7 @@ def test_an_approval_is_asked_again_only_if_what_it_guards_has_changed(rig, appr
     assert "cannot be reused" in rig.try_ctl("plan", "rerun", plan, "--only", "ship", "-p", "version=2").stderr
 
 
+@pytest.mark.long
 def test_a_change_cannot_pass_an_approval_in_two_reruns(rig, approver):
     plan = rig.submit(RELEASE)
     approve(rig, approver, plan)
@@ -66,6 +67,7 @@ def test_a_change_cannot_pass_an_approval_in_two_reruns(rig, approver):
 
 
 @pytest.mark.parametrize("needs", ["[]", "[build]"])
+@pytest.mark.long
 def test_only_an_approver_can_keep_an_approval(rig, approver, needs):
     plan = rig.submit(RELEASE.replace("name: ask,", f"name: ask, needs: {needs},"))
     approve(rig, approver, plan)
@@ -86,6 +88,7 @@ def test_a_rejection_is_never_kept(rig, approver):
     assert approve(rig, approver, approver.rerun_plan(plan, failed=True, keep_approvals=True).plan_id) == ["1"]
 
 
+@pytest.mark.long
 def test_an_approval_in_a_sub_plan_guards_the_steps_behind_that_sub_plan(rig, approver):
     wait = "wait: {approval: {prompt: Ship it, by: [release]}}"
     plan = rig.submit(RELEASE.replace(wait, f"plan: {{steps: [{{name: ask, {wait}}}]}}"))
@@ -116,6 +119,7 @@ ASKING_SUB_PLANS = """
 
 
 @pytest.mark.parametrize("steps", [ASKING_ITEMS, ASKING_SUB_PLANS], ids=["items", "sub_plans"])
+@pytest.mark.long
 def test_a_repeated_array_or_sub_plan_keeps_only_the_approvals_that_were_given(rig, steps):
     def give(site, *options):
         def is_accepted():

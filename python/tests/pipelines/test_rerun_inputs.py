@@ -34,6 +34,7 @@ def retry(rig, plan):
     rig.wait(plan)
 
 
+@pytest.mark.long
 def test_a_step_runs_again_only_if_retried_items_have_changed_its_inputs(rig):
     plan, _ = rig.run(EACH + JOIN)
     retry(rig, plan)
@@ -47,6 +48,7 @@ def test_a_step_runs_again_only_if_retried_items_have_changed_its_inputs(rig):
     assert rig.runs() == []
 
 
+@pytest.mark.long
 def test_an_array_that_kept_its_items_across_a_retry_runs_again(rig):
     later = """
   - name: later
@@ -62,6 +64,7 @@ def test_an_array_that_kept_its_items_across_a_retry_runs_again(rig):
     assert rig.runs() == ["1", "2", "3"]
 
 
+@pytest.mark.long
 def test_a_sub_plan_runs_again_if_one_of_its_steps_had_stale_inputs(rig):
     rig.write("inner.yaml", EACH + JOIN + "  - {name: last, needs: join, run: test -e $RUNS.mended}")
     plan, _ = rig.run("steps: [{name: inner, plan: inner.yaml, retry: {max_attempts: 1}}]")
@@ -85,6 +88,7 @@ steps:
 """
 
 
+@pytest.mark.long
 def test_a_rerun_notices_each_field_that_changes_the_work(rig):
     rig.write("one", "1")
     rig.write("two", "2")
@@ -147,6 +151,7 @@ FAILING = "{name: pay, type: charge, payload: {fails: true}}"
     ],
     ids=["failed", "in a sub-plan", "not begun", "reused"],
 )
+@pytest.mark.long
 def test_a_plan_cannot_be_retried_after_a_rerun_has_repeated_its_workflow(rig, steps, is_refused):
     with Worker(tasks=[charge], url=rig.nodes[0].url, token=""):
         plan, _ = rig.run(f"defaults: {{retry: {{max_attempts: 1}}}}\nsteps: [{steps}]")

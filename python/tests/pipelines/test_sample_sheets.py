@@ -76,6 +76,7 @@ FORMS = {
 
 
 @pytest.mark.parametrize("form", FORMS)
+@pytest.mark.sampled
 def test_every_form_of_a_sheet_gives_the_same_records(shared, records, form):
     assert read_sheet(shared, FORMS[form]) == records
 
@@ -104,10 +105,12 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("message", FAULTS)
+@pytest.mark.sampled
 def test_a_faulty_sheet_is_refused_with_its_line_and_cause(shared, message):
     assert f"in/sheet.csv: {message}" in refusal_of(shared, FAULTS[message])
 
 
+@pytest.mark.long
 def test_without_declared_columns_cells_are_text_and_a_title_is_refused(shared):
     assert read_sheet(shared, 'a;b\r\n007;" 1,5\r\nx"\r\n', UNDECLARED) == [{"a": "007", "b": " 1,5\nx"}]
     assert read_sheet(shared, "a\n1\n2\n", UNDECLARED) == [{"a": "1"}, {"a": "2"}]
@@ -122,6 +125,7 @@ def test_numbers_are_never_guessed(shared):
     assert '"1,5" is not a number' in refusal_of(shared, "x;ok\n1,5;1\n", plan)
 
 
+@pytest.mark.long
 def test_an_oversized_sheet_is_refused(shared):
     assert "exceed 8 MiB" in refusal_of(shared, "x" * 100_000 + "\n1" * 100, UNDECLARED)
 
@@ -193,6 +197,7 @@ def test_a_path_that_is_passed_as_text_gets_a_warning(shared):
     assert "warning" not in shared.try_submit(plan, "-p", "x=@carol").stderr
 
 
+@pytest.mark.long
 def test_a_large_sheet_reaches_definitions_schedules_sub_plans_and_reruns(bare_rig):
     rig = bare_rig
     note = "x" * max(500, 2_300_000 // SAMPLES)  # more than an ordinary request holds

@@ -27,6 +27,7 @@ def backfill(rig, *work):
 
 
 @pytest.mark.parametrize("cache", ["true", "false"])
+@pytest.mark.sampled
 def test_sub_plans_and_reruns_get_the_scheduled_time(rig, cache):
     path = rig.write_plan(NESTED.replace("CACHE", cache))
     plans = backfill(rig, "--plan", path)
@@ -51,6 +52,7 @@ def test_the_forecast_of_a_rerun_uses_the_scheduled_time(rig):
     )
 
 
+@pytest.mark.long
 def test_a_rerun_is_not_a_run_of_the_schedule(bare_rig):
     rig = bare_rig
     rig.ctl("plan", "define", rig.write_plan(NESTED.replace("CACHE", "false")))

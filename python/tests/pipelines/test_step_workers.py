@@ -98,6 +98,7 @@ def test_a_request_for_no_gpus_hides_them_however_it_is_written(bare_rig):
     assert bare_rig.runs() == ["computed=", "unasked=unset", "variant=", "zero="]
 
 
+@pytest.mark.long
 def test_a_memory_request_that_is_not_enforced_gets_warnings_and_runs(bare_rig):
     start_worker(bare_rig, "--cgroup", "none")
     ended = bare_rig.try_submit("strict: true\nsteps: [{name: a, run: 'true', resources: {memory: 32MiB}}]")
@@ -108,6 +109,7 @@ def test_a_memory_request_that_is_not_enforced_gets_warnings_and_runs(bare_rig):
     assert "memory requests are not enforced" in (bare_rig.folder / "worker-0/log").read_text()
 
 
+@pytest.mark.long
 def test_a_memory_kill_inside_a_pipe_fails_the_step_and_caches_nothing(bare_rig):
     group = bare_rig.write("group/memory.limit_in_bytes", "0").parent  # the step acts as the kernel
     start_worker(bare_rig, "--cgroup", str(group))
@@ -126,6 +128,7 @@ def test_a_memory_kill_inside_a_pipe_fails_the_step_and_caches_nothing(bare_rig)
     assert bare_rig.totals().get("cache_entries", 0) == 0
 
 
+@pytest.mark.long
 def test_only_a_failed_folder_is_kept_and_it_outlasts_the_worker(bare_rig):
     worker = bare_rig.start_worker("--keep-failed", "1h")
     bare_rig.run("steps: [{name: a, run: touch out, outputs: {out: out}}]")
@@ -137,12 +140,14 @@ def test_only_a_failed_folder_is_kept_and_it_outlasts_the_worker(bare_rig):
     assert stat.S_IMODE(folder.stat().st_mode) == 0o700
 
 
+@pytest.mark.long
 def test_a_kept_folder_is_removed_when_its_time_is_over(bare_rig):
     bare_rig.start_worker("--keep-failed", "200ms")
     folder = kept_folder(bare_rig)
     eventually(lambda: not folder.exists(), "the folder is gone")
 
 
+@pytest.mark.long
 def test_the_oldest_kept_folders_make_room(bare_rig):
     bare_rig.start_worker("--keep-failed", "1h")
     oldest = kept_folder(bare_rig)

@@ -67,6 +67,7 @@ steps:
 
 
 @pytest.mark.parametrize("outer", ["true", "false"])
+@pytest.mark.sampled
 def test_each_sub_plan_decides_for_itself(rig, outer):
     rig.write("strict.yaml", f"{ONCE}strict: true\nparams: {{v: file$X}}\nsteps: [{ECHO}]")
     rig.ctl("plan", "define", "--name", "stored", "strict.yaml")
@@ -80,6 +81,7 @@ steps:
     assert rig.runs() == ["file$X", "lax", "stored$X"]
 
 
+@pytest.mark.long
 def test_reruns_definitions_and_schedules_stay_strict(rig):
     text = f"{ONCE}params: {{v: a$X}}\nsteps: [{ECHO}]\n"
     lax, _ = rig.run(text)
@@ -108,6 +110,7 @@ def test_a_document_over_http_can_be_strict(rig):
         assert "because the plan is strict" in refused.value.read().decode()
 
 
+@pytest.mark.long
 def test_warnings_about_wrong_results_are_errors(bare_rig):
     plans = {
         "'run' ignores": "steps: [{name: a, run: x}], defaults: {interpreter: [bash, -e]}",
@@ -138,6 +141,7 @@ def test_the_subject_of_a_case_does_not_choose_the_program(bare_rig, strict):
         assert "params.v chooses the program" in branch.stderr
 
 
+@pytest.mark.long
 def test_memory_is_checked_when_its_expression_is_evaluated(rig):
     text = "strict: true\nparams: {m: x}\nsteps: [{name: a, run: 'true', resources: {memory: '${{ params.m }}'}}]"
     for amount, problem in (("4000", "has no unit"), ("500m", "write 500Mi")):
@@ -157,6 +161,7 @@ steps:
     assert bare_rig.runs() == ["2048", "4096", "5120", "5120"]
 
 
+@pytest.mark.long
 def test_a_count_can_have_a_zero_fraction(rig):
     text = """
 strict: true
@@ -171,6 +176,7 @@ steps:
     assert "must be a whole number" in rig.try_submit(text.replace("10.0", "10.01")).stderr
 
 
+@pytest.mark.long
 def test_the_default_cache_goes_to_the_steps_that_can_have_one(rig):
     text = """
 defaults: {cache: {version: one}}

@@ -3,6 +3,7 @@
 from pathlib import Path
 from typing import Callable
 
+import pytest
 from cluster import Cluster
 from scope_scene import SETTINGS, Node, Team, Worker, as_plan, refused, step
 from waiting_for import eventually
@@ -44,6 +45,7 @@ def test_scopes_survive_a_crash() -> None:
         check_scopes_survive(Node(server), crash)
 
 
+@pytest.mark.long
 def test_scopes_survive_a_failover(tmp_path: Path) -> None:
     """All requests go to a follower."""
     with Cluster({**SETTINGS, "HIVE_FILES_STORE": str(tmp_path)}) as cluster:

@@ -125,6 +125,7 @@ def foreign(team: Team) -> Json:
 
 
 @pytest.mark.parametrize(("role", "way"), NAMING)
+@pytest.mark.sampled
 def test_a_caller_names_its_own_file_but_no_foreign_one(team: Team, foreign: Json, role: str, way: Way) -> None:
     refused(way(team, foreign))
     assert not team.reader.can_read(foreign)
@@ -218,6 +219,7 @@ ASSEMBLING: Dict[str, Way] = {
 
 
 @pytest.mark.parametrize("way", ASSEMBLING)
+@pytest.mark.sampled
 def test_the_node_assembles_no_reference_to_a_foreign_file(team: Team, foreign: Json, way: str) -> None:
     answer = ASSEMBLING[way](team, foreign)
     assert refusal_code(answer) in (None, "permission_denied"), answer.content

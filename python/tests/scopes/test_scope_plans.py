@@ -61,12 +61,14 @@ CHOSEN: Dict[str, Callable[[Team, Team], List[Json]]] = {
 
 
 @pytest.mark.parametrize("way", FIXED)
+@pytest.mark.sampled
 def test_a_fixed_place_outside_is_refused_at_submission(team: Team, outside: Team, way: str) -> None:
     refused(team.submitter.send_plan(*FIXED[way](team, outside)))
     assert team.reader.ask("ListPlans")["plans"] == outside.tasks() == []
 
 
 @pytest.mark.parametrize("way", CHOSEN)
+@pytest.mark.sampled
 def test_a_chosen_place_outside_fails_whoever_retries_or_reruns(team: Team, outside: Team, way: str) -> None:
     bystander = outside.start_worker()
     Worker(team.worker)  # an item starts only when a worker has room for it
@@ -81,6 +83,7 @@ def test_a_chosen_place_outside_fails_whoever_retries_or_reruns(team: Team, outs
 
 
 @pytest.mark.parametrize("way", [*FIXED.values(), *CHOSEN.values()], ids=[*FIXED, *CHOSEN])
+@pytest.mark.sampled
 def test_the_same_plans_run_inside_the_scope(team: Team, way: Callable[[Team, Team], List[Json]]) -> None:
     plan = team.submitter.submit(*way(team, team))
     assert len(Worker(team.worker).run(plan)) == 1

@@ -17,6 +17,7 @@ from hive_orchestration.testing import Server
 @pytest.mark.parametrize(
     ("mode", "had_scope", "revokes"), [("--slots", True, False), ("--slots", False, True), ("--processes", True, True)]
 )
+@pytest.mark.sampled
 def test_running_work_goes_on_once(
     hive_server: Server, tmp_path: Path, mode: str, had_scope: bool, revokes: bool
 ) -> None:

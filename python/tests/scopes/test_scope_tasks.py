@@ -29,6 +29,7 @@ PROGRAM = {"type": "process", "payload": {"argv": ["true"]}}
         (["process"], ["eu"], PROGRAM, False),
     ],
 )
+@pytest.mark.sampled
 def test_what_a_scope_covers(
     node: Node, task_types: List[str], queues: List[str], task: Json, is_covered: bool
 ) -> None:
@@ -81,6 +82,7 @@ def test_a_task_moves_only_within_the_scope_and_is_lost_to_it_if_an_operator_mov
 
 
 @pytest.mark.parametrize("on_conflict", ["return", "reject", "replace", "restart"])
+@pytest.mark.sampled
 def test_a_unique_key_held_outside_is_refused_without_its_task(team: Team, outside: Team, on_conflict: str) -> None:
     key = new_name("key")
     holder = outside.create(unique={"key": key})

@@ -24,6 +24,7 @@ CALLS: Dict[str, Callable[[Team, Json], Json]] = {
 @pytest.mark.parametrize(
     "more", [{}, {"fan_out": {"items": [1]}}, {"fairness": {"key": "k"}}, {"resources": {"x": "1"}}]
 )
+@pytest.mark.sampled
 def test_a_worker_gets_only_tasks_in_its_scope(team: Team, outside: Team, declares: str, more: Json) -> None:
     outside.create(priority=9, **more)
     own = team.create(**more)
@@ -164,6 +165,7 @@ def test_a_module_blocks_no_worker_outside_the_scope(team: Team, outside: Team) 
 
 
 @pytest.mark.parametrize("way", CALLS)
+@pytest.mark.sampled
 def test_a_worker_calls_only_within_its_scope(team: Team, outside: Team, way: str) -> None:
     worker = team.begin()
     for spec in (outside.spec(), {**PROGRAM, "queue": team.queue}):
