@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 
 PACKAGE = "hive_orchestration"
-NESTED_TEST = r"(?ms)(?<=^  )test\b.*?;$(?=\n+(?:  \w|\}))"  # inside a describe()
+NESTED_TEST = re.compile(r"(?ms)(?<=^  )test\b.*?;$(?=\n+(?:  \w|\}))")  # inside a describe()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -145,7 +145,7 @@ def prune_typescript(text: str) -> Pruned:
             internal.update({name: name for name in re.findall(r"\w+(?=\s*(?:[,}]|$))", imported[1])})
         elif statement.startswith("import ") or not (used := _typescript_names(statement) & internal.keys()):
             return statement
-        elif (rest := re.sub(NESTED_TEST, lambda test: prune(test[0]), statement)) != statement:
+        elif (rest := NESTED_TEST.sub(lambda test: prune(test[0]), statement)) != statement:
             return rest
         elif defined := re.match(r"(?:async )?(?:function\*?|class|const|let|type|interface) (\w+)", statement):
             internal[defined[1]] = internal[min(used)]
