@@ -136,6 +136,7 @@ test("a request leads to its reply, and a task to its successor and its dropped 
   await send({ name: "add", start });
   await send({ name: "typo" });
   await report({ completed: {} });
+  await page.goto("about:blank"); // the previous test's page still sends requests
   const reads = watchReads();
   await show(id);
   const journal = page.getByRole("table", { name: "Journal" });

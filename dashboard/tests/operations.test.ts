@@ -146,6 +146,7 @@ test("Run again fills the form with that run's arguments, digit for digit, and s
 });
 
 test("a grid of many steps takes one request, draws only what is in view, and works by keyboard", async () => {
+  await page.goto("about:blank"); // the previous test's page still sends requests
   await fillGrid(system.node, "wide", 10, 200);
   const requested = new Set<string>();
   // The list below the grid reads the parameters of the runs in view, without their steps.
