@@ -1,4 +1,4 @@
-"""The credentials, rights and retries of an S3 store, against mocks. scripts/dev/services/test-s3 uses a real server."""
+"""The credentials, rights and retries of an S3 store, against mocks. scripts/dev/services/test-s3 uses a real one."""
 
 import itertools
 import os

@@ -160,6 +160,7 @@ def test_an_answer_appears_once_although_its_worker_and_the_leader_are_killed(ch
     assert len(chat.printed("refunding order 7")) == 1
 
 
+@pytest.mark.long
 def test_a_rejected_refund_is_not_paid_and_bad_requests_are_refused(chat, page):
     page.goto(f"{chat.url}/#ada")
     say(page, "refund 7")

@@ -62,6 +62,7 @@ def test_a_rerun_keeps_the_answers_about_the_calls_that_it_keeps(style, keep_app
 
 
 @pytest.mark.parametrize("style", ["declared", "raised", "dynamic"])
+@pytest.mark.sampled
 def test_a_rerun_asks_again_before_it_repeats_a_call(style):
     refunds = []
     with running(refunding(refunds, "a", style=style)) as run:

@@ -402,6 +402,7 @@ class OwnToolset(AbstractToolset):
         return await self.inner.call_tool(name, tool_args, ctx, tool)
 
 
+@pytest.mark.long
 def test_what_would_run_outside_steps_is_refused():
     def agent(*toolsets):
         model = Script([("is_step", {})], tool_results).model
