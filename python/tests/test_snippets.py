@@ -56,7 +56,9 @@ def run(snippet: Path, url: str) -> "subprocess.CompletedProcess[str]":
 @pytest.mark.sampled
 def test_a_snippet_runs_as_written(snippet: Path, hive_server: Server) -> None:
     ended = run(snippet, hive_server.url)
-    assert (ended.returncode, ended.stderr) == (0, "")
+    # On a busy machine, asyncio's debug mode reports slow callbacks.
+    errors = [line for line in ended.stderr.splitlines() if not line.startswith("Executing <")]
+    assert (ended.returncode, errors) == (0, [])
     assert ended.stdout.startswith("done task-")
 
 
