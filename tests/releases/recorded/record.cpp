@@ -13,6 +13,7 @@
 #include "core/machine/limit_rules.hpp"
 #include "core/queries/queries.hpp"
 #include "core/state/rules_level.hpp"
+#include "core/tables/keys.hpp"
 #include "hive/v1/replication.pb.h"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
@@ -104,7 +105,7 @@ void pause_webhooks(recording& made) {
   }
 }
 
-/// A node that opens the data must not purge any task, so that a test can look for each.
+/// A node that opens the data must not purge or retry any task, so that a test can look for each.
 void keep_history(recording& made) {
   v1::Command command;
   *command.mutable_set_limits() = core::set_limits({});
@@ -112,7 +113,8 @@ void keep_history(recording& made) {
   const auto changes = core::list_bulk_changes(made.history.tables(), {});
   for (const v1::BulkChange& change : changes->changes()) {
     command.mutable_stop_bulk_change()->set_id(change.id());
-    if (change.action() == v1::BulkChange::ACTION_PURGE) made.apply(command);
+    if (change.action() == v1::BulkChange::ACTION_PURGE || change.action() == v1::BulkChange::ACTION_RETRY)
+      made.apply(command);
   }
   core::limit_table settings;
   settings.load(made.history.tables());
@@ -121,6 +123,22 @@ void keep_history(recording& made) {
     command.mutable_set_queue()->mutable_queue()->clear_retention_ms();
     if (queue.retention_ms() != 0) made.apply(command);
   });
+}
+
+/// Fires the timers that are due. Otherwise a plan's unfinished retry would erase items and results later.
+void finish_sweeps(recording& made) {
+  const auto has_due_timer = [&] {
+    bool is_due = false;
+    made.history.tables().scan(table::timer, "", [&](std::string_view timer, std::string_view) {
+      is_due = static_cast<std::int64_t>(core::read_u64(timer, 0)) <= made.history.now_unix_ms();
+      return false;
+    });
+    return is_due;
+  };
+  v1::Command tick;
+  tick.mutable_tick()->set_limit(100);
+  for (std::size_t i = 0; i < last_tries_max && has_due_timer(); ++i) made.apply(tick);
+  require(!has_due_timer(), "the due timers do not come to an end");
 }
 
 /// Adds an entry whose rule failed on the leader, at a timer that the data can do without. False if there is none.
@@ -167,6 +185,7 @@ bool generate(recording& made, std::uint32_t level) {
   }
   pause_webhooks(made);
   keep_history(made);
+  finish_sweeps(made);
   return fail_spare_timer(made);
 }
 
