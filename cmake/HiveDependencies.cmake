@@ -17,7 +17,7 @@ endif()
 hive_find("libcaf-dev 0.17" CAF)
 hive_find("liblmdb-dev, liblmdb++-dev" LMDB)
 hive_find(libraft-dev Raft)
-hive_find(libcurl4-openssl-dev CURL)
+hive_find(libcurl4-openssl-dev CURL 7.87)
 hive_find(prometheus-cpp-dev prometheus-cpp)
 hive_find(zlib1g-dev ZLIB)
 # Headers alone: Beast, for HTTP.
