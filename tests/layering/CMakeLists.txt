@@ -1,11 +1,5 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-add_test(NAME "layering: every folder includes only what it may see"
-         COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/dev/checks/check-includes ${PROJECT_SOURCE_DIR})
-add_test(NAME "layering: the units say what they should, and systemd understands them"
-         COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/dev/checks/check-units ${PROJECT_SOURCE_DIR})
-add_test(NAME "layering: the documentation explains every warning and error of the log, and no others"
-         COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/dev/checks/check-log-messages ${PROJECT_SOURCE_DIR})
-# The checks themselves must be able to fail: a folder with one violation of each kind.
+# The checks of scripts/check must be able to fail: a folder with one violation of each kind.
 add_test(NAME "layering: a violation of each kind is found"
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/check_includes_test.py
                  ${PROJECT_SOURCE_DIR}/scripts/dev/checks/check-includes)
