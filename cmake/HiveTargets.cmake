@@ -4,6 +4,7 @@
 #   test case is a ctest. tests/lengths/lengths.cmake says which ones belong to the long run.
 # hive_test_library(NAME SOURCES ... LINKS ... [PRECOMPILED ...]): code that tests share.
 # hive_test_program(NAME SOURCES ... LINKS ...): a program that tests start, in build/tests.
+# hive_script_test(NAME ... COMMAND ...): like add_test, for a test that is not a Catch2 program. Reports its CPU time.
 
 function(hive_warnings target)
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
@@ -86,4 +87,9 @@ function(hive_test name)
   endif()
   catch_discover_tests(${name} TEST_SPEC "~[.]" TEST_PREFIX "${name}: " ${options}
                        PROPERTIES SKIP_RETURN_CODE 4 TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
+endfunction()
+
+function(hive_script_test)
+  cmake_parse_arguments(PARSE_ARGV 0 ARG "" "NAME" "COMMAND")
+  add_test(NAME ${ARG_NAME} COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/suites/count-cpu ${ARG_NAME} ${ARG_COMMAND})
 endfunction()

@@ -10,8 +10,8 @@ target_compile_options(hive_test_main PRIVATE -O0)
 
 # Tests start in this order. The last ones should be short, or one core idles while they end.
 foreach(folder IN ITEMS power_cut base core/expr core/cron wire/http wire/schema core persistence replication metrics config wire/gate
-                        wire/messages actors client plan_files mixed_plans http_api apps layering docs scripts install releases
-                        releases/recorded conformance integration)
+                        wire/messages actors client plan_files mixed_plans http_api apps layering site scripts install releases
+                        releases/recorded conformance integration lengths)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

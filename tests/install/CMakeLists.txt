@@ -3,14 +3,14 @@ set(consumers ${CMAKE_CURRENT_SOURCE_DIR}/consumer)
 if(EXISTS ${PROJECT_SOURCE_DIR}/examples/CMakeLists.txt)
   list(APPEND consumers ${PROJECT_SOURCE_DIR}/examples)
 endif()
-add_test(NAME install_package
-         COMMAND ${CMAKE_COMMAND} "-DBUILD=${PROJECT_BINARY_DIR}" "-DCONSUMERS=${consumers}"
-                 "-DCOMPILER=${CMAKE_CXX_COMPILER}" "-DSANITIZE=${HIVE_SANITIZE}"
-                 -P ${CMAKE_CURRENT_SOURCE_DIR}/install_package.cmake)
-set_tests_properties(install_package PROPERTIES LABELS slow TIMEOUT 900)
+hive_script_test(NAME install_package
+                 COMMAND ${CMAKE_COMMAND} "-DBUILD=${PROJECT_BINARY_DIR}" "-DCONSUMERS=${consumers}"
+                         "-DCOMPILER=${CMAKE_CXX_COMPILER}" "-DSANITIZE=${HIVE_SANITIZE}"
+                         -P ${CMAKE_CURRENT_SOURCE_DIR}/install_package.cmake)
+set_tests_properties(install_package PROPERTIES LABELS packaging TIMEOUT 900)
 
 if(NOT HIVE_SANITIZE AND NOT HIVE_SANITIZE_THREADS)
-  add_test(NAME install_wheels
-           COMMAND /usr/bin/python3 -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/wheels_test.py)
-  set_tests_properties(install_wheels PROPERTIES LABELS slow TIMEOUT 900 ENVIRONMENT HIVE_BUILD=${PROJECT_BINARY_DIR})
+  hive_script_test(NAME install_wheels
+                   COMMAND /usr/bin/python3 -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/wheels_test.py)
+  set_tests_properties(install_wheels PROPERTIES LABELS packaging TIMEOUT 900 ENVIRONMENT HIVE_BUILD=${PROJECT_BINARY_DIR})
 endif()

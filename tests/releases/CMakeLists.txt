@@ -1,13 +1,13 @@
 # See README.md. The install_package test builds the releases' C++ programs.
-add_test(NAME release_version COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/releases/set-version --check)
+hive_script_test(NAME release_version COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/releases/set-version --check)
 # Debian's Python, because it has the packages that `scripts/bootstrap --tests` installs.
-add_test(NAME release_surface
-         COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/surface/main.py --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-add_test(NAME release_surface_can_fail
-         COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/surface)
+hive_script_test(NAME release_surface
+                 COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/surface/main.py --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+hive_script_test(NAME release_surface_can_fail
+                 COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/surface)
 set_tests_properties(release_surface_can_fail PROPERTIES ENVIRONMENT HIVE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-add_test(NAME release_workload
-         COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/suites/test-python -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/workload)
+hive_script_test(NAME release_workload
+                 COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/suites/test-python -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/workload)
 set(workload_environment HIVED=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/hived PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src)
 # In a fresh checkout, this test also installs the Python and npm packages and compiles the TypeScript package.
 set_tests_properties(release_workload PROPERTIES ENVIRONMENT "${workload_environment}" LABELS integration TIMEOUT 900)

@@ -71,8 +71,18 @@ class Summary(unittest.TestCase):
 
     def test_slow_tests_and_their_files_are_listed_slowest_first(self):
         cases = (f'<testcase classname="a" name="t{seconds}" time="{seconds}"/>' for seconds in (6, 1, 20))
+        (self.folder / "ui.cpu").write_text("0.5\tb\n4\ta\n3\ta\tt20\n")
         _, lines = self.summarize(*self.suite("ui", 0, "".join(cases)))
-        assert [line.strip() for line in lines if " s  " in line] == ["27 s  a", "20 s  a: t20", "6 s  a: t6"]
+        assert [line.strip() for line in lines if " s  " in line] == ["7 s  a", "20 s  a: t20", "6 s  a: t6"]
+        assert (self.folder / "ui.cpu").read_text() == "7.00\ta\n0.50\tb\n"
+
+    def test_counting_cpu_time_keeps_the_output_and_status_of_a_command(self):
+        command = [SUMMARIZE.with_name("count-cpu"), "a b", "sh", "-c", "echo out; echo error >&2; exit 3"]
+        self.environment["HIVE_TEST_CPU"] = str(self.folder / "ui.cpu")
+        done = subprocess.run(command, env=self.environment, capture_output=True, text=True, check=False)
+        assert (done.returncode, done.stdout, done.stderr) == (3, "out\n", "error\n")
+        self.summarize(*self.suite("ui", 0, PASSED))
+        assert (self.folder / "ui.cpu").read_text().split("\t")[1:] == ["a b\n"]
 
     def test_a_runner_that_broke_is_a_failure(self):
         for suite in (
