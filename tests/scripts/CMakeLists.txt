@@ -11,3 +11,5 @@ hive_script_test(NAME "scripts: any Chromium is accepted"
 hive_script_test(NAME "scripts: nothing installs a package of hive by its name"
                  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/package_names_test.py)
 hive_test_program(hive_test_outcomes PRECOMPILED tests SOURCES outcomes.cpp LINKS hive_test_main)
+hive_script_test(NAME "scripts: all suites and missing libraries are named"
+                 COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/entry_points_test.py)
