@@ -36,3 +36,8 @@ def test_a_workflow_or_a_shield_keeps_that_server_for_the_cleanup(run_program, r
 @pytest.mark.parametrize("release", ["1.1.0", "today"])
 def test_a_function_runs_without_the_value_of_a_sub_plan_that_it_does_not_use(run_program, release):
     assert "notified" in run_program(release, "unused_sub_plan.py")
+
+
+def test_a_workflow_recognizes_its_child_plan_with_limit_units(run_program):
+    (task,) = run_program("1.2.0", "child_plan_with_units.mjs")
+    assert run_program("today", "child_plan_with_units.mjs", task) == ["published"]

@@ -144,11 +144,18 @@ export function amountTexts(amounts: Record<string, number | string | readonly (
   return Object.fromEntries(Object.entries(amounts).map(([name, amount]) => [name, textOf(name, amount)]));
 }
 
+/** What release 1.2.0 made of each `"name=units"`. The digests of child plans in stored journals cover that form. */
+export const digestForms = new WeakMap<object, Api.LimitUse>();
+
 /** After a colon, `=` is part of the key, as in Base64. */
 export function limitUse(limit: string | Api.LimitUse): Api.LimitUse {
   if (typeof limit !== "string") return limit;
   const [, counted, units] = /^([^:]+)=(0*[1-9]\d*)$/.exec(limit) ?? [];
-  if (counted) return { name: counted, key: "", units: Number(units) };
+  if (counted) {
+    const use = { name: counted, key: "", units: Number(units) };
+    digestForms.set(use, { name: limit, key: "" });
+    return use;
+  }
   const [name = "", ...key] = limit.split(":");
   if (name.includes("=")) {
     const advice = 'for units, write "name=2" or { name, key, units }';

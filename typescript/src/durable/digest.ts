@@ -2,6 +2,7 @@
 // never change.
 import { createHash } from "node:crypto";
 import { parse, Raw } from "../base/json.js";
+import { digestForms } from "../base/options.js";
 
 const DIGEST_BYTES = 16;
 /** A longer list counts by its length and its last items, so that a growing history stays cheap. */
@@ -11,6 +12,7 @@ const ITEMS_MAX = 100;
 function canonical(value: unknown): string | undefined {
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  if (digestForms.has(value)) return canonical(digestForms.get(value));
   if (value instanceof Raw) return canonical(parse(value.text));
   if (value instanceof Uint8Array) return `<${createHash("sha256").update(value).digest("hex")}>`;
   if ("toJSON" in value && typeof value.toJSON === "function") return canonical(value.toJSON());
