@@ -1,6 +1,7 @@
 """Programs that rely on a release's behavior give the same output with that release's package and with today's."""
 
 import pytest
+from file_rig import Rig
 
 
 @pytest.mark.parametrize(("first", "second"), [("1.1.0", "1.1.0"), ("today", "today"), ("today", "1.2.0")])
@@ -41,3 +42,10 @@ def test_a_function_runs_without_the_value_of_a_sub_plan_that_it_does_not_use(ru
 def test_a_workflow_recognizes_its_child_plan_with_limit_units(run_program):
     (task,) = run_program("1.2.0", "child_plan_with_units.mjs")
     assert run_program("today", "child_plan_with_units.mjs", task) == ["published"]
+
+
+@pytest.mark.parametrize("release", ["1.1.0", "today"])
+def test_a_function_reads_the_last_line_of_a_truncated_output(run_program, hive_server, tmp_path, release):
+    with Rig([hive_server], tmp_path) as rig:
+        rig.start_worker()
+        assert "no failures" in run_program(release, "last_line_of_a_log.py")
