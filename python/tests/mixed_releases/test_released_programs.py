@@ -25,13 +25,13 @@ def test_a_strict_task_takes_and_returns_values_that_their_class_normalizes(run_
 
 @pytest.mark.parametrize("release", ["1.1.0", "today"])
 def test_a_cancel_closes_the_server_of_an_earlier_step(run_program, release):
-    assert {"listening=false aborted=false", "canceled"} <= set(run_program(release, "server_of_a_step.mjs", "task"))
+    assert "canceled listening=false" in run_program(release, "server_of_a_step.mjs", "task")
 
 
 @pytest.mark.parametrize("release", ["1.2.0", "today"])
-@pytest.mark.parametrize("kind", ["workflow", "shielded"])
-def test_a_workflow_or_a_shield_keeps_that_server_for_the_cleanup(run_program, release, kind):
-    assert {"listening=true aborted=false", "canceled"} <= set(run_program(release, "server_of_a_step.mjs", kind))
+@pytest.mark.parametrize("kind", ["task", "workflow"])
+def test_the_cleanup_can_still_use_that_server(run_program, release, kind):
+    assert "listening=true aborted=false" in run_program(release, "server_of_a_step.mjs", kind)
 
 
 @pytest.mark.parametrize("release", ["1.1.0", "today"])

@@ -228,6 +228,7 @@ export class Journal {
   /** Adds the journal's note to the attempt's last report. */
   close(report: Body): Body {
     this.end("stopped");
+    this.tries.close();
     return this.recorder.withLastNote(report, this.tries.hasBegunAny && this.history.hasDigests);
   }
 

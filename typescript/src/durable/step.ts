@@ -137,6 +137,7 @@ export class Tries {
   readonly streamBudget: StreamBudget;
   hasBegunAny = false;
   #stopped = 0;
+  #cancelReason: Error | undefined;
 
   constructor(readonly link: Link) {
     this.streamBudget = new StreamBudget(Number(link.assignment.journal?.stream_bytes ?? 0));
@@ -157,14 +158,18 @@ export class Tries {
     return one.isStopped && --this.#stopped === 0;
   }
 
-  /** Interrupts the unshielded steps. In a plain task, that includes whatever the earlier ones have left running. */
+  /** Interrupts the unshielded steps. */
   cancel(): void {
     const reached = [...this.#running].filter((one) => !one.isShielded && !one.isStopped);
     if (reached.length === 0) return;
-    const reason = new TaskStoppedError("the task was canceled, or has timed out");
-    this.#stop(reached, reason);
-    if (this.link.assignment.is_structured) return;
-    for (const one of this.listening) if (!one.isShielded) one.interrupt(reason);
+    this.#cancelReason = new TaskStoppedError("the task was canceled, or has timed out");
+    this.#stop(reached, this.#cancelReason);
+  }
+
+  /** The cleanup is over, so a plain task's cancel now reaches whatever its earlier steps have left running. */
+  close(): void {
+    if (!this.#cancelReason || this.link.assignment.is_structured) return;
+    for (const one of this.listening) if (!one.isShielded) one.interrupt(this.#cancelReason);
   }
 
   /** Interrupts all steps. */

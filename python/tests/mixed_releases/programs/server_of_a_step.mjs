@@ -1,5 +1,5 @@
-// One step opens a server with ctx.abortSignal, and the next is canceled. Prints what the cleanup finds.
-// The argument is "task", "workflow", or "shielded" for a task that opens the server in a shield.
+// One step opens a server with ctx.abortSignal, and the next is canceled. Prints what the cleanup finds, and what is
+// left at the end. The argument is "task" or "workflow".
 import { once } from "node:events";
 import { createServer } from "node:net";
 
@@ -8,11 +8,9 @@ const kind = process.argv[2];
 const server = createServer();
 
 const preview = (kind === "workflow" ? hive.workflow : hive.task)("preview", async (_, ctx) => {
-  const open = () =>
-    ctx.step("open", () => once(server.listen({ host: "127.0.0.1", port: 0, signal: ctx.abortSignal }), "listening"));
   const cleanUp = () =>
     ctx.step("clean up", () => console.log(`listening=${server.listening} aborted=${ctx.abortSignal.aborted}`));
-  await (kind === "shielded" ? ctx.shield(open) : open());
+  await ctx.step("open", () => once(server.listen({ host: "127.0.0.1", port: 0, signal: ctx.abortSignal }), "listening"));
   try {
     await ctx.step("serve", async () => {
       server.emit("serving");
@@ -26,5 +24,5 @@ const preview = (kind === "workflow" ? hive.workflow : hive.task)("preview", asy
 await new hive.Worker({ tasks: [preview] }).start();
 const [, run] = await Promise.all([once(server, "serving"), preview.submit()]);
 await run.cancel();
-console.log((await run.ended()).status.state);
+console.log(`${(await run.ended()).status.state} listening=${server.listening}`);
 process.exit(0);
