@@ -27,6 +27,11 @@ def log_in(session):
     return next(numbers)
 
 
+def fill(rows, name):
+    rows.append(name)
+    return rows
+
+
 def by_keyword(ctx, session):
     return [ctx.step("create", log_in, session=session) for _ in range(3)]
 
@@ -114,10 +119,6 @@ def test_a_replay_gets_the_same_results_in_every_state_of_a_modified_argument(no
 def test_calls_that_differ_by_more_than_a_change_of_a_step_can_be_reordered(node):
     names = ["a", "b"]
 
-    def fill(rows, name):
-        rows.append(name)
-        return rows
-
     @task
     def function(ctx, session):
         ctx.step("log in", log_in, session)
@@ -131,3 +132,16 @@ def test_calls_that_differ_by_more_than_a_change_of_a_step_can_be_reordered(node
     result, journal = record(node, function)
     names.reverse()
     assert replay(function, journal, {"token": 1}).result == result
+
+
+def test_calls_with_the_results_of_steps_that_changed_equal_arguments_can_be_reordered(node):
+    order = [0, 1, 2]
+
+    @task
+    async def function(ctx, session):
+        lists = [[], *await ctx.all([ctx.step("fill", fill, [], name) for name in "ab"])]
+        return sorted([[index, await ctx.step("send", read, lists[index])] for index in order])
+
+    result, journal = record(node, function)
+    order.reverse()
+    assert replay(function, journal, {}).result == result

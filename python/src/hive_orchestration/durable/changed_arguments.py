@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from .digests import encodings
+from .digests import encodings, mutable_parts
 from .work import Call
 
 _IMMUTABLE = frozenset(map(id, (str, int, float, bool, bytes, type(None))))
@@ -31,6 +31,7 @@ class ChangedArguments:
 
     def __init__(self) -> None:
         self._origins: dict[int, object] = {}  # by the argument's latest state
+        self._parts: dict[int, set[int]] = {}  # of the object that a step has left in this state
         # By id. The state of these objects may have changed again since it was last read.
         self._in_use: dict[int, Argument] = {}
         self._last_changed: dict[int, Argument] = {}
@@ -46,8 +47,7 @@ class ChangedArguments:
         for value, state in zip((*args, *(kwargs[name] for name in names)), map(hash, texts)):
             origin: object = state
             if id(type(value)) not in _IMMUTABLE:
-                known = self._in_use.get(id(value)) or self._last_changed.get(id(value))
-                origin = known.origin if known else self._origins.setdefault(state, object())
+                origin = self._origin_of(value, state)
                 mutable.append(Argument(value, state, origin))
             origins.append(origin)
         key = (call.wait.key.kind, str(call.wait.key.name), *names, *origins)
@@ -55,6 +55,13 @@ class ChangedArguments:
             self._fingerprints[key] = b""
             call.records_digest = False
         return mutable
+
+    def _origin_of(self, value: Any, state: int) -> object:
+        if known := self._in_use.get(id(value)) or self._last_changed.get(id(value)):
+            return known.origin
+        if state in self._parts and self._parts[state].isdisjoint(mutable_parts(value)):
+            return state  # a copy, such as the step's result, which a replay sees in this state too
+        return self._origins.setdefault(state, object())
 
     def note_start(self, arguments: Sequence[Argument]) -> None:
         """A try of a step begins."""
@@ -67,7 +74,8 @@ class ChangedArguments:
             self._in_use.pop(id(one.value), None)
             if state != one.state:
                 self._origins.pop(one.state, None)  # an object that has the old state from now on is another one
-                self._origins[state] = one.origin
+                self._parts.pop(one.state, None)
+                self._origins[state], self._parts[state] = one.origin, mutable_parts(one.value)
                 changed[id(one.value)] = one
         self._last_changed = changed or self._last_changed
 

@@ -16,6 +16,7 @@ import itertools
 import math
 from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from decimal import Decimal
 from types import MemberDescriptorType
 from typing import Any, Callable
@@ -153,6 +154,25 @@ class _Encoder:
                 yield from (self.encode(name) + self.encode(extra) for name, extra in (item or {}).items())
             elif (text := self.encode(item)) != field.default:
                 yield self.text(field.name) + text
+
+
+class _PartFinder(_Encoder):
+    def __init__(self) -> None:
+        super().__init__(DEPTH_MAX, VALUES_MAX)
+        self.ids: set[int] = set()
+
+    def nested(self, value: Any, parts: Iterable[str], head: str, *, is_sorted: bool = True) -> str:
+        if not issubclass(type(value), (tuple, frozenset)):
+            self.ids.add(id(value))
+        return super().nested(value, parts, head, is_sorted=is_sorted)
+
+
+def mutable_parts(value: Any) -> set[int]:
+    """The ids of a value and of the mutable objects that its encoding covers. Does not raise."""
+    finder = _PartFinder()
+    with suppress(Exception):
+        finder.encode(value)
+    return finder.ids | {id(value)}
 
 
 def _attribute(value: Any, name: str) -> Any:
