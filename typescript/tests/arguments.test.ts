@@ -113,7 +113,7 @@ test("a refusal in the wrong form leaves the approval open", async () => {
 test("a consent in the wrong form approves, and warns", async () => {
   await work([order]);
   const seen = watchWarnings();
-  for (const answer of [true, { approve: true }, { comment: "no objections" }, { rejected: false }]) {
+  for (const answer of [true, { approve: true }, { comment: "no objections" }, { rejected: false }, { notify: false }]) {
     const run = await asking();
     await call(run, "approve", "release", answer);
     expect(await run.result()).toBe(true);
@@ -150,6 +150,8 @@ test.each<[string, unknown[], string, object]>([
   ["createToken", [1000], "options", handle],
   ["deleteSchedule", ["nightly", { isDryRun: true }], "isDryRun", client],
   ["deleteDefinition", ["build", { version: 2 }], "version", client],
+  ["deleteDefinition", ["build", 2], "options", client],
+  ["deleteLimit", ["db", "acme"], "options", client],
   ["triggerSchedule", ["nightly", { start: new Date(0) }], "start", client],
   ["drainWorkerVersion", ["v1", false], "options", client],
   ["setLimit", ["db", 2], "options", client],

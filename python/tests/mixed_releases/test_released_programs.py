@@ -49,3 +49,8 @@ def test_a_function_reads_the_last_line_of_a_truncated_output(run_program, hive_
     with Rig([hive_server], tmp_path) as rig:
         rig.start_worker()
         assert "no failures" in run_program(release, "last_line_of_a_log.py")
+
+
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+def test_harmless_unknown_options_are_ignored(run_program, release):
+    assert "true true false" in run_program(release, "extra_options.mjs")

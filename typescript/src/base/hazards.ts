@@ -13,6 +13,7 @@ export interface Stray {
 export type Hazard = (stray: Stray) => boolean;
 
 const REFUSAL = /^(no|false|reject(ed)?|deny|denied|declined?|refused?)$/i;
+const CONSENT = /^((approv|accept|allow|confirm|grant).*|ok|yes|answer|decision|result|value|)$/;
 
 /** Whether the texts differ by at most one added, missing or wrong letter, or by two swapped ones. */
 function isWithinOneTypo(text: string, word: string): boolean {
@@ -58,7 +59,7 @@ export const isRefusal: Hazard = ({ name, value, others }) => {
   if (namesRefusal(name)) return Boolean(value) && (name === "reject" || !others.reject);
   if (others.reject) return false;
   if (typeof value === "string") return REFUSAL.test(value);
-  return value === false || (!value && ["", "approve", "approved"].includes(partsOf(name).at(-1) ?? ""));
+  return !value && CONSENT.test(partsOf(name).at(-1) ?? "");
 };
 
 /** `"mail"`, or `{ startAt: "mail" }` as in Python: the other steps or items would run again too. */
@@ -74,5 +75,8 @@ export const isBareSetting: Hazard = ({ name, value }) => !name && (typeof value
 /** Anything beside `{ all: true }` may be meant to narrow it. */
 export const isFilter: Hazard = ({ value, others }) => others.all === true && Boolean(value);
 
-/** `{ version: 2 }` or `{ key: "acme" }`: all versions of a definition, or all keys of a limit, would be deleted. */
-export const isPart: Hazard = ({ name, value }) => value !== undefined && resembles(name, "version", "key", "keys");
+/** `2`, `{ version: 2 }` or `{ key: "acme" }`: all versions of a definition, or all keys of a limit, would be deleted. */
+export const isPart: Hazard = ({ name, value }) => {
+  if (!name) return typeof value === "string" || typeof value === "number";
+  return value !== undefined && resembles(name, "version", "key", "keys");
+};
