@@ -84,7 +84,6 @@ def test_every_changing_operation_has_a_scenario_or_a_reason(description):
 
 
 @pytest.mark.parametrize("operation", SCENARIOS)
-@pytest.mark.sampled
 def test_a_late_copy_changes_nothing_and_gets_the_first_answer(scene, operation):
     steps = SCENARIOS[operation](scene)
     call, headers = next(steps), new_call()

@@ -199,7 +199,6 @@ def create(server, how, case):
 
 
 @pytest.mark.parametrize("how", ["http", "python", "hivectl", "plan file"])
-@pytest.mark.sampled
 def test_every_field_reaches_the_node(how, hive_server):
     hive_server.client.set_limit("api", max_running=5)
     for case in CASES.values():

@@ -96,7 +96,6 @@ def test_an_own_file_that_equals_an_output_is_never_removed(rig):
     assert own.read_text() == "1\n"
 
 
-@pytest.mark.long
 def test_nothing_is_written_or_removed_through_a_link(rig):
     produce(rig, "mkdir out; echo 1 > out/a")
     elsewhere = (rig.folder / "results/out").rename(rig.folder / "elsewhere")

@@ -67,7 +67,6 @@ def test_a_change_cannot_pass_an_approval_in_two_reruns(rig, approver):
 
 
 @pytest.mark.parametrize("needs", ["[]", "[build]"])
-@pytest.mark.long
 def test_only_an_approver_can_keep_an_approval(rig, approver, needs):
     plan = rig.submit(RELEASE.replace("name: ask,", f"name: ask, needs: {needs},"))
     approve(rig, approver, plan)

@@ -118,7 +118,6 @@ def snapshot(team: Team) -> List[Any]:
 
 
 @pytest.mark.parametrize(("operation", "case"), OPEN_CASES)
-@pytest.mark.sampled
 def test_outside_the_scope_it_shows_and_changes_nothing(team: Team, outside: Team, operation: str, case: Case) -> None:
     prepared = case(outside)
     callers = [getattr(team, role) for role in sorted(OPEN_TO[operation])]
