@@ -1,4 +1,7 @@
-"""The manual's setup with the real oauth2-proxy and a mock provider. scripts/dev/services/test-oauth2-proxy runs this file."""
+"""The manual's setup with the real oauth2-proxy and a mock provider.
+
+scripts/dev/services/test-oauth2-proxy runs this file.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Memory limits with real cgroups. scripts/dev/services/test-cgroups runs this in a guest kernel, because it changes them."""
+"""Memory limits with real cgroups.
+
+scripts/dev/services/test-cgroups runs this in a guest kernel, because it changes them.
+"""
 
 import os
 import signal

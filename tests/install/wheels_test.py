@@ -37,7 +37,8 @@ def install(folder, *requirements):
 
 def source_of(kind, project, folder):
     if kind == "sdist":
-        run(ROOT / "scripts/dev/setup/tool", "pyproject-build", "--sdist", "--no-isolation", "-o", folder, ROOT / project)
+        tool = ROOT / "scripts/dev/setup/tool"
+        run(tool, "pyproject-build", "--sdist", "--no-isolation", "-o", folder, ROOT / project)
         (sdist,) = folder.glob("*.tar.gz")
         return sdist
     run("git", "init", "--quiet", folder)

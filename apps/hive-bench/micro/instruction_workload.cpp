@@ -1,5 +1,6 @@
-// The workload of scripts/dev/benchmarks/count-instructions: tasks from creation to completion, through the rules and the store of
-// a standalone node. Time and checkpoints follow the entries, not a clock, so that every run does the same work.
+// The workload of scripts/dev/benchmarks/count-instructions: tasks from creation to completion, through the rules and
+// the store of a standalone node. Time and checkpoints follow the entries, not a clock, so that every run does the same
+// work.
 #include <chrono>
 #include <cstdint>
 #include <exception>

@@ -1,4 +1,7 @@
-"""A cluster with one member of release 1.1.0, which HIVE_RELEASE_HIVED names. Run by scripts/dev/releases/test-upgrade."""
+"""A cluster with one member of release 1.1.0, which HIVE_RELEASE_HIVED names.
+
+scripts/dev/releases/test-upgrade runs this file.
+"""
 
 import os
 from concurrent.futures import ThreadPoolExecutor

@@ -10,9 +10,10 @@ from functools import partial
 from typing import Any
 from urllib.parse import quote, unquote, urlsplit
 
-from commonmark import Document
 from mkdocs.structure.files import File
 from mkdocs.structure.toc import get_toc
+
+from commonmark import Document
 from navigation import read_index
 from references import PYTHON_FOLDER, Reference, python_reference, typescript_reference
 from repository import FOLDER, IMAGES, ROOT, Repository

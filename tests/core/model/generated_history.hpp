@@ -16,8 +16,8 @@ namespace hive::test {
 
 /// A state machine that is driven by the command grammar, which refers to the machine's own records.
 ///
-/// This class and the grammar are also compiled against released versions (scripts/dev/releases/record-release), so they use
-/// only interfaces that every release since storage format 2 has.
+/// This class and the grammar are also compiled against released versions (scripts/dev/releases/record-release), so
+/// they use only interfaces that every release since storage format 2 has.
 class generated_history {
  public:
   /// Starts with empty tables, at the lowest rules level.

@@ -1,4 +1,5 @@
-// The first start on data of the former format. scripts/dev/releases/test-upgrade does it with the programs of that time.
+// The first start on data of the former format. scripts/dev/releases/test-upgrade does it with the programs of that
+// time.
 #include <lmdb++.h>
 
 #include <catch2/catch.hpp>

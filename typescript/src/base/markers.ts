@@ -82,7 +82,11 @@ function partsTaken(payload: unknown, step: string): unknown[] {
 }
 
 /** Yields a warning for each truncated stdout that is taken without a value that says so, and each omitted result. */
-export function* incompleteValues(payload: unknown, inputs: readonly Api.StepInput[], results: Record<string, unknown>): Generator<string> {
+export function* incompleteValues(
+  payload: unknown,
+  inputs: readonly Api.StepInput[],
+  results: Record<string, unknown>,
+): Generator<string> {
   for (const { step_name: step, result } of inputs) {
     if (result?.content_type === OMITTED_RESULT && partsTaken(payload, step).length > 0) {
       const why = "the sub-plan's outputs are too large or not text; give the sub-plan a `result`";

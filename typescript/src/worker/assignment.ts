@@ -70,7 +70,11 @@ export function sourceHashFor(spec: Api.TaskSpec, task: TaskRef): string | undef
 }
 
 /** The payload, with values in place of its markers. */
-export function inputOf(attempt: { assignment: Api.TaskAssignment; inputs: Record<string, unknown>; warn(message: string): void }): unknown {
+export function inputOf(attempt: {
+  assignment: Api.TaskAssignment;
+  inputs: Record<string, unknown>;
+  warn(message: string): void;
+}): unknown {
   const { assignment } = attempt;
   const payload = decode(assignment.spec.payload, assignment.spec.content_type);
   const isItem = assignment.item_count > 0;

@@ -1,5 +1,5 @@
-// libFuzzer target (scripts/dev/stress/fuzz shell) for the scanner of shell scripts. It runs no shell. The input is a value, a
-// byte 0xFF, and a script with a NUL wherever the value goes.
+// libFuzzer target (scripts/dev/stress/fuzz shell) for the scanner of shell scripts. It runs no shell. The input is a
+// value, a byte 0xFF, and a script with a NUL wherever the value goes.
 #include <algorithm>
 #include <cctype>
 #include <cstdint>

@@ -1,5 +1,5 @@
-// libFuzzer target of the frame check; scripts/dev/stress/fuzz builds and runs it. The first byte picks roles and the size of
-// the pieces.
+// libFuzzer target of the frame check; scripts/dev/stress/fuzz builds and runs it. The first byte picks roles and the
+// size of the pieces.
 #include <cstdio>
 #include <cstdlib>
 
