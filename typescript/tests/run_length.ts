@@ -2,7 +2,8 @@
 // The long run loads the files that import this module, so those must take `test` from here too.
 import { test as always } from "vitest";
 
-const leftOut = Object.assign(() => {}, { each: () => () => {} }) as unknown as typeof always;
+// Ignores every form of declaration, such as test(...) and test.each(...)(...).
+const leftOut: typeof always = new Proxy(always, { get: () => leftOut, apply: () => leftOut });
 
 /** Declares a test of the short run. */
 export const test = process.env.HIVE_TEST_LENGTH === "long" ? leftOut : always;
