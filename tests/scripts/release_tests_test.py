@@ -106,6 +106,10 @@ class PruningTest(unittest.TestCase):
         text = "@pytest.fixture(autouse=True)\ndef reset(client): client._engine\ndef test_it(): ...\n"
         assert prune_python(text, SURFACE).left_out == {"test_it": "_engine"}
 
+    def test_a_mark_can_name_a_fixture(self):
+        text = 'def reset(client): client._engine\n@pytest.mark.usefixtures("reset")\ndef test_it(): ...\n'
+        assert prune_python(text, SURFACE).left_out == {"test_it": "_engine"}
+
     def test_a_public_module_has_internal_names(self):
         names = ["models.task", "models.task.Task", "models.task.LIMIT", "models.base"]
         assert [SURFACE.is_internal(f"hive_orchestration.{name}") for name in names] == [False, False, True, True]

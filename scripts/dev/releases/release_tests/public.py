@@ -77,6 +77,9 @@ def _used_names(statement: ast.stmt, autouse: set[str]) -> set[str]:
         is_fixture = any("fixture" in ast.unparse(one) for one in statement.decorator_list)
         if is_fixture or statement.name.startswith("test"):
             used |= {parameter.arg for parameter in statement.args.args} | autouse
+        for mark in statement.decorator_list:
+            if isinstance(mark, ast.Call) and ast.unparse(mark.func).endswith("usefixtures"):
+                used |= {ast.literal_eval(name) for name in mark.args}
     return used
 
 

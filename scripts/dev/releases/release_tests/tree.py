@@ -31,6 +31,7 @@ FROM_RELEASE = (
 FROM_TODAY = (
     "LICENSE",
     "deploy",
+    "package.json",
     "python/LICENSE",
     "python/pyproject.toml",
     "python/src",
