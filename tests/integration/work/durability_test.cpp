@@ -99,7 +99,9 @@ std::size_t rounds(const char* variable, std::size_t otherwise) {
 }
 
 /// The node ends and begins again `restarts` times while it is worked with. `after_kill` is called before each start.
-void keep_promises(node& server, std::size_t restarts, const std::function<void()>& after_kill) {
+/// It returns whether the fault under test has occurred yet. That is up to chance, so more rounds follow until it has.
+void keep_promises(node& server, std::size_t restarts, const std::function<bool()>& after_kill) {
+  constexpr std::size_t restarts_max = 100;
   const auto first = server.start_worker("w1", 8);
   const auto second = server.start_worker("w2", 8);
   auto connection = server.connect();
@@ -117,7 +119,7 @@ void keep_promises(node& server, std::size_t restarts, const std::function<void(
     const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds{moment_ms(random)};
     eventually([&] { return std::chrono::steady_clock::now() >= until; });
     server.kill();
-    after_kill();
+    if (!after_kill() && round + 1 == restarts && restarts < restarts_max) ++restarts;
     server.start();
     auto observer = server.connect();
     verify(*observer, promised);
@@ -159,7 +161,7 @@ void keep_promises(node& server, std::size_t restarts, const std::function<void(
 
 TEST_CASE("nothing acknowledged is lost and nothing is completed twice over kill -9 of the node") {
   node server;
-  keep_promises(server, rounds("HIVE_DURABILITY_ROUNDS", 50), [] {});
+  keep_promises(server, rounds("HIVE_DURABILITY_ROUNDS", 50), [] { return true; });
 }
 
 TEST_CASE("nothing acknowledged is lost and nothing is completed twice over power cuts") {
@@ -167,7 +169,9 @@ TEST_CASE("nothing acknowledged is lost and nothing is completed twice over powe
   node server{{}, power.environment()};
   std::mt19937 random{1812};
   std::size_t lost_sectors = 0;
-  keep_promises(server, rounds("HIVE_POWER_CUTS", 20),
-                [&] { lost_sectors += power.cut(server.data_folder(), random); });
+  keep_promises(server, rounds("HIVE_POWER_CUTS", 20), [&] {
+    lost_sectors += power.cut(server.data_folder(), random);
+    return lost_sectors > 0;
+  });
   CHECK(lost_sectors > 0);
 }
