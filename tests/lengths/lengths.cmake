@@ -49,7 +49,7 @@ shortened(mixed_plan_tests HIVE_PROPERTY_SEQUENCES=4 "generated plans that mix")
 shortened(replication_tests HIVE_SIMULATION_SEEDS=120 "life: ")
 shortened(gate_tests HIVE_FUZZ_INPUTS=10000 "no hostile input gets")
 shortened(http_integration HIVE_FUZZ_CONNECTIONS=50 "hostile frames after a good handshake")
-shortened(plans_integration HIVE_FAN_OUT_ITEMS=5000 "a large fan-out of which")
+shortened(plans_integration HIVE_FAN_OUT_ITEMS=10000 "a large fan-out of which")
 shortened(work_integration HIVE_DURABILITY_ROUNDS=3 "completed twice over kill -9")
 shortened(work_integration HIVE_POWER_CUTS=3 "completed twice over power cuts")
 
