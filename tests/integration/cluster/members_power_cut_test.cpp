@@ -62,7 +62,8 @@ TEST_CASE("members lose nothing that was acknowledged over power cuts") {
   cluster_load load(members);
   std::mt19937 random{1871};
   std::size_t lost_sectors = 0;
-  for (std::size_t round = 0; round < rounds; ++round) {
+  constexpr std::size_t rounds_max = 100;  // a kill meets an unsynced write only by chance
+  for (std::size_t round = 0; round < rounds || (lost_sectors == 0 && round < rounds_max); ++round) {
     CAPTURE(round);
     REQUIRE(load.wait_for_more(1 + random() % 60));
     const auto victims = draw_victims(random);
