@@ -9,14 +9,17 @@ function(set_matching program patterns)
   if(NOT DEFINED ${program}_TESTS)  # it is not built
     return()
   endif()
+  if(NOT DEFINED ENV{HIVE_TEST_LENGTH})  # the full size, with rules that may be unoptimized
+    set(timeout TIMEOUT 7200)
+  endif()
   foreach(pattern IN LISTS patterns)
     set(names ${${program}_TESTS})
     list(FILTER names INCLUDE REGEX "${pattern}")
     if(NOT names)
       message(FATAL_ERROR "No test of ${program} matches '${pattern}'.")
     endif()
-    # The cost makes them start first, so that no core idles at the end. The timeout allows for unoptimized rules.
-    set_tests_properties(${names} PROPERTIES COST 100 TIMEOUT 7200 ${ARGN})
+    # The cost makes them start first, so that no core idles at the end.
+    set_tests_properties(${names} PROPERTIES COST 100 ${timeout} ${ARGN})
   endforeach()
 endfunction()
 
