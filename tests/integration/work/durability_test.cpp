@@ -99,7 +99,7 @@ std::size_t rounds(const char* variable, std::size_t otherwise) {
 }
 
 /// The node ends and begins again `restarts` times while it is worked with. `after_kill` is called before each start.
-/// It returns whether the fault under test has occurred yet. That is up to chance, so more rounds follow until it has.
+/// `after_kill` returns whether the fault under test has occurred yet. Extra rounds follow until it has.
 void keep_promises(node& server, std::size_t restarts, const std::function<bool()>& after_kill) {
   constexpr std::size_t restarts_max = 100;
   const auto first = server.start_worker("w1", 8);
