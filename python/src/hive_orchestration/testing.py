@@ -28,7 +28,7 @@ from types import TracebackType
 from typing import Mapping, Optional, Sequence, Type, Union
 
 from .base import system
-from .base.ports import reserve_port
+from .base.ports import reserve_unbound_port
 from .client import Client
 from .durable.replaying import Replay, replay
 from .errors import NotFoundError, UnavailableError
@@ -84,7 +84,7 @@ class Server:
     def start(self) -> Server:
         """Starts the node and returns when it serves. After :meth:`kill` or :meth:`stop`: with the same data and
         port, which stays reserved until :meth:`close`."""
-        address = self.url.rpartition("/")[2] or f"127.0.0.1:{reserve_port(self._reserved)}"
+        address = self.url.rpartition("/")[2] or f"127.0.0.1:{reserve_unbound_port(self._reserved)}"
         data = self._data
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as ready, (self.folder / "log").open("ab") as log:
             notify = str(self.folder / f"ready-{time.monotonic_ns()}")

@@ -54,3 +54,9 @@ def test_a_function_reads_the_last_line_of_a_truncated_output(run_program, hive_
 @pytest.mark.parametrize("release", ["1.2.0", "today"])
 def test_harmless_unknown_options_are_ignored(run_program, release):
     assert "true true false" in run_program(release, "extra_options.mjs")
+
+
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+@pytest.mark.parametrize("program", ["silent_server.py", "silent_server.mjs"])
+def test_another_server_can_take_the_place_of_a_test_node(run_program, release, program):
+    assert "replaced and restarted" in run_program(release, program)
