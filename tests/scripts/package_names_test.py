@@ -48,9 +48,10 @@ class PackageNames(unittest.TestCase):
         found = [f"{path}: {line}" for path, line in lines if "hive" in line and ADVICE.search(line)]
         assert not found, found
 
-    def test_no_package_depends_on_such_a_name(self) -> None:
-        found = [f"{path}: {name}" for path in FILES for name in registry_requirements(path) if re.match(NAME, name)]
-        assert not found, found
+    def test_only_the_snakemake_plugin_depends_on_such_a_name(self) -> None:
+        """Installing it from a folder of wheels or a private index must bring the client, as in release 1.2.0."""
+        found = [path for path in FILES for name in registry_requirements(path) if re.match(NAME, name)]
+        assert found == [ROOT / "integrations/snakemake/pyproject.toml"], found
 
 
 if __name__ == "__main__":
