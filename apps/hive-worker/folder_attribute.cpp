@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <fstream>
 #include <sstream>
 #include <system_error>
 #include <utility>
@@ -20,9 +21,12 @@ namespace {
 
 constexpr std::uint32_t zfs_magic = 0x2fc12fc1;
 
-bool has_nfs_exports() {
+/// A container does not see its host's exports, but it does see whether the kernel's NFS server is in use.
+bool serves_nfs() {
+  int users = 0;
+  std::ifstream{"/sys/module/nfsd/refcnt"} >> users;
   std::error_code failure;
-  return !std::filesystem::is_empty("/var/lib/nfs/etab", failure) && !failure;
+  return users > 0 || (!std::filesystem::is_empty("/var/lib/nfs/etab", failure) && !failure);
 }
 
 /// A lock on one byte of a folder, which `subject` selects. It does not interact with a task's flock() of the folder.
@@ -49,7 +53,7 @@ bool folder_attribute::is_local(const std::filesystem::path& folder) {
     case TMPFS_MAGIC:
     case XFS_SUPER_MAGIC:
     case zfs_magic:
-      return !has_nfs_exports();
+      return !serves_nfs();
     default:
       return false;
   }

@@ -3,10 +3,11 @@
 import json
 import os
 import signal
+import subprocess
 from pathlib import Path
 
 import pytest
-from file_rig import Rig
+from file_rig import Rig, program
 from raw_http import ask
 from waiting_for import eventually
 
@@ -45,12 +46,27 @@ def test_a_step_finds_only_its_inputs_and_the_files_of_the_user(rig):
         os.setxattr(rig.folder / "cwd", "user.mine", b"1")
     except OSError:
         pytest.skip("the temporary folder has no extended attributes")
-    if (exports := Path("/var/lib/nfs/etab")).exists() and exports.stat().st_size:
-        pytest.skip("this machine has NFS exports")
+    signs = (Path("/var/lib/nfs/etab"), Path("/sys/module/nfsd/refcnt"))
+    if any(sign.exists() and sign.read_text() not in ("", "0\n") for sign in signs):
+        pytest.skip("this machine is an NFS server")
     plan = submit(rig, "flock --nonblock . ls -A")
     assert rig.wait(plan)["use"]["state"] == "completed"
     assert rig.ctl("task", "outputs", f"{plan}/use").split() == ["in", "notes", "same"]
     assert [name for name in os.listxattr(rig.folder / "cwd") if name.startswith("user.")] == ["user.mine"]
+
+
+def test_in_a_container_on_an_nfs_server_the_list_stays_a_file(rig):
+    rig.write("modules/nfsd/refcnt", "13\n")
+    script = 'mount --bind "$0" /sys/module && exec "$@"'
+    container = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, rig.folder / "modules"]
+    if subprocess.run([*container, "true"], check=False).returncode != 0:
+        pytest.skip("this user cannot create a mount namespace")
+    rig.stop_workers()
+    environment = {**rig.environment, "TMPDIR": str(rig.folder)}
+    rig.workers.append(subprocess.Popen([*container, program("hive-worker")], env=environment))
+    plan = submit(rig, "ls -A")
+    task = rig.wait(plan)["use"]["task_id"]
+    assert rig.ctl("task", "outputs", task).split() == [f".hive-inputs-{task}", "in", "notes", "same"]
 
 
 def test_after_a_crash_inputs_are_replaced_and_a_changed_one_is_saved(rig):
