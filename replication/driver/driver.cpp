@@ -14,6 +14,10 @@ namespace {
 
 /// Idle offers are kept as long as their receiver keeps asking.
 constexpr std::uint32_t offer_idle_factor = 8;
+/// The log is compacted at once when it could shed this share of trailing_bytes_max.
+constexpr std::uint64_t excess_share = 32;
+/// Such a compaction takes so many steps, because many small entries may have to go for a few large ones.
+constexpr std::uint64_t excess_steps = 32;
 
 unsigned library_seed(const driver_options& options) {
   const std::uint64_t mixed =
@@ -136,6 +140,7 @@ result<void> driver::load() {
   memories_ = found.memories;
   origin_term_ = found.origin_term;
   cache_.clear();
+  sizes_.reset(first_);
   if (found.first > found.snapshot.index + 1 || found.snapshot.index > found.last) {
     return error{errc::data_loss, "the log does not match its snapshot index", {}};
   }
@@ -148,6 +153,7 @@ result<void> driver::load() {
   bool is_readable = true;
   log_->scan(found.first, found.last, [&](log_index, const entry_ptr& one) {
     const bool is_change = one->type == entry_type::change;
+    sizes_.append(bytes_of(*one));
     if (is_change) alive.push_back(one);
     is_readable = is_readable && (!is_change || decode_configuration(one->payload));
     entries.push_back(to_raft(*one, nullptr));
@@ -320,21 +326,10 @@ void driver::save_applied() {
   has_applied_ = true;
 }
 
-std::uint64_t driver::trailing_entries() const {
-  return std::min<std::uint64_t>(
-      options_.trailing_entries,
-      std::max<std::uint64_t>(options_.trailing_entries_min, options_.trailing_bytes_max / entry_bytes_estimate_));
-}
-
 log_index driver::compaction_limit() const {
   const log_index reached = applied_.index;
-  const std::uint64_t trailing = trailing_entries();
-  if (reached <= trailing) return 0;
-  log_index limit = reached - trailing;
-  const std::uint64_t pinned_max = std::max<std::uint64_t>(
-      trailing,
-      std::min<std::uint64_t>(options_.pinned_entries_max, options_.pinned_bytes_max / entry_bytes_estimate_));
-  const log_index floor = reached > pinned_max ? reached - pinned_max : 0;
+  const log_index limit = sizes_.last_beyond(reached, options_.trailing_entries, options_.trailing_bytes_max);
+  const log_index floor = sizes_.last_beyond(reached, options_.pinned_entries_max, options_.pinned_bytes_max);
   log_index pinned = limit;
   // One less than is needed: the receiver continues after the entry whose term it checks.
   if (const auto offered = offers_.pinned()) pinned = std::min(pinned, *offered - 1);
@@ -351,16 +346,20 @@ log_index driver::compaction_limit() const {
 
 void driver::compact() {
   if (!is_open_ || install_ || cursor_ != applied_.index || applied_.members.members.empty()) return;
+  if (applied_.index <= snapshot_.index) return;
   const log_index offset = first_ - 1;
-  const log_index limit = compaction_limit();
-  const bool is_step_due = applied_.index >= snapshot_.index + options_.compact_step;
-  if (!is_step_due || applied_.index <= snapshot_.index) return;
-  const log_index through = limit > offset ? std::min<log_index>(offset + 2ULL * options_.compact_step, limit) : offset;
+  // The last applied entry stays, however large it is: new entries are sent with its term.
+  const log_index limit = std::min(compaction_limit(), applied_.index - 1);
+  const bool has_excess = sizes_.bytes_through(limit) > options_.trailing_bytes_max / excess_share;
+  if (!has_excess && applied_.index < snapshot_.index + options_.compact_step) return;
+  const log_index through =
+      std::min<log_index>(offset + (has_excess ? excess_steps : 2) * options_.compact_step, limit);
   snapshot_ = applied_;
   log_->save_snapshot(snapshot_);
   if (through > offset) {
     log_->compact(first_, through);
     cache_.drop_through(through);
+    sizes_.drop_through(through);
     first_ = through + 1;
   }
   has_changes_ = true;

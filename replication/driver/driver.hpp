@@ -14,6 +14,7 @@
 #include "replication/driver/read_tracker.hpp"
 #include "replication/driver/snapshot_offers.hpp"
 #include "replication/log/entry_cache.hpp"
+#include "replication/log/entry_sizes.hpp"
 #include "replication/log/log_store.hpp"
 
 struct raft;
@@ -264,7 +265,6 @@ class driver {
   void save_applied();
   void compact();
   [[nodiscard]] log_index compaction_limit() const;
-  [[nodiscard]] std::uint64_t trailing_entries() const;
   void complete(ticket request, log_index index);
   void fail(ticket request, errc code, const std::string& message, bool is_unknown = false);
   [[nodiscard]] error not_leader() const;
@@ -391,6 +391,7 @@ class driver {
   log_index cursor_ = 0;  // what the library's commits were followed to; behind applied_ after a restart
 
   entry_cache cache_;
+  entry_sizes sizes_;
   link_table links_;
   configuration members_;  // of the library, committed or not
 

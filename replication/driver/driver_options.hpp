@@ -98,11 +98,10 @@ struct driver_options {
   std::uint64_t entry_bytes_max = 128ULL << 20;
   std::size_t reads_max = 100'000;  // waiting at once
 
-  // Kept behind the applied index, for followers that were away: so many entries, fewer if the latest ones are large.
+  // Kept behind the applied index, for followers that were away: so many entries or bytes, whichever is less.
   std::uint32_t trailing_entries = 8192;
-  std::uint32_t trailing_entries_min = 16;
   std::uint64_t trailing_bytes_max = 256ULL << 20;
-  std::uint32_t compact_step = 256;  // entries erased in one cycle at most are twice as many
+  std::uint32_t compact_step = 256;  // applied entries between two compactions, unless the entries are large
   // Beyond either the log is compacted even if a follower that is connected needs it.
   std::uint32_t pinned_entries_max = 1U << 20;
   std::uint64_t pinned_bytes_max = 4ULL << 30;

@@ -109,6 +109,7 @@ result<void> driver::snapshot_installed() {
   is_applied_dirty_ = false;
   cursor_ = snapshot_.index;
   cache_.clear();
+  sizes_.reset(first_);
   are_memories_dirty_ = true;
   reconsider_members();
   // Nothing may have changed them between the swap and now; if it did, this is what holds.

@@ -74,6 +74,7 @@ log_index driver::persist(log_index index, const raft_entry* batch, unsigned cou
     log_->truncate(index, last_);
     cache_.truncate(index);
     last_ = index - 1;
+    sizes_.drop_after(last_);
   }
   if (index != last_ + 1) {
     failure_ = error{errc::internal, "the log would get a gap at " + std::to_string(index), {}};
@@ -94,6 +95,7 @@ log_index driver::persist(log_index index, const raft_entry* batch, unsigned cou
     }
     adapt_inflight(*entry);
     log_->append(++last_, entry);
+    sizes_.append(bytes_of(*entry));
     cache_.append(last_, std::move(entry));
   }
   return last_;
@@ -124,7 +126,7 @@ void driver::adapt_inflight(const log_entry& entry) {
   constexpr std::uint64_t memory = 16;
   const std::uint64_t bytes = entry.payload.size() + entry_overhead_bytes;
   entry_bytes_estimate_ = std::max(bytes, (entry_bytes_estimate_ * (memory - 1) + bytes) / memory);
-  const std::uint64_t most = std::min<std::uint64_t>(options_.inflight_entries_max, trailing_entries());
+  const std::uint64_t most = std::min(options_.inflight_entries_max, options_.trailing_entries);
   raft_set_max_inflight_entries(raft_.get(), static_cast<unsigned>(std::clamp<std::uint64_t>(
                                                  options_.inflight_bytes_max / entry_bytes_estimate_, 1, most)));
 }

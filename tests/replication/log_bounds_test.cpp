@@ -1,0 +1,93 @@
+// The log is bounded by the real size of its entries, however small and large ones are mixed.
+#include <catch2/catch.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <random>
+#include <string>
+
+#include "tests/replication/lone_node.hpp"
+
+namespace hive::replication::testing {
+namespace {
+
+constexpr std::uint64_t trailing_bytes = 100'000;
+constexpr std::uint64_t pinned_bytes = 400'000;
+constexpr std::size_t large_bytes = 10'000;
+
+driver_options bounded_by_bytes() {
+  driver_options options = small_options();
+  options.trailing_entries = options.pinned_entries_max = 100'000;
+  options.compact_step = 64;
+  options.trailing_bytes_max = trailing_bytes;
+  options.pinned_bytes_max = pinned_bytes;
+  return options;
+}
+
+std::uint64_t stored_log_bytes(const lone_node& node) {
+  const stored_state found = node.disk.log->load();
+  std::uint64_t bytes = 0;
+  node.disk.log->scan(found.first, found.last, [&](log_index, const entry_ptr& one) { bytes += bytes_of(*one); });
+  return bytes;
+}
+
+/// Member 2 acknowledges the entry.
+void commit_entry_of(lone_node& leader, std::size_t bytes) {
+  leader.cycle([&](driver& one) { REQUIRE(one.submit({}, {std::string(bytes, 'x')})); });
+  leader.hear(2, append_result{leader.engine->status().term, 0, leader.engine->status().last});
+}
+
+}  // namespace
+
+TEST_CASE("a follower's log stays at its bound in bytes, through replaced entries and restarts") {
+  const unsigned large_percent = GENERATE(3U, 30U, 100U);
+  std::mt19937 random{large_percent};
+  lone_node node{2, 3, bounded_by_bytes()};
+  term_number term = 2;
+  term_number last_term = 1;
+  std::uint64_t written = 0;
+  for (log_index last = founding_index; last < 600; ++last) {
+    CAPTURE(large_percent, last);
+    const auto receive = [&](std::size_t bytes, log_index commit) {
+      const entry_ptr entry = lone_node::entry(term, entry_type::command, std::string(bytes, 'x'));
+      node.hear(1, append_entries{term, last, last_term, commit, {entry}});
+      REQUIRE(node.heard);
+    };
+    if (random() % 20 == 0) {
+      receive(3 * large_bytes, last);
+      ++term;
+    }
+    if (random() % 100 == 0) node.start();
+    const std::size_t bytes = random() % 100 < large_percent ? large_bytes : 16;
+    receive(bytes, last + 1);
+    last_term = term;
+    written += bytes + entry_overhead_bytes;
+    const std::uint64_t stored = stored_log_bytes(node);
+    REQUIRE(stored <= trailing_bytes + trailing_bytes / 32);
+    REQUIRE((stored == written || stored + large_bytes + entry_overhead_bytes > trailing_bytes));
+  }
+  CHECK(written > trailing_bytes);
+}
+
+TEST_CASE("a leader keeps entries for a lagging follower up to a larger bound in bytes") {
+  lone_node node{1, 3, bounded_by_bytes()};
+  node.lead();
+  const log_index match = node.engine->status().last;
+  node.hear(3, append_result{node.engine->status().term, 0, match});
+  for (int i = 0; i < 300; ++i) commit_entry_of(node, i % 10 == 0 ? large_bytes : 16);
+  CHECK(node.engine->status().first <= match);
+  for (int i = 0; i < 30; ++i) commit_entry_of(node, large_bytes);
+  CHECK(node.engine->status().first > match);
+  CHECK(stored_log_bytes(node) <= pinned_bytes + trailing_bytes / 32);
+}
+
+TEST_CASE("an entry above the log's bound stays until the next one is applied") {
+  lone_node node{1, 3, bounded_by_bytes()};
+  node.lead();
+  for (int i = 0; i < 3; ++i) commit_entry_of(node, 2 * pinned_bytes);
+  CHECK(stored_log_bytes(node) == 2 * pinned_bytes + entry_overhead_bytes);
+  commit_entry_of(node, 16);
+  CHECK(stored_log_bytes(node) == 16 + entry_overhead_bytes);
+}
+
+}  // namespace hive::replication::testing
