@@ -116,6 +116,11 @@ class replaceable_store final : public store {
     const leaver leave{readers_};
     return current_->is_behind();
   }
+  [[nodiscard]] bool is_stalled() const override {
+    if (!readers_.enter()) return false;
+    const leaver leave{readers_};
+    return current_->is_stalled();
+  }
   result<void> checkpoint() override {
     if (!readers_.enter()) return error{errc::unavailable, "this node is installing a snapshot from the leader", {}};
     const leaver leave{readers_};

@@ -95,6 +95,8 @@ class store {
   /// Commits come faster than the data file takes them, and the next one will wait for it: whoever can wait with new
   /// work should. O(1), any thread; looks at no disk.
   [[nodiscard]] virtual bool is_behind() const { return false; }
+  /// Whether the store has been behind for 5 s, all the time because of the same checkpoint. As cheap as is_behind().
+  [[nodiscard]] virtual bool is_stalled() const { return false; }
   /// The same as lacks() in words, with the remedy; empty while there is room. Also when the file can not grow and no
   /// commit has found out yet.
   [[nodiscard]] std::string why_full() const;

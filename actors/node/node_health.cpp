@@ -74,6 +74,9 @@ std::optional<std::string> node_health::problem(core::health_question question) 
   signs.silence = std::chrono::duration_cast<std::chrono::milliseconds>(now_() - answered_at_->load());
   if (context_->cluster) {
     signs.status = context_->cluster->status();
+    // A node without a cluster goes on writing, more slowly, until write_age shows the stall.
+    if (context_->store != nullptr && context_->store->is_stalled())
+      signs.storage_trouble = "a checkpoint has stalled: check the data folder's disk";
     if (const auto age = context_->probe != nullptr ? context_->probe->replication_age() : std::nullopt)
       signs.report_age = std::chrono::duration_cast<std::chrono::milliseconds>(*age);
   } else {

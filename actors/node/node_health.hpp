@@ -27,7 +27,7 @@ struct health_signs {
   std::optional<std::chrono::milliseconds> report_age;
   /// For how long a node that stands alone has been writing one batch; 0: it writes none.
   std::chrono::milliseconds write_age{0};
-  std::string storage_trouble;       // why new work is refused for want of room; empty: it is not
+  std::string storage_trouble;       // why the storage takes no new work; empty: it does
   v1::ClusterStatusResponse status;  // role "standalone" for a node that stands alone
 };
 

@@ -142,7 +142,7 @@ struct replicator_state : ordering, replication::state_machine {
   /// Set while the states differ and none can have a majority: why no entry is made.
   [[nodiscard]] std::optional<error> undecided() const;
   [[nodiscard]] bool is_disk_full() const;
-  void hand_over_if_full();
+  void hand_over_if_unfit();
   [[nodiscard]] error not_leader() const;
 
   [[nodiscard]] replication::time_ms now_ms() const;
@@ -189,7 +189,7 @@ struct replicator_state : ordering, replication::state_machine {
   };
   std::map<std::uint64_t, greeter> greeters;                        // not members, as far as we know
   std::map<std::uint64_t, std::string> troubles;                    // why a peer is not reached
-  std::set<std::uint64_t> full_disks;                               // of peers, as they said last
+  std::set<std::uint64_t> unfit_peers;                              // to lead, as they said last
   std::set<std::uint64_t> peers_with_index_room;                    // the same
   bool has_index_room = false;                                      // this node, as of the last view
   std::map<std::uint64_t, config::repeated_line> refused_hellos;    // by who said them

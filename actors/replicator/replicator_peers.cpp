@@ -230,9 +230,9 @@ void replicator_state::on_message(v1::PeerMessage& message) {
   if (message.log_unix_ms() != 0)
     context->time->hear_leader(from->second, message.log_unix_ms(), read_clocks(*context));
   if (message.is_disk_full()) {
-    full_disks.insert(from->second);
+    unfit_peers.insert(from->second);
   } else {
-    full_disks.erase(from->second);
+    unfit_peers.erase(from->second);
   }
   if (message.has_index_room()) {
     peers_with_index_room.insert(from->second);

@@ -58,7 +58,7 @@ void replicator_state::refresh_view() {
   // A lone voter leads again in the term that it had, so that its last entries may be still to be applied.
   set_serving(driver && driver->is_leader() && driver->applied().term == seen.term &&
               (is_serving() || !driver->is_behind()));
-  if (is_serving()) hand_over_if_full();
+  if (is_serving()) hand_over_if_unfit();
   has_index_room = has_room_for_old_labels(context->config, context->store->figures());
   if (driver) introduce();
   if (driver) reach_peers(seen);  // without one nothing is known, and the connections may stay
@@ -123,7 +123,7 @@ bool replicator_state::is_disk_full() const {
 bool replicator_state::may_find_room() const {
   return is_disk_full() && std::any_of(seen.peers.begin(), seen.peers.end(), [this](const auto& one) {
            return one.who.role == replication::member_role::voter && one.is_linked &&
-                  !full_disks.contains(one.who.id.value);
+                  !unfit_peers.contains(one.who.id.value);
          });
 }
 
@@ -136,17 +136,21 @@ bool replicator_state::have_peers_index_room() const {
   });
 }
 
-/// A leader without room on its disk refuses new work, which another node may have room for. No request is taken while
-/// it hands over: only to one that can lead at once, and seldom.
-void replicator_state::hand_over_if_full() {
-  if (now_ms() < hand_over_due_ms || seen.is_transferring || !is_disk_full()) return;
+/// A leader whose disk is full or stalled takes no new work, which another node may be able to. No request is taken
+/// while it hands over: only to one that can lead at once, and seldom.
+void replicator_state::hand_over_if_unfit() {
+  if (now_ms() < hand_over_due_ms || seen.is_transferring || !(is_disk_full() || context->store->is_stalled())) return;
   const auto fit = std::find_if(seen.peers.begin(), seen.peers.end(), [this](const replication::peer_status& one) {
     return one.who.role == replication::member_role::voter && one.is_linked && one.refusal.empty() &&
-           one.match >= seen.commit && !full_disks.contains(one.who.id.value);
+           one.match >= seen.commit && !unfit_peers.contains(one.who.id.value);
   });
   if (fit == seen.peers.end()) return;
   hand_over_due_ms = now_ms() + hand_over_pause_ms;
-  config::logger(name)->warn("the disk is full, another node is asked to lead node={}", fit->who.id.value);
+  if (is_disk_full()) {
+    config::logger(name)->warn("the disk is full, another node is asked to lead node={}", fit->who.id.value);
+  } else {
+    config::logger(name)->warn("a checkpoint has stalled, another node is asked to lead node={}", fit->who.id.value);
+  }
   in_next_cycle([this, to = fit->who.id] { static_cast<void>(driver->transfer({++last_ticket}, to)); });
 }
 

@@ -29,6 +29,7 @@ constexpr std::uint64_t checkpoint_bytes = 8ULL << 20;
 /// disk and yet falls silent for no longer than the others of a cluster bear.
 constexpr std::uint64_t braked_bytes = 16ULL << 20;
 constexpr std::chrono::milliseconds brake{100};
+constexpr std::chrono::seconds behind_max{5};
 /// Beyond it a commit waits until everything stands in the data file.
 constexpr std::uint64_t recent_bytes_max = 160ULL << 20;
 /// Commits of so much, in rows of such a size, go straight to the data file.
@@ -308,6 +309,8 @@ void logged_store::publish(const layer& newest) {
   {
     const std::lock_guard lock(mutex_);
     const bool is_first = recent_.newer.rows.changes == 0;
+    if (recent_.newer.rows.growth_bytes <= braked_bytes && newest.rows.growth_bytes > braked_bytes)
+      braked_at_ = clock::now();
     recent_.newer.rows = newest.rows;
     if (is_first) changed_at_ = clock::now();
     const bool is_large = newest.rows.growth_bytes >= checkpoint_bytes;
@@ -407,6 +410,12 @@ bool logged_store::is_behind() const {
   const std::lock_guard lock(mutex_);
   // After a failure no waiting helps, and what makes room must get through.
   return !failure_ && recent_.older.table != nullptr && recent_.newer.rows.growth_bytes > braked_bytes;
+}
+
+bool logged_store::is_stalled() const {
+  if (!is_behind()) return false;
+  const std::lock_guard lock(mutex_);
+  return clock::now() - braked_at_ > behind_max;
 }
 
 std::optional<error> logged_store::broken() const {

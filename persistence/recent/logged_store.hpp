@@ -34,6 +34,7 @@ class logged_store final : public store {
   [[nodiscard]] std::uint64_t state_bytes() const override;
   [[nodiscard]] shortage lacks() const override;
   [[nodiscard]] bool is_behind() const override;
+  [[nodiscard]] bool is_stalled() const override;
   [[nodiscard]] std::optional<error> broken() const override;
   result<void> checkpoint() override;
   result<void> close() override;
@@ -102,6 +103,7 @@ class logged_store final : public store {
   std::uint64_t checkpointed_ = 0;  // the newest memtable that stands in the data file
   bool has_erased_ahead_ = false;   // the file lacks rows that a later checkpoint erases; of the thread
   clock::time_point changed_at_;    // when the first change of the newer one came
+  clock::time_point braked_at_;     // when the newer one grew large enough to brake commits
   bool is_wanted_ = false;          // a checkpoint at once
   unsigned copies_ = 0;             // that are being made
   bool is_busy_ = false;

@@ -317,7 +317,7 @@ TEST_CASE("programs leave a leader whose disk does not answer for the one that t
   members.wait_caught_up({0, 1, 2});
 }
 
-TEST_CASE("a leader whose data file takes nothing goes on leading, and takes new work once it does again") {
+TEST_CASE("a leader whose data file takes nothing hands over, and is not ready until it does again") {
   const std::vector<fault_folder> faults(3);
   cluster_network network;
   for (const auto& one : faults) {
@@ -330,26 +330,21 @@ TEST_CASE("a leader whose data file takes nothing goes on leading, and takes new
   faults[leader].set("hang_data");
   REQUIRE(connection->create_task(task_of("noop")));
   REQUIRE(eventually([&] { return faults[leader].is_set("hang_data_met"); }));
-  const auto before = members.status(leader);
-  REQUIRE(before);
   // More than a node takes that cannot write it to its data file.
-  constexpr std::size_t task_count = 600;
+  constexpr std::size_t task_count = 100;
   auto made = connection->async().create_tasks(std::vector<v1::TaskSpec>(task_count, large_task()));
-  CHECK_FALSE(eventually(
-      [&] {
-        const auto now = members.status(leader);
-        return !now || now->role() != "leader" || now->term() != before->term();
-      },
-      10s));
-  CHECK(made.wait_for(0s) == std::future_status::timeout);
-  CHECK(metric(members.metrics_port(leader), "hive_storage_used_bytes") < 32 << 20);
-  CHECK(metric(members.metrics_port(leader), "hive_storage_recent_bytes") > 16 << 20);
-  faults[leader].clear("hang_data");
+  const auto readiness = [&] { return http_get(members.metrics_port(leader), "/ready").body; };
+  CHECK(eventually([&] { return readiness().starts_with("a checkpoint has stalled"); }, 60s));
   const auto done = made.get();
   if (!done) FAIL(to_string(done.failure()) << members.logs());
   CHECK(std::all_of(done->begin(), done->end(), [](const auto& one) { return one.has_value(); }));
   CHECK(done->size() == task_count);
+  CHECK(members.wait_leader() != leader);
+  CHECK_THAT(members.hived(leader).output(), Catch::Contains("a checkpoint has stalled, another node is asked to lead"));
+  CHECK(metric(members.metrics_port(leader), "hive_storage_recent_bytes") > 16 << 20);
+  faults[leader].clear("hang_data");
   members.wait_caught_up({0, 1, 2});
+  CHECK(eventually([&] { return readiness() == "ok\n"; }));
   CHECK(eventually([&] { return metric(members.metrics_port(leader), "hive_storage_recent_bytes") == 0; }));
 }
 
