@@ -110,6 +110,14 @@ int fail_with_data(const config::node_config& settings, const error& failure) {
   return status;
 }
 
+int fail_last_checkpoint(const error& failure) {
+  config::logger("node")->error(
+      "stopped without a checkpoint: {}; every acknowledged change is on disk, but data.mdb needs the other files in "
+      "its folder",
+      failure.message);
+  return exit_status(failure.code);
+}
+
 result<void> split_settings(const std::vector<std::string>& settings, std::vector<config::setting_override>& into) {
   for (const auto& text : settings) {
     const auto equals = text.find('=');
@@ -321,8 +329,12 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
   note_stopping("the actors");
   (*runtime)->stop(time_left(stop_began, stop_patience));
   const bool is_writing = context->writing_since.load() != std::chrono::steady_clock::time_point{};
-  if (done && !is_writing)
+  if (done && !is_writing) {
+    note_stopping("the storage");
+    // Before the timer, which exits with 0.
+    if (const auto written = store.checkpoint(); !written) std::_Exit(fail_last_checkpoint(written.failure()));
     last_resort.emplace(std::chrono::steady_clock::now() + time_left(stop_began, threads_patience));
+  }
   note_stopping("webhook and trace delivery");
   context->poster.reset();  // its answers are for actors of this system
   member.close();
@@ -445,6 +457,7 @@ int run(int argc, char** argv) {
   last_resort.reset();
   note_stopping("the storage");
   if (!served) return fail_with_data(*settings, served.failure());
+  if (const auto closed = (*store)->close(); !closed) return fail_last_checkpoint(closed.failure());
   config::logger("node")->info("stopped");
   return 0;
 }

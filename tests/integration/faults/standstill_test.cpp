@@ -340,7 +340,8 @@ TEST_CASE("a leader whose data file takes nothing hands over, and is not ready u
   CHECK(std::all_of(done->begin(), done->end(), [](const auto& one) { return one.has_value(); }));
   CHECK(done->size() == task_count);
   CHECK(members.wait_leader() != leader);
-  CHECK_THAT(members.hived(leader).output(), Catch::Contains("a checkpoint has stalled, another node is asked to lead"));
+  CHECK_THAT(members.hived(leader).output(),
+             Catch::Contains("a checkpoint has stalled, another node is asked to lead"));
   CHECK(metric(members.metrics_port(leader), "hive_storage_recent_bytes") > 16 << 20);
   faults[leader].clear("hang_data");
   members.wait_caught_up({0, 1, 2});
@@ -453,6 +454,24 @@ TEST_CASE("a nearly full disk refuses new work at once or takes it at once, as t
   }
   disk.resize("256m");
   CHECK(eventually([&] { return connection->create_task(large_task()).has_value(); }));
+}
+
+TEST_CASE("a node that cannot write its last checkpoint says so, does not exit with 0, and loses nothing") {
+  const fault_folder faults;
+  node server({}, faults.environment());
+  faults.set("hang_data");
+  REQUIRE(server.connect()->create_task(task_of("noop")));
+  REQUIRE(eventually([&] { return faults.is_set("hang_data_met"); }));
+  const auto only_logged = server.connect()->create_task(large_task());
+  REQUIRE(only_logged);
+  const rlimit limit{64 << 10, RLIM_INFINITY};
+  REQUIRE(::prlimit(server.hived().pid(), RLIMIT_FSIZE, &limit, nullptr) == 0);
+  faults.clear("hang_data");
+  CHECK(server.stop() == exit_status(errc::resource_exhausted));
+  CHECK_THAT(server.hived().output(), Catch::Contains("stopped without a checkpoint"));
+  server.start();
+  CHECK(server.connect()->get_task(only_logged->id));
+  CHECK(server.stop() == 0);
 }
 
 TEST_CASE("a node whose files may not grow refuses new work as on a full disk, and goes on once they may") {
