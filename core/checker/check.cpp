@@ -9,7 +9,6 @@
 #include "core/queries/queries.hpp"
 #include "core/records/event_numbering.hpp"
 #include "core/records/event_rows.hpp"
-#include "core/records/retention_rows.hpp"
 #include "core/records/signature_charges.hpp"
 #include "core/records/timer_rows.hpp"
 
@@ -38,11 +37,9 @@ void collect_backlog(check_run& run) {
 bool collect_timer(check_run& run, std::string_view at, std::string_view value) {
   const auto kind = static_cast<timer_kind>(at.size() == timer_row_bytes ? at[8] : 0);
   switch (kind) {
-    case timer_kind::total_timeout:  // of a step: counts from the start of its plan
     case timer_kind::plan_sweep:
     case timer_kind::sub_plan:
     case timer_kind::sub_plan_sweep:
-    case timer_kind::signal_wait:
     case timer_kind::plan_upload:
     case timer_kind::release:
     case timer_kind::event_retention:
@@ -55,7 +52,6 @@ bool collect_timer(check_run& run, std::string_view at, std::string_view value) 
     case timer_kind::child_sweep:
     case timer_kind::child_end:
     case timer_kind::schedule_start:
-    case timer_kind::queue_timeout:  // armed anew while its task is held
     case timer_kind::bulk_change:
     case timer_kind::call_expiry:
     case timer_kind::sender_key_expiry:
@@ -64,12 +60,13 @@ bool collect_timer(check_run& run, std::string_view at, std::string_view value) 
     case timer_kind::array_gather:
       run.timers[{kind, read_u64(at, 9)}] = value;
       return true;
-    case timer_kind::retention:
-      for (const std::uint64_t id : retained_tasks(at, value)) run.timers[{kind, id}] = {};
-      return true;
     case timer_kind::limit_key:
       run.key_timers.emplace(static_cast<std::int64_t>(read_u64(at, 0)), value);
       return true;
+    case timer_kind::retention:
+    case timer_kind::queue_timeout:
+    case timer_kind::total_timeout:
+    case timer_kind::signal_wait:
     case timer_kind::ready:
     case timer_kind::run_timeout:
     case timer_kind::cancel_grace:

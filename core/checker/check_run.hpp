@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/checker/timed_tasks.hpp"
 #include "core/records/record_reader.hpp"
 
 /// Internal to core/checker/check*.cpp: one run of the invariant checker.
@@ -24,6 +25,9 @@ struct check_run {
   std::map<std::string, std::int64_t, std::less<>> counted = {};
   // Timers of kinds whose due time does not follow from a record: (kind, id) -> value of the last one.
   std::map<std::pair<timer_kind, std::uint64_t>, std::string> timers = {};
+  // Every finished task can have these, so they are not in `timers`.
+  timed_tasks retention_timers{tables, timer_kind::retention};
+  timed_tasks queue_timers{tables, timer_kind::queue_timeout};
   // Of limits: when it fires, and the row of table::limit_key that it looks at.
   std::set<std::pair<std::int64_t, std::string>> key_timers = {};
   // The keys of the timers in table::timer_backlog, without their lanes.

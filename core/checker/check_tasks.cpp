@@ -187,8 +187,7 @@ void check_times(const task_subject& on) {
               "has a cancel request without a timer for the grace period");
   }
   if (state == v1::TASK_STATE_QUEUED && timeouts.queue_ms() > 0 && !has_begun_workflow(status)) {
-    on.expect(on.run.has_timer_of(timer_kind::queue_timeout, on.id),
-              "is queued without the timer of its queue timeout");
+    on.expect(on.run.queue_timers.contains(on.id), "is queued without the timer of its queue timeout");
   }
   if (is_held_state(state) && status.worker_id() != 0 && timeouts.run_ms() > 0 && !is_stopping) {
     on.expect(on.run.has_timer(due_after(status.leased_unix_ms(), timeouts.run_ms()), timer_kind::run_timeout, on.id),
@@ -212,8 +211,7 @@ void check_times(const task_subject& on) {
   if (status.plan_id() == 0 && !is_item(status) && !status.is_sub_plan()) {
     const auto plan = status.is_plan_parent() ? read_plan_status(on.run.tables, on.id) : std::nullopt;
     const bool is_purged_now = plan && plan->sweep() == v1::PlanStatus::SWEEP_PURGE;
-    on.expect(is_purged_now || on.run.timers.count({timer_kind::retention, on.id}) != 0,
-              "is final without a timer for its purge");
+    on.expect(is_purged_now || on.run.retention_timers.contains(on.id), "is final without a timer for its purge");
   }
 }
 
