@@ -4,10 +4,8 @@
 #include <fstream>
 
 #include "config/logging.hpp"
-#include "core/state/assignment_size.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/assertion.hpp"
-#include "hive/v1/replication.pb.h"
 
 #include <spdlog/spdlog.h>
 
@@ -31,18 +29,6 @@ void note_broken_rule(const service_context& context, const v1::Command& command
   if (!failure) kept << command.DebugString();
 }
 
-[[noreturn]] void raise_damage(std::uint64_t index, const std::string& what) {
-  throw core::table_error{errc::data_loss, "entry " + std::to_string(index) + " of the log " + what};
-}
-
-v1::CommandBatch read_batch(std::uint64_t index, std::string_view payload) {
-  if (payload.size() < entry_head_bytes) raise_damage(index, "is truncated");
-  payload.remove_prefix(entry_head_bytes);
-  v1::CommandBatch batch;
-  if (!batch.ParseFromArray(payload.data(), static_cast<int>(payload.size()))) raise_damage(index, "cannot be read");
-  return batch;
-}
-
 }  // namespace
 
 entry_machine::entry_machine(service_context_ptr context) : context_(std::move(context)), machine_(context_->limits) {
@@ -64,14 +50,18 @@ result<void> entry_machine::load() try {
 }
 
 v1::Outcome entry_machine::execute(const v1::Command& command, core::table_transaction& tables, entry_result& entry) {
+  v1::Outcome outcome = machine_.apply(command, tables, entry.effects);
+  note(command, outcome, entry);
+  return outcome;
+}
+
+void entry_machine::note(const v1::Command& command, const v1::Outcome& outcome, entry_result& entry) const {
   ++entry.commands;
   if (command.has_note_gap()) entry.gap_ms += command.note_gap().gap_ms();
-  v1::Outcome outcome = machine_.apply(command, tables, entry.effects);
-  if (outcome.status().code() != v1::ERROR_CODE_INTERNAL) return outcome;
+  if (outcome.status().code() != v1::ERROR_CODE_INTERNAL) return;
   const auto& events = entry.effects.events;  // the newest one is rule.failed
   const bool is_told = machine_.failed_at() && !events.empty();
   note_broken_rule(*context_, command, outcome, {is_told ? events.back().rule().task_id() : 0});
-  return outcome;
 }
 
 void entry_machine::finish(core::table_transaction& tables, entry_result& entry) {
@@ -82,35 +72,10 @@ void entry_machine::finish(core::table_transaction& tables, entry_result& entry)
 }
 
 void entry_machine::apply(std::uint64_t index, std::string_view payload, core::table_transaction& tables) {
-  const v1::CommandBatch batch = read_batch(index, payload);
-  const auto& failed_rules = batch.verdict().failed_rules();
-  auto failed = failed_rules.begin();
   entry_result entry;
-  std::uint64_t assigned_bytes = 0;  // counted without a verdict only
-  for (int place = 0; place < batch.commands_size(); ++place) {
-    const v1::Command& command = batch.commands(place);
-    if (failed != failed_rules.end() && failed->command() == static_cast<std::uint32_t>(place)) {
-      machine_.skip(command, failed->timer(), tables, entry.effects, task_id{failed->task_id()});
-      ++failed;
-      continue;
-    }
-    // A leader that did not execute first made offers beyond what an entry may lease.
-    if (command.has_offer_slots() && assigned_bytes >= core::entry_assignment_bytes_max &&
-        machine_.rules_level() >= core::level_19)
-      continue;
-    const v1::Outcome outcome = execute(command, tables, entry);
-    if (machine_.failed_at() && batch.has_verdict()) {
-      throw contradiction{errc::data_loss, "entry " + std::to_string(index) +
-                                               " of the log succeeded on the leader, but on this node " +
-                                               outcome.status().message() +
-                                               "; run the leader's hive version on this node, or replace the node"};
-    }
-    if (!batch.has_verdict()) {
-      for (const auto& made : entry.effects.assignments) assigned_bytes += core::size_of(made);
-    }
-    entry.effects.assignments.clear();  // the node that made the entry has the sessions
-  }
-  HIVE_ASSERT_AT(machine_.rules_level(), failed == failed_rules.end());  // every failed command was skipped
+  core::apply_logged_entry(
+      machine_, index, payload, tables, entry.effects,
+      [&](const v1::Command& command, const v1::Outcome& outcome) { note(command, outcome, entry); });
   finish(tables, entry);
   add(std::move(entry));
 }

@@ -7,23 +7,16 @@
 
 #include "actors/context/service_context.hpp"
 #include "actors/entries/entry_result.hpp"
+#include "core/machine/logged_entry.hpp"
 #include "core/machine/machine.hpp"
 
 namespace hive {
-
-/// Who made an entry (a start of a node) and its number there stand before its CommandBatch.
-inline constexpr std::size_t entry_head_bytes = 16;
 
 /// The state machine of a node behind its log. An entry is a batch of commands, executed in order in one transaction:
 /// by the node that makes it while it does (entry_maker), by all others once it is committed. Owned by the writer;
 /// single-threaded.
 class entry_machine {
  public:
-  /// A rule has thrown here that did not on the leader.
-  struct contradiction : core::table_error {
-    using table_error::table_error;
-  };
-
   explicit entry_machine(service_context_ptr context);
   entry_machine(entry_machine&&) = delete;
 
@@ -58,6 +51,7 @@ class entry_machine {
   void keep_time(bool is_leader);
 
  private:
+  void note(const v1::Command& command, const v1::Outcome& outcome, entry_result& entry) const;
   [[nodiscard]] state_summary summarize(const core::table_reader& tables) const;
   void tell(const state_summary& state);
 

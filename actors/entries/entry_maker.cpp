@@ -321,7 +321,7 @@ void entry_maker::execute_offers(draft& made) {
 // ---- what becomes of it
 
 bool entry_maker::is_oldest(std::string_view payload) const {
-  return !flight_.empty() && payload.size() >= entry_head_bytes &&
+  return !flight_.empty() && payload.size() >= core::entry_head_bytes &&
          core::read_u64(payload, 0) == context_->incarnation && core::read_u64(payload, 8) == flight_.front().number;
 }
 

@@ -236,7 +236,7 @@ void replicator_state::submit(core::table_transaction&) {
 void replicator_state::apply(replication::log_index index, const replication::log_entry& entry) {
   try {
     requests->apply(index, entry.payload, *transaction);
-  } catch (const entry_machine::contradiction& found) {
+  } catch (const core::contradiction& found) {
     // No further try helps, and nothing behind this entry may be applied.
     self->quit(make_error(error{found.code(), found.what(), {}}));
     throw;

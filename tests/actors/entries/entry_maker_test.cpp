@@ -27,12 +27,12 @@ v1::Command create_command(const std::string& key = {}) {
 
 v1::CommandBatch batch_of(const std::string& payload) {
   v1::CommandBatch batch;
-  REQUIRE(batch.ParseFromString(payload.substr(entry_head_bytes)));
+  REQUIRE(batch.ParseFromString(payload.substr(core::entry_head_bytes)));
   return batch;
 }
 
 std::string payload_of(const v1::CommandBatch& batch) {
-  return std::string(entry_head_bytes, '\0') + batch.SerializeAsString();
+  return std::string(core::entry_head_bytes, '\0') + batch.SerializeAsString();
 }
 
 struct entry_fixture : test::node_fixture {
