@@ -6,8 +6,9 @@
 
 namespace hive::core {
 
-/// Moves the sequences of task ids, worker ids and event numbers in a restored backup past those that outsiders may
-/// know from the original node, or from an earlier restore. Call it while no machine has these tables loaded.
+/// Moves the sequences of task ids, worker ids and event numbers in restored or recovered data past those that
+/// outsiders may know from the original node, or from an earlier restore. Call it while no machine has these tables
+/// loaded.
 ///
 /// Nothing tells how far those nodes got, so the new values follow from the time of the restore: they grow faster than
 /// a node uses numbers on average. Each restore therefore starts beyond all earlier ones, from whichever backup.

@@ -266,6 +266,7 @@ void explain_recovery(const stored_cluster& found, const cluster_arguments& told
       << "\n"
          "Acknowledged writes that never reached this node will be lost. If several nodes survive, recover the one\n"
          "with the highest term and, among those, the highest entry.\n"
+         "Running handlers will start again. New ids follow from the time, so this machine's clock must be correct.\n"
          "Never start another node of the cluster with its old data again. Empty its data folder, give it a new id,\n"
          "remove cluster.peers from its settings, and add it.\n";
 }

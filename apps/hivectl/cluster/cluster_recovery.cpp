@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "apps/hivectl/commands/rewind.hpp"
 #include "base/random.hpp"
 #include "config/config.hpp"
+#include "core/machine/logged_entry.hpp"
 #include "core/tables/keys.hpp"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
@@ -55,6 +57,34 @@ result<stored_cluster> read_cluster(core::table_transaction& tables) {
   return found;
 }
 
+/// Brings the tables and the log to the same entry. Entries may have been acknowledged without this node knowing, so
+/// their tasks must get the ids that the old leader gave them.
+result<void> apply_whole_log(core::table_transaction& tables, const replication::stored_state& found) {
+  replication::table_log_store log{tables};
+  replication::state_point applied = found.applied;
+  if (applied.index > found.last) {  // a snapshot was installed, and the entries that it covers have not come yet
+    log.reset(applied.index + 1);
+    log.save_snapshot(applied);
+    if (applied.term > found.term) log.save_vote(applied.term, {});
+    return {};
+  }
+  core::machine rules;
+  if (auto loaded = rules.load(tables); !loaded) return loaded;
+  while (applied.index < found.last) {
+    const replication::entry_ptr entry = log.read(++applied.index);
+    if (entry == nullptr)
+      return error{errc::data_loss, "entry " + std::to_string(applied.index) + " of the log is missing", {}};
+    applied.term = entry->term;
+    // The node applies membership changes when it starts, whatever the applied index is.
+    if (entry->type != replication::entry_type::command) continue;
+    core::effects unused;
+    core::apply_logged_entry(rules, applied.index, entry->payload, tables, unused);
+    rules.flush(tables);
+  }
+  log.save_applied(applied);
+  return {};
+}
+
 error to_error(const core::table_error& problem) { return {problem.code(), problem.what(), {}}; }
 
 }  // namespace
@@ -94,6 +124,9 @@ result<void> recover_cluster(const std::filesystem::path& data_dir, std::uint64_
     if (!found) return found.failure();
     const replication::node_id id{self};
     if (auto known = check_known(*found, self); !known) return known;
+    if (auto done = apply_whole_log(*transaction, found->log); !done) return done;
+    if (auto done = continue_after_rewind(*transaction, {"the cluster was recovered from one member"}); !done)
+      return done;
     const replication::configuration alone{{{id, endpoint, replication::member_role::voter}}};
     if (auto done = replication::force_configuration(log, id, alone); !done) return done;
     // What the lost nodes have had since then must not come back.

@@ -24,7 +24,8 @@ result<stored_cluster> read_stored_cluster(const std::filesystem::path& data_dir
 result<void> check_known(const stored_cluster& found, std::uint64_t node_id);
 
 /// Makes node `self` with `endpoint` the only member by force, in one durable transaction. As read_stored_cluster, and
-/// as check_known; invalid_argument if `endpoint` is none.
+/// as check_known; invalid_argument if `endpoint` is none. Also applies the whole log, and then
+/// continue_after_rewind().
 result<void> recover_cluster(const std::filesystem::path& data_dir, std::uint64_t self, const std::string& endpoint);
 
 }  // namespace hive::hivectl

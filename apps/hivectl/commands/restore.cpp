@@ -14,17 +14,16 @@
 #include <utility>
 #include <vector>
 
-#include "apps/hivectl/commands/restore_commands.hpp"
 #include "apps/hivectl/commands/restore_files.hpp"
+#include "apps/hivectl/commands/rewind.hpp"
 #include "base/store_mark.hpp"
-#include "base/wall_clock.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
-#include "core/machine/restored_sequences.hpp"
 #include "core/queries/backup_pieces.hpp"
 #include "core/queries/restore_hold.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/tables/features.hpp"
 #include "core/tables/scans.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/file_check.hpp"
@@ -233,23 +232,6 @@ result<restored_store> check_tables(const core::table_reader& tables) {
   return facts;
 }
 
-result<void> apply_to(persistence::store& store, const std::vector<v1::Command>& commands, restored_store& facts) {
-  if (commands.empty()) return {};
-  const auto change = store.write();
-  core::machine rules;
-  rules.skip_digest();
-  if (auto loaded = rules.load(*change); !loaded) return loaded;
-  core::effects unused;
-  for (const v1::Command& command : commands) {
-    const v1::Outcome outcome = rules.apply(command, *change, unused);
-    if (!is_ok(outcome.status()) && !command.has_report()) return to_error(outcome.status());
-    unused.clear();
-  }
-  rules.flush(*change);
-  facts.rules_level = rules.rules_level();
-  return change->commit();
-}
-
 /// `mark`: that of the file store, if the store is this copy's own.
 result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes, const std::string& mark, bool is_paused) {
   persistence::store_options options;
@@ -274,14 +256,13 @@ result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes, cons
       change->put(core::table::meta, core::file_ledger_key, ledger.SerializeAsString());
       done = change->commit();
     }
-    const std::int64_t now_unix_ms = wall_clock_ms();
     if (done) {
       const auto change = (*store)->write();
-      core::skip_used_sequences(*change, now_unix_ms);
-      done = change->commit();
+      done = continue_after_rewind(
+          *change, {"the node was restored from a backup", facts->pieces_named != 0 ? mark : "", is_paused});
+      facts->rules_level = std::max(facts->rules_level, static_cast<std::uint32_t>(core::stored_level(*change)));
+      if (done) done = change->commit();
     }
-    const auto commands = restore_commands(*(*store)->read(), *facts, mark, is_paused, now_unix_ms);
-    if (done) done = apply_to(**store, commands, *facts);
     facts->is_paused = core::is_paused_by_restore(*(*store)->read());
     if (done) done = (*store)->close();  // only data.mdb is taken from it
     if (!done) return done.failure();

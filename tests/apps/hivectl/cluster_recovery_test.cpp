@@ -5,6 +5,9 @@
 #include <catch2/catch.hpp>
 
 #include "apps/executor/process_runner.hpp"
+#include "core/machine/logged_entry.hpp"
+#include "core/tables/keys.hpp"
+#include "hive/v1/replication.pb.h"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
 #include "replication/members/configuration.hpp"
@@ -29,13 +32,21 @@ configuration three_members() {
   return {{{node_id{1}, "10.0.0.1:7117"}, {node_id{2}, "10.0.0.2:7117"}, {node_id{3}, "10.0.0.3:7117"}}};
 }
 
+std::string create_entry() {
+  v1::CommandBatch batch;
+  v1::Command& command = *batch.add_commands();
+  command.set_time_unix_ms(1'000);
+  command.mutable_create_task()->mutable_spec()->set_type("work");
+  return std::string(core::entry_head_bytes, '\0') + batch.SerializeAsString();
+}
+
 /// The data of a member with an entry in its log that was never committed here.
 void make_member(const std::filesystem::path& folder) {
   const auto store = open_store(folder);
   const auto transaction = store->write();
   table_log_store log{*transaction};
   REQUIRE(found_cluster(log, three_members()));
-  log.append(3, std::make_shared<const log_entry>(log_entry{1, entry_type::command, "work"}));
+  log.append(3, std::make_shared<const log_entry>(log_entry{1, entry_type::command, create_entry()}));
   REQUIRE(transaction->commit());
 }
 
@@ -98,7 +109,35 @@ TEST_CASE("recovery makes the node the only voter and keeps its log") {
   const auto transaction = store->write();
   const table_log_store log{*transaction};
   REQUIRE(log.read(3));
-  CHECK(log.read(3)->payload == "work");
+  CHECK(log.read(3)->payload == create_entry());
+}
+
+TEST_CASE("recovery gives a task in the log its original id, and skips ids only after it") {
+  const test::temporary_folder folder;
+  make_member(folder.path());
+  for (int times = 0; times < 2; ++times) REQUIRE(hivectl::recover_cluster(folder.path(), 2, "10.0.0.2:7117"));
+  const auto store = open_store(folder.path());
+  const auto tables = store->read();
+  CHECK(tables->size(core::table::task_status) == 1);
+  CHECK(tables->get(core::table::task_status, core::key{}.u64((1ULL << id_sequence_bits) + 1)));
+  CHECK(core::read_u64(tables->get(core::table::meta, "next_task").value(), 0) > 1'000'000'000);
+}
+
+TEST_CASE("recovery continues the log after the applied state, also if that is ahead of the log") {
+  const test::temporary_folder folder;
+  make_member(folder.path());
+  {
+    const auto store = open_store(folder.path());
+    const auto transaction = store->write();
+    table_log_store{*transaction}.save_applied({50, 4, founding_index, three_members()});
+    REQUIRE(transaction->commit());
+  }
+  REQUIRE(hivectl::recover_cluster(folder.path(), 2, "10.0.0.2:7117"));
+  const auto found = hivectl::read_stored_cluster(folder.path());
+  REQUIRE(found);
+  CHECK(found->log.last == 51);
+  CHECK(found->log.term == 5);
+  CHECK(found->members == configuration{{{node_id{2}, "10.0.0.2:7117"}}});
 }
 
 TEST_CASE("recovery refuses what is not the data of a stopped member") {

@@ -229,3 +229,33 @@ TEST_CASE("a survivor is recovered under its own number only, and takes the empt
   members.kill(1);
   CHECK(members.connect()->get_task(task));
 }
+
+TEST_CASE("after a recovery, a lost id is not found and a saved cursor misses no new event") {
+  cluster members(3);
+  const std::size_t survivor = (members.wait_leader() + 1) % 3;
+  const task_id kept = create_known_to(members, survivor);
+  members.kill(survivor);
+  const auto lost = members.connect()->create_task(task_of("lost"));
+  REQUIRE(lost);
+  const auto before = members.connect()->status();
+  REQUIRE(before);
+  for (const std::size_t i : members.running()) members.kill(i);
+  require_done(members,
+               run({program("hivectl"), "cluster", "recover", "--data-dir", members.data_folder(survivor).string(),
+                    "--node-id", id_of(members, survivor), "--endpoint", members.endpoint(survivor), "--yes"}));
+  members.start(survivor);
+  const auto connection = members.connect();
+  const auto added = connection->create_task(task_of("new"));
+  REQUIRE(added);
+  CHECK(connection->get_task(kept));
+  const auto found = connection->get_task(lost->id);
+  REQUIRE_FALSE(found);
+  CHECK(found.failure().code == errc::not_found);
+  v1::ReadEventsRequest cursor;
+  cursor.set_after_seq(before->event_seq_last());
+  const auto page = connection->read_events(cursor);
+  REQUIRE(page);
+  REQUIRE(page->events_size() > 0);
+  CHECK(page->events(0).task().task_id() == added->id.value);
+  require_done(members, members.ctl_at(survivor, {"debug", "check"}));
+}
