@@ -90,6 +90,9 @@ inline constexpr metric gate_joined{"hive_gate_joined_total", "Native connection
 inline constexpr metric gate_refused{"hive_gate_refused_total", "Native connections and messages refused."};
 inline constexpr metric gate_connections{"hive_gate_connections",
                                          "Open native connections: joined, or pending in their handshake."};
+inline constexpr metric certificate_expiry{
+    "hive_gate_certificate_expiry_time_seconds",
+    "Unix time at which the node's certificate or its CA expires. Only with TLS."};
 // Clocks.
 inline constexpr metric clock_ahead_of_log{"hive_clock_ahead_of_log_seconds",
                                            "System clock minus the log's time, which timers use."};

@@ -107,7 +107,8 @@ class node_probe {
     v1::StatusResponse status;  // tasks by type and state, workers, slots, plans, event range
     storage_gauges storage;
     resource_figures resources = {};
-    std::uint64_t timers_set_aside = 0;  // rows of table failed_timer
+    std::uint64_t timers_set_aside = 0;          // rows of table failed_timer
+    std::int64_t certificate_expiry_unix_s = 0;  // 0: no TLS
   };
   /// Called at each scrape, from the thread that calls text(), before anything else is read: it may call verbs of the
   /// probe.

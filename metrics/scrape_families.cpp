@@ -214,6 +214,8 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   families.push_back(single(names::storage_purge, status.storage_purge_bytes()));
   families.push_back(single(names::storage_disk_free, seen.storage.disk_free_bytes));
   families.push_back(single(names::storage_full, seen.storage.is_full ? 1 : 0));
+  if (seen.certificate_expiry_unix_s > 0)
+    families.push_back(single(names::certificate_expiry, static_cast<std::uint64_t>(seen.certificate_expiry_unix_s)));
   auto clock = gauge_family(names::clock_ahead_of_log);
   add_seconds(clock, {}, status.clock_ahead_of_log_ms());
   families.push_back(std::move(clock));

@@ -101,6 +101,8 @@ struct service_context {
   shared_text storage_trouble;
   /// The size of the tables above which history is purged early; 0: never. Kept by storage_watch.
   std::atomic<std::uint64_t> purge_above_bytes{0};
+  /// When the node's certificate or its CA expires; 0: there is none. Kept by hived's certificate_watch.
+  std::atomic<std::int64_t> certificate_expiry_unix_s{0};
   /// Events that are on their way to their readers: the writer adds, event_bus takes off.
   std::atomic<std::size_t> unread_events{0};
   /// Some queue says what its tasks do not say (core::take_queue_defaults): who creates tasks has to look.

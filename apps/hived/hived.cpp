@@ -26,6 +26,7 @@
 #include "actors/node/node_health.hpp"
 #include "actors/node/node_runtime.hpp"
 #include "apps/command_line/command_line.hpp"
+#include "apps/hived/certificate_watch.hpp"
 #include "apps/hived/descriptors.hpp"
 #include "apps/hived/disk_failures.hpp"
 #include "apps/hived/ending.hpp"
@@ -201,6 +202,7 @@ void collect_on_scrape(metrics::node_probe& probe, const service_context_ptr& co
     snapshot.status = describe_node(*context, started_at);
     snapshot.resources = core::read_resource_figures(*context->store->read());
     snapshot.timers_set_aside = core::count_failed_timers(*context->store->read());
+    snapshot.certificate_expiry_unix_s = context->certificate_expiry_unix_s;
     const auto figures = context->store->figures();
     snapshot.storage = {figures.map_bytes,
                         figures.used_bytes,
@@ -281,6 +283,8 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
   }
   const std::uint16_t metrics_port = *pages ? (*pages)->port() : std::uint16_t{0};
   auto clients = listener::open(system, **runtime, settings, *context, probe);
+  std::optional<certificate_watch> certificate;
+  if (clients && (*clients)->is_tls()) certificate.emplace(**clients, *context);
   const auto serve_page = [shown = pages->get()](const http::request& request, const http::exchange_ptr& exchange) {
     shown->handle(request, exchange);
   };

@@ -103,6 +103,20 @@ tests:
               runbook: docs/operate/monitoring.md#hivetimersetaside
   - interval: 1m
     input_series:
+      # 21 days and 5 minutes, and then a year.
+      - {series: 'hive_gate_certificate_expiry_time_seconds{instance="n1"}', values: '1814700x9 31536000x5'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: HiveCertificateExpiring}
+      - eval_time: 7m
+        alertname: HiveCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: "The certificate of n1 expires within 21 days"
+              runbook: docs/operate/monitoring.md#hivecertificateexpiring
+      - {eval_time: 12m, alertname: HiveCertificateExpiring}
+  - interval: 1m
+    input_series:
       - {series: 'hive_clock_ahead_of_log_seconds{instance="n1"}', values: '0x5 -30x10'}
     alert_rule_test:
       - {eval_time: 4m, alertname: HiveClockWrong}

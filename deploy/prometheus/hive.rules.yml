@@ -75,6 +75,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has set timers aside because of a bug in hive"
           runbook: docs/operate/monitoring.md#hivetimersetaside
+      - alert: HiveCertificateExpiring
+        expr: hive_gate_certificate_expiry_time_seconds - time() < 21 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within 21 days"
+          runbook: docs/operate/monitoring.md#hivecertificateexpiring
       - alert: HiveClockWrong
         expr: abs(hive_clock_ahead_of_log_seconds) > 5
         for: 2m

@@ -103,6 +103,7 @@ TEST_CASE("every metric of names.hpp stands in the text") {
                            names::gate_joined,
                            names::gate_refused,
                            names::gate_connections,
+                           names::certificate_expiry,
                            names::workers,
                            names::slots,
                            names::plans,

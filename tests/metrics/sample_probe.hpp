@@ -53,6 +53,7 @@ inline void fill_every_metric(node_probe& probe) {
   probe.replication(member);
   probe.on_scrape([] {
     node_probe::snapshot seen;
+    seen.certificate_expiry_unix_s = 2'000'000'000;
     auto* counts = seen.status.add_tasks();
     counts->set_type("resize");
     for (const unsigned count : {0U, 0U, 0U, 5U, 0U, 1U, 0U, 0U, 0U, 0U}) counts->add_by_state(count);

@@ -1,8 +1,10 @@
 #include "wire/gate/streams/tls_context.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <ctime>
 
 #include <sys/stat.h>
 
@@ -114,6 +116,13 @@ result<void> tls_context::check_own(const tls_files& files) {
     return error{errc::invalid_argument, "the certificate " + files.certificate + ": " + own.failure().message,
                  "certificate"};
   own_ = std::move(*own);
+  expiry_unix_s_ = own_.valid_until_unix_s;
+  const auto* const verified = X509_STORE_CTX_get0_chain(check.get());
+  for (int i = 1; i < sk_X509_num(verified); ++i) {
+    std::tm until{};
+    if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(verified, i)), &until) == 1)
+      expiry_unix_s_ = std::min<std::int64_t>(expiry_unix_s_, ::timegm(&until));
+  }
   if (end_ == tls_end::server && !own_.roles.has_any_of(role::node))
     return error{errc::invalid_argument,
                  "the certificate " + files.certificate + " is for " + own_.text() + ", but a node needs the role node",

@@ -37,6 +37,8 @@ class tls_context {
   tls_context& operator=(const tls_context&) = delete;
 
   [[nodiscard]] const identity& own() const { return own_; }
+  /// When the own certificate expires, or a CA above it if that comes first.
+  [[nodiscard]] std::int64_t expiry_unix_s() const { return expiry_unix_s_; }
   [[nodiscard]] tls_end end() const { return end_; }
   /// For tls_stream.
   [[nodiscard]] ssl_ctx_st* handle() const { return handle_; }
@@ -49,6 +51,7 @@ class tls_context {
   ssl_ctx_st* handle_;
   tls_end end_;
   identity own_;
+  std::int64_t expiry_unix_s_ = 0;
 };
 
 /// True if others than the owner may read or write the file: a private key must not be such.
