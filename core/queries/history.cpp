@@ -68,7 +68,8 @@ bool is_outdated(const table_reader& tables, std::string_view timer, std::uint64
                  std::int64_t retention_ms) {
   const std::int64_t due = status.finished_unix_ms() + retention_ms;
   // Without that timer the retention has become longer since the task ended.
-  return static_cast<std::int64_t>(read_u64(timer, 0)) < due && find_retention_row(tables, due, id).has_value();
+  return static_cast<std::int64_t>(read_u64(timer, 0)) < due &&
+         (find_retention_row(tables, grouped_retention_due(due), id) || find_retention_row(tables, due, id));
 }
 
 std::int64_t retention_ms_of(const table_reader& tables, const v1::TaskSpec& spec, std::int64_t node_retention_ms) {

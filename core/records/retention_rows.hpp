@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,13 @@
 namespace hive::core {
 
 inline constexpr std::uint64_t retention_group_size = 64;
+inline constexpr std::int64_t retention_step_ms = 1'000;
+
+/// With feature::grouped_purges, due times are rounded up like this, so that one tick purges many tasks.
+constexpr std::int64_t grouped_retention_due(std::int64_t due_unix_ms) {
+  if (due_unix_ms > std::numeric_limits<std::int64_t>::max() - retention_step_ms) return due_unix_ms;
+  return (due_unix_ms + retention_step_ms - 1) / retention_step_ms * retention_step_ms;
+}
 
 /// The shared row that has this task, if any does.
 inline key retention_group_key(std::int64_t due_unix_ms, std::uint64_t id) {

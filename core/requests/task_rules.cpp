@@ -13,6 +13,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/queries/scoped_files.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/retention_rows.hpp"
 #include "core/requests/forced_state.hpp"
 #include "core/requests/unique_claims.hpp"
 #include "core/state/plan_record.hpp"
@@ -376,6 +377,7 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
   if (on.has_level_19()) {
     const std::int64_t due = due_after(status->finished_unix_ms(), retention_of(on, *status));
     disarm_retention(on, due, id);
+    if (on.has(feature::grouped_purges)) disarm_retention(on, grouped_retention_due(due), id);
   }
   if (status->is_plan_parent()) {
     purge_plan(on, id);

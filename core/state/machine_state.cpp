@@ -7,6 +7,7 @@
 #include "base/utf8.hpp"
 #include "core/records/event_numbering.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/retention_rows.hpp"
 #include "core/records/serialize.hpp"
 #include "core/records/spec_rows.hpp"
 #include "core/state/retention.hpp"
@@ -245,6 +246,8 @@ std::int64_t purge_due(const context& on, std::int64_t since_unix_ms, std::int64
 }
 
 void arm_timer(context& on, std::int64_t due_unix_ms, timer_kind kind, std::uint64_t id, std::string_view value) {
+  if (kind == timer_kind::retention && on.has(feature::grouped_purges))
+    due_unix_ms = grouped_retention_due(due_unix_ms);
   if (kind == timer_kind::retention && on.has_level_20()) return arm_retention(on, due_unix_ms, task_id{id});
   on.tables.put(table::timer, timer_key(due_unix_ms, kind, id), value);
 }

@@ -18,7 +18,7 @@ inline std::int64_t retention_of(const context& on, const v1::TaskStatus& status
 
 /// What arm_timer() does for timer_kind::retention from level 20 on: see core/records/retention_rows.hpp.
 void arm_retention(context& on, std::int64_t due_unix_ms, task_id id);
-/// Removes what arm_timer() has armed for this task and time, if anything.
+/// Removes what arm_retention() or an earlier level has armed for this task and time, if anything.
 void disarm_retention(context& on, std::int64_t due_unix_ms, task_id id);
 
 }  // namespace hive::core

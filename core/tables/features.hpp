@@ -29,6 +29,7 @@ enum class feature : std::uint32_t {
   family_throttling = 21,     // nested work is counted, and waits while too much of it is pending
   folder_parts = 21,          // a gathered folder that exceeds the limits of one tree is stored in parts
   frugal_eviction = 21,       // an upload that cannot fit evicts nothing from the cache
+  grouped_purges = 22,        // the retention of a task ends on a whole second
   holder_first = 21,          // a reservation does not block work that a holder of its limit waits for
   item_depth_limit = 21,      // items that are nested too deeply to be read back are refused
   item_failure_causes = 21,   // an array's message names an item's failed sub-plan or internal error

@@ -1,5 +1,6 @@
 // Which of the due timers a tick fires, and in what order.
 #include <algorithm>
+#include <bit>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,13 @@ std::vector<due_timer> collect_due(const context& on, std::size_t count_max) {
 
 bool is_tick_spent(const context& on) { return on.work_done >= tick_work_max || is_budget_spent(on); }
 
+/// How many timers one purge counts as. The tasks of a whole second are due together, so a tick of 1,000 timers purges
+/// only 100, and requests get in between. Purges that are late go at full speed, or they might never catch up.
+std::size_t purge_weight(const context& on, std::int64_t due_unix_ms) {
+  constexpr std::size_t paced_weight = 10;
+  return on.has(feature::grouped_purges) && on.now - due_unix_ms < retention_step_ms ? paced_weight : 1;
+}
+
 /// Fires the tasks of a row of timer_kind::retention as timers of their own, so that the budget can end between two.
 std::size_t fire_retention(context& on, const due_timer& timer, std::size_t count_max) {
   std::size_t fired = 0;
@@ -43,7 +51,7 @@ std::size_t fire_retention(context& on, const due_timer& timer, std::size_t coun
     } else {
       on.state.timer_at_work = timer_key(due, timer_kind::retention, id).view();
       fire_timer(on, {on.state.timer_at_work, {}});
-      ++fired;
+      fired = std::min(count_max, fired + purge_weight(on, due));
     }
   }
   return fired;
@@ -138,13 +146,28 @@ class lane_tick {
   std::size_t popped_ = 0;
 };
 
+/// How much of a tick's limit these rows need. Below level 22, a shared retention row counts as one.
+std::size_t weight_of_rows(const context& on, const std::vector<due_timer>& due) {
+  if (!on.has(feature::grouped_purges)) return due.size();
+  std::size_t weight = 0;
+  for (const due_timer& timer : due) {
+    if (kind_of_timer(timer.row) == timer_kind::retention) {
+      const auto tasks = static_cast<std::size_t>(std::popcount(retention_bits(timer.value)));
+      weight += tasks * purge_weight(on, due_of_timer(timer.row));
+    } else {
+      ++weight;
+    }
+  }
+  return weight;
+}
+
 std::size_t fire_due(context& on, std::size_t count_max) {
   // Timers are collected or sorted first: what they arm for now waits for the next tick, so that a tick stays bounded.
   if (!on.has_level_20()) return fire_at_level_19(on, collect_due(on, count_max));
   if (!on.has(feature::timer_lanes)) return fire_within_budget(on, collect_due(on, count_max), count_max);
   if (!has_timer_backlog(on)) {
     const std::vector<due_timer> due = collect_due(on, count_max + 1);
-    if (due.size() <= count_max) return fire_within_budget(on, due, count_max);
+    if (weight_of_rows(on, due) <= count_max) return fire_within_budget(on, due, count_max);
   }
   return lane_tick{on, count_max}.run();
 }

@@ -74,8 +74,10 @@ struct purger_fixture : test::node_fixture {
 TEST_CASE_METHOD(purger_fixture, "what ended first is purged two minutes after its end, and no more than has to be") {
   const ids waiting = create_large(2);
   const ids made = create_large(12);
-  end({made.rbegin(), made.rend()});
-  advance(115s);
+  end({made.rbegin(), made.rbegin() + 5});
+  advance(1s);  // tasks that end in the same second are purged in the order of their ids
+  end({made.rbegin() + 5, made.rend()});
+  advance(114s);
   CHECK(left_of(made) == made);
   advance(10s);
   CHECK(left_of(made) == ids(made.begin(), made.begin() + 7));

@@ -204,7 +204,10 @@ class task_model {
   [[nodiscard]] bool is_suspect(const model_task& task) const;
   bool takes_tasks(std::uint64_t worker);
   bool admit_suspect(std::uint64_t worker, std::uint64_t id);
-  void arm(std::int64_t due, core::timer_kind kind, std::uint64_t id) { timers_.emplace(due, kind, id); }
+  void arm(std::int64_t due, core::timer_kind kind, std::uint64_t id) {
+    if (kind == core::timer_kind::retention && rules_level_ >= 22) due += (1'000 - due % 1'000) % 1'000;
+    timers_.emplace(due, kind, id);
+  }
   void arm_total(std::uint64_t id);
   void return_task(std::uint64_t id, bool is_pausing);
   expectation end_by_worker(std::uint64_t id, const v1::TaskReport& report);

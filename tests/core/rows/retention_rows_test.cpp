@@ -73,6 +73,45 @@ TEST_CASE("tasks that end together share retention rows, and a tick purges no mo
   CHECK(hive.retention_rows() == 0);
 }
 
+TEST_CASE("from level 22, the tasks of one second are purged together, and none of them early") {
+  const auto [level, ticks_expected] = GENERATE(Catch::Generators::table<std::uint32_t, int>({{21U, 250}, {22U, 3}}));
+  machine_fixture hive;
+  hive.raise_rules(level);
+  const std::int64_t first_end = hive.now = grouped_retention_due(hive.now) + 1;
+  for (int i = 0; i < 250; ++i, ++hive.now) hive.cancel(hive.created());
+  hive.now = first_end + core_limits{}.retention_ms - 1;
+  hive.tick(1'000);
+  int ticks = 0;
+  for (std::uint64_t left = 250; left != 0; ++ticks) {
+    REQUIRE(hive.tables.size(table::task_status) == left);
+    hive.now = std::max(hive.now, hive.rules.next_due_unix_ms(hive.tables));
+    hive.tick(1'000);
+    left -= std::min<std::uint64_t>(left, level == level_22 ? 100 : 1);
+  }
+  CHECK(hive.tables.size(table::task_status) == 0);
+  CHECK(ticks == ticks_expected);
+  CHECK(hive.now == first_end + core_limits{}.retention_ms + (level == level_22 ? 999 : 249));
+}
+
+TEST_CASE("purges that are a second late are not paced") {
+  retained_history hive;
+  hive.raise_rules(level_22);
+  hive.now += core_limits{}.retention_ms + 1'000;
+  hive.tick(1'000);
+  CHECK(hive.tables.size(table::task_status) == 0);
+}
+
+TEST_CASE("at level 22, a purge by hand removes the task's timer, whichever level armed it") {
+  retained_history hive;
+  for (const std::uint32_t level : {level_21, level_22}) {
+    hive.raise_rules(level);
+    hive.now = grouped_retention_due(hive.now) + 7;
+    hive.cancel(hive.tasks.emplace_back(hive.created()));
+  }
+  for (const std::uint64_t task : hive.tasks) REQUIRE(is_ok(hive.purge(task).status()));
+  CHECK(hive.retention_rows() == 0);
+}
+
 TEST_CASE("a purge that throws sets aside only its own task") {
   retained_history hive;
   // The first task of a shared row, another one of that row, and one with a row of its own.
