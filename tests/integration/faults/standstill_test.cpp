@@ -331,8 +331,19 @@ TEST_CASE("a leader whose data file takes nothing hands over, and is not ready u
   REQUIRE(connection->create_task(task_of("noop")));
   REQUIRE(eventually([&] { return faults[leader].is_set("hang_data_met"); }));
   // More than a node takes that cannot write it to its data file.
-  constexpr std::size_t task_count = 100;
+  constexpr std::size_t task_count = 600;
   auto made = connection->async().create_tasks(std::vector<v1::TaskSpec>(task_count, large_task()));
+  double used_as_leader = 0;  // as a follower, it has to take more
+  CHECK(eventually(
+      [&] {
+        const double used = metric(members.metrics_port(leader), "hive_storage_used_bytes");
+        const bool hands_over = count_of(members.hived(leader).output(), "another node is asked to lead") != 0;
+        if (!hands_over) used_as_leader = std::max(used_as_leader, used);
+        return hands_over;
+      },
+      60s));
+  CHECK(used_as_leader > 16 << 20);
+  CHECK(used_as_leader < 32 << 20);
   const auto readiness = [&] { return http_get(members.metrics_port(leader), "/ready").body; };
   CHECK(eventually([&] { return readiness().starts_with("a checkpoint has stalled"); }, 60s));
   const auto done = made.get();
