@@ -62,6 +62,15 @@ std::size_t a_follower(cluster& members) { return (members.wait_leader() + 1) % 
 
 std::string id_of(const cluster& members, std::size_t i) { return std::to_string(members.node_id(i)); }
 
+/// Kills all members, and restarts one as the whole cluster.
+void recover_from(cluster& members, std::size_t survivor) {
+  for (const std::size_t i : members.running()) members.kill(i);
+  require_done(members,
+               run({program("hivectl"), "cluster", "recover", "--data-dir", members.data_folder(survivor).string(),
+                    "--node-id", id_of(members, survivor), "--endpoint", members.endpoint(survivor), "--yes"}));
+  members.start(survivor);
+}
+
 }  // namespace
 
 TEST_CASE("emptied founders that have met a log found nothing, though all of them are there") {
@@ -239,11 +248,7 @@ TEST_CASE("after a recovery, a lost id is not found and a saved cursor misses no
   REQUIRE(lost);
   const auto before = members.connect()->status();
   REQUIRE(before);
-  for (const std::size_t i : members.running()) members.kill(i);
-  require_done(members,
-               run({program("hivectl"), "cluster", "recover", "--data-dir", members.data_folder(survivor).string(),
-                    "--node-id", id_of(members, survivor), "--endpoint", members.endpoint(survivor), "--yes"}));
-  members.start(survivor);
+  recover_from(members, survivor);
   const auto connection = members.connect();
   const auto added = connection->create_task(task_of("new"));
   REQUIRE(added);
@@ -258,4 +263,24 @@ TEST_CASE("after a recovery, a lost id is not found and a saved cursor misses no
   REQUIRE(page->events_size() > 0);
   CHECK(page->events(0).task().task_id() == added->id.value);
   require_done(members, members.ctl_at(survivor, {"debug", "check"}));
+}
+
+TEST_CASE("after a recovery, a running handler starts again without a failure, and can be canceled") {
+  cluster members(3);
+  const std::size_t survivor = (members.wait_leader() + 1) % 3;
+  const process worker = members.start_worker("w", 1);
+  const auto task = members.connect()->create_task(task_of("hang", 1));
+  REQUIRE(task);
+  const auto reaches = [&](v1::TaskState state, std::uint32_t attempt) {
+    return eventually([&] {
+      const auto now = members.connect_to(survivor)->get_task(task->id);
+      return now && now->status().state() == state && now->status().attempt() == attempt &&
+             now->status().failures() == 0;
+    });
+  };
+  REQUIRE(reaches(v1::TASK_STATE_RUNNING, 1));
+  recover_from(members, survivor);
+  REQUIRE(reaches(v1::TASK_STATE_RUNNING, 2));
+  REQUIRE(members.connect()->cancel_task(task->id));
+  CHECK(reaches(v1::TASK_STATE_CANCELED, 2));
 }
