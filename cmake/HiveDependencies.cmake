@@ -20,6 +20,7 @@ hive_find(libraft-dev Raft)
 hive_find(libcurl4-openssl-dev CURL 7.87)
 hive_find(prometheus-cpp-dev prometheus-cpp)
 hive_find(zlib1g-dev ZLIB)
+hive_find(libxxhash-dev xxHash)
 # Headers alone: Beast, for HTTP.
 hive_find(libboost-dev Boost 1.74)
 hive_find(libspdlog-dev spdlog)

@@ -110,6 +110,7 @@ struct node_config {
     std::uint64_t keep_bytes_max = 0;  // 0: history goes by its age only
     std::uint32_t readers_max = 512;
     std::uint32_t keep_percent_max = 85;  // of the room in the map and on the disk; 0: off
+    bool is_keep_chosen = false;          // no setting: whether keep_bytes_max or keep_percent_max was given
   } storage;
   /// Where the bytes of files are kept.
   struct {

@@ -91,52 +91,22 @@ class replaceable_store final : public store {
     reopen();
     return current_->write();
   }
-  [[nodiscard]] std::optional<error> broken() const override {
-    if (!readers_.enter()) return {};
-    const leaver leave{readers_};
-    return current_->broken();
+  [[nodiscard]] std::optional<error> broken() const override { return ask(&store::broken); }
+  [[nodiscard]] std::optional<error> damage() const override { return ask(&store::damage); }
+  [[nodiscard]] storage_figures figures() const override { return ask(&store::figures); }
+  [[nodiscard]] std::uint64_t state_bytes() const override { return ask(&store::state_bytes); }
+  [[nodiscard]] shortage lacks() const override { return ask(&store::lacks); }
+  [[nodiscard]] bool is_behind() const override { return ask(&store::is_behind); }
+  [[nodiscard]] bool is_stalled() const override { return ask(&store::is_stalled); }
+  result<void> verify(verification& position, std::uint64_t bytes) override {
+    return attempt([&](store& current) { return current.verify(position, bytes); });
   }
-  [[nodiscard]] storage_figures figures() const override {
-    if (!readers_.enter()) return {};
-    const leaver leave{readers_};
-    return current_->figures();
-  }
-  [[nodiscard]] std::uint64_t state_bytes() const override {
-    if (!readers_.enter()) return 0;
-    const leaver leave{readers_};
-    return current_->state_bytes();
-  }
-  [[nodiscard]] shortage lacks() const override {
-    if (!readers_.enter()) return shortage::none;
-    const leaver leave{readers_};
-    return current_->lacks();
-  }
-  [[nodiscard]] bool is_behind() const override {
-    if (!readers_.enter()) return false;
-    const leaver leave{readers_};
-    return current_->is_behind();
-  }
-  [[nodiscard]] bool is_stalled() const override {
-    if (!readers_.enter()) return false;
-    const leaver leave{readers_};
-    return current_->is_stalled();
-  }
-  result<void> checkpoint() override {
-    if (!readers_.enter()) return error{errc::unavailable, "this node is installing a snapshot from the leader", {}};
-    const leaver leave{readers_};
-    return current_->checkpoint();
-  }
+  result<void> checkpoint() override { return attempt(&store::checkpoint); }
   result<void> close() override { return current_ ? current_->close() : result<void>{}; }
   result<void> copy_to(const std::filesystem::path& target) override {
-    if (!readers_.enter()) return error{errc::unavailable, "this node is installing a snapshot from the leader", {}};
-    const leaver leave{readers_};
-    return current_->copy_to(target);
+    return attempt([&](store& current) { return current.copy_to(target); });
   }
-  void stop_copies() override {
-    if (!readers_.enter()) return;  // a replacement waits for copies, so that there are none
-    const leaver leave{readers_};
-    current_->stop_copies();
-  }
+  void stop_copies() override { ask(&store::stop_copies); }
   result<void> replace(const std::filesystem::path& folder) override;
 
  private:
@@ -144,6 +114,20 @@ class replaceable_store final : public store {
     reader_count& count;
     ~leaver() { count.leave(); }
   };
+  /// Returns an empty answer while the store is being replaced.
+  template <class Call, class Answer = std::invoke_result_t<Call, store&>>
+  Answer ask(Call call) const {
+    if (!readers_.enter()) return Answer();
+    const leaver leave{readers_};
+    return std::invoke(call, *current_);
+  }
+  /// Fails while the store is being replaced.
+  template <class Call>
+  std::invoke_result_t<Call, store&> attempt(Call call) {
+    if (!readers_.enter()) return error{errc::unavailable, "this node is installing a snapshot from the leader", {}};
+    const leaver leave{readers_};
+    return std::invoke(call, *current_);
+  }
   void reopen();
   result<void> open_current();
 

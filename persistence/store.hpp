@@ -29,6 +29,19 @@ struct store_options {
   bool maintains_runs = true;
   /// How long rows wait for a checkpoint. Longer means fewer writes of the same page, and slower searches in memory.
   std::chrono::milliseconds checkpoint_interval{200};
+  /// Ends the message about a damaged row. By default, the message advises to restore a backup.
+  std::string damage_advice = {};
+  /// What a read of a damaged row throws. With unavailable, clients ask another member.
+  errc damage_code = errc::data_loss;
+};
+
+/// How far one pass of store::verify() has come.
+struct verification {
+  bool is_done = false;
+  std::size_t tree = 0;
+  std::string next_key;        // empty at the start of a tree
+  std::uint64_t rows = 0;      // of this tree so far
+  std::uint64_t began_in = 0;  // the LMDB transaction in which this tree was begun
 };
 
 struct storage_figures {
@@ -103,6 +116,13 @@ class store {
   /// Why nothing more can be written until the store is opened anew: a write or sync has failed for another reason than
   /// room, so that nobody knows what stands on the disk. Any thread.
   [[nodiscard]] virtual std::optional<error> broken() const { return {}; }
+  /// The first damaged row that any read has found. From then on, write() throws unavailable. O(1), any thread.
+  [[nodiscard]] virtual std::optional<error> damage() const { return {}; }
+  /// Verifies the checksums of about so many more bytes of the data file. data_loss: see damage(). Any thread.
+  virtual result<void> verify(verification& position, std::uint64_t /*bytes*/) {
+    position.is_done = true;
+    return {};
+  }
   /// Brings everything that was committed into the data file, which happens by itself after a moment. Any thread.
   virtual result<void> checkpoint() { return {}; }
   /// Ends the work of this store, with everything in the data file, which then stands for itself. Nothing else may be

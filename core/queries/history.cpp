@@ -22,8 +22,7 @@ constexpr std::uint64_t small_rows_bytes = 200;
 constexpr std::uint64_t samples_max = 10;
 
 std::uint64_t value_bytes(const table_reader& tables, table where, std::uint64_t id) {
-  const auto value = tables.get(where, key{}.u64(id));
-  return value ? value->size() : 0;
+  return tables.value_bytes(where, key{}.u64(id)).value_or(0);
 }
 
 std::uint64_t bytes_of(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status);

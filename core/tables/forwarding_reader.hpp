@@ -12,6 +12,9 @@ class forwarding_reader : public Interface {
   [[nodiscard]] std::optional<std::string_view> get(table where, std::string_view key) const override {
     return derived().source().get(where, key);
   }
+  [[nodiscard]] std::optional<std::size_t> value_bytes(table where, std::string_view key) const override {
+    return derived().source().value_bytes(where, key);
+  }
   void scan(table where, std::string_view from, const scan_visitor& visit) const override {
     derived().source().scan(where, from, visit);
   }

@@ -66,10 +66,14 @@ void noted_transaction::replace(table where, std::string_view key, std::string_v
   inner_.replace(where, key, value);
 }
 
+std::optional<std::size_t> noted_transaction::value_bytes(table where, std::string_view key) const {
+  return awaits_erasure(where, key) ? std::nullopt : inner_.value_bytes(where, key);
+}
+
 bool noted_transaction::erase(table where, std::string_view key) {
   bool was_there = false;
   if (is_bulky(where)) {
-    was_there = get(where, key).has_value();
+    was_there = value_bytes(where, key).has_value();
     if (was_there) changes_.erase_later(where, key);
   } else if (!is_plain_index(where)) {
     changes_.note(inner_, where, key);

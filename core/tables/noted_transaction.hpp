@@ -24,6 +24,7 @@ class noted_transaction final : public table_transaction {
   void scan_back(table where, std::string_view before, const scan_visitor& visit) const override;
   /// Counts what is erased at the end of the command.
   [[nodiscard]] std::uint64_t size(table where) const override { return inner_.size(where); }
+  [[nodiscard]] std::optional<std::size_t> value_bytes(table where, std::string_view key) const override;
   void put(table where, std::string_view key, std::string_view value) override;
   void insert(table where, std::string_view key, std::string_view value) override;
   void append(table where, std::string_view key, std::string_view value) override;

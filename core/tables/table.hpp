@@ -185,8 +185,15 @@ class table_reader {
   table_reader& operator=(const table_reader&) = delete;
   virtual ~table_reader() = default;
 
-  /// The value is valid until the next change of any table through the same transaction.
+  /// The value is valid until the next change of any table through the same transaction. One of more than 4,000 bytes
+  /// may be a copy, which ends once get() has returned four more such values of its table, and 16 MiB of them.
   [[nodiscard]] virtual std::optional<std::string_view> get(table where, std::string_view key) const = 0;
+
+  /// The size of a value. Unlike get(), it need not read a large value from the disk.
+  [[nodiscard]] virtual std::optional<std::size_t> value_bytes(table where, std::string_view key) const {
+    const auto value = get(where, key);
+    return value ? std::optional{value->size()} : std::nullopt;
+  }
 
   /// Visits entries with key >= `from`, ascending. The visitor must not change any table.
   virtual void scan(table where, std::string_view from, const scan_visitor& visit) const = 0;

@@ -18,11 +18,11 @@ constexpr std::uint64_t room_bytes_min = 64 << 10;
 
 bool is_full_disk_code(int code) { return code == ENOSPC || code == EDQUOT || code == EFBIG; }
 
+}  // namespace
+
 bool is_damage_code(int code) {
   return code == MDB_CORRUPTED || code == MDB_PAGE_NOTFOUND || code == MDB_INVALID || code == MDB_CURSOR_FULL;
 }
-
-}  // namespace
 
 std::uint64_t disk_bytes_available(const std::filesystem::path& file) {
   struct statvfs figures {};

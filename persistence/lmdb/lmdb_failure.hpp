@@ -15,6 +15,9 @@ namespace hive::persistence {
 /// turns a short write into EIO, so EIO on a disk without room is a full disk.
 error to_failure(int code, const std::string& doing, const std::filesystem::path& file);
 
+/// Whether LMDB has met a damaged page.
+bool is_damage_code(int code);
+
 /// As to_failure, as the exception that core passes through.
 [[noreturn]] void raise(int code, const std::string& doing, const std::filesystem::path& file);
 

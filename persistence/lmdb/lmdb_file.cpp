@@ -88,7 +88,7 @@ env_handle open_env(const std::filesystem::path& place, std::uint64_t map_bytes,
   ::mdb_env_set_assert(raw, &report_broken_invariant);
   lmdb::env_set_mapsize(raw, map_bytes);
   lmdb::env_set_max_readers(raw, readers + own_readers);
-  lmdb::env_set_max_dbs(raw, static_cast<MDB_dbi>(core::table_count + 2));
+  lmdb::env_set_max_dbs(raw, static_cast<MDB_dbi>(2 * tree_count + 3));
   lmdb::env_open(raw, place.c_str(), MDB_NOTLS | flags, 0600);
   return env;
 }
@@ -122,6 +122,29 @@ redo_point read_redo(MDB_txn* transaction, MDB_dbi handle) {
   return {core::read_u64(row, 0), core::read_u64(row, 8), core::read_number(row, 16, 1) != 0};
 }
 
+/// Opens all databases but the version table. With MDB_CREATE, it adds those that came after the first format. Returns
+/// the name of one that is missing, or nothing.
+std::string open_trees(lmdb_context& context, MDB_txn* transaction, unsigned flags) {
+  std::string name;
+  try {
+    for (std::size_t i = 0; i < tree_count; ++i) {
+      row_tree& tree = context.trees[i];
+      tree.name = i < core::table_count ? core::table_names[i] : run_table_name;
+      tree.parts = &context.value_parts;
+      tree.damage = &context.damage;
+      tree.plain.open(transaction, name = tree.name, i < first_added_table ? 0 : flags);
+      tree.checked.open(transaction, name += ".checked", flags);
+    }
+    context.tree(core::table::log).parts = &context.log_parts;
+    context.run_tree().parts = nullptr;
+    context.value_parts.open(transaction, name = "value_part", flags);
+    context.log_parts.open(transaction, name = "log_part", flags);
+  } catch (const lmdb::not_found_error&) {
+    return name;
+  }
+  return {};
+}
+
 /// Makes a complete data file in a staging folder and moves it into place: a file under its final name
 /// always has its tables and its version, wherever a crash hits.
 result<void> create_file(const store_options& options) {
@@ -144,7 +167,8 @@ result<void> create_file(const store_options& options) {
     for (const std::string_view name : core::table_names) {
       lmdb::dbi_open(transaction.get(), std::string{name}.c_str(), MDB_CREATE, &handle);
     }
-    lmdb::dbi_open(transaction.get(), run_table_name, MDB_CREATE, &handle);
+    lmdb_context unused;
+    open_trees(unused, transaction.get(), MDB_CREATE);
     lmdb::dbi_open(transaction.get(), version_table_name, MDB_CREATE, &handle);
     put_row(transaction.get(), handle, creator_row, HIVE_VERSION);
     write_redo(transaction.get(), handle, {});
@@ -171,11 +195,11 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
   const std::string row = get_row(transaction, handle, format_row);
   if (row.size() != 4) return error{errc::data_loss, file.string() + " has no format version" + restore_advice, {}};
   const std::uint32_t found = core::read_u32(row, 0);
-  if (found >= former_format_version && found <= format_version_with_runs) return found;
+  if (found >= former_format_version && found <= format_version_with_checksums) return found;
   return error{errc::failed_precondition,
                file.string() + " has storage format " + std::to_string(found) + " (created by hive " +
                    get_row(transaction, handle, creator_row) + "); hive " HIVE_VERSION " reads formats " +
-                   std::to_string(former_format_version) + " to " + std::to_string(format_version_with_runs) +
+                   std::to_string(former_format_version) + " to " + std::to_string(format_version_with_checksums) +
                    (found > format_version ? ": use a newer hive" : ": use the hive version that wrote it"),
                {}};
 }
@@ -252,26 +276,9 @@ result<std::unique_ptr<lmdb_file>> lmdb_file::open(const store_options& options)
 }
 
 void lmdb_file::add_tables() {
-  bool is_missing = false;
-  MDB_dbi handle = 0;
-  {
-    scoped_transaction transaction{context_.env, MDB_RDONLY};
-    try {
-      for (std::size_t i = first_added_table; i < core::table_count; ++i) {
-        lmdb::dbi_open(transaction.get(), std::string{core::table_names[i]}.c_str(), 0, &handle);
-      }
-      lmdb::dbi_open(transaction.get(), run_table_name, 0, &handle);
-    } catch (const lmdb::not_found_error&) {
-      is_missing = true;
-    }
-  }
-  if (!is_missing) return;
+  if (open_trees(context_, scoped_transaction{context_.env, MDB_RDONLY}.get(), 0).empty()) return;
   scoped_transaction transaction{context_.env, 0};
-  for (std::size_t i = first_added_table; i < core::table_count; ++i) {
-    lmdb::dbi_open(transaction.get(), std::string{core::table_names[i]}.c_str(), MDB_CREATE, &handle);
-  }
-  lmdb::dbi_open(transaction.get(), run_table_name, MDB_CREATE, &handle);
-  transaction.commit();
+  if (open_trees(context_, transaction.get(), MDB_CREATE).empty()) transaction.commit();
 }
 
 /// The file keeps its format until the copy is durable, so that a start that was killed begins anew.
@@ -301,18 +308,14 @@ result<void> lmdb_file::start(const store_options& options) {
   if (*format == former_format_version) {
     if (auto room = check_conversion_room(context_.file); !room) return room;
   }
-  add_tables();
+  // Format 4 has had all of its tables from the start, so a missing one has a damaged name and must not begin anew.
+  static_assert(core::table_names.back() == "task_label", "files of format 4 lack the new table: add it to them");
+  if (*format < format_version_with_checksums) add_tables();
+  context_.damage.configure(context_.file, options);
   scoped_transaction transaction{context_.env, MDB_RDONLY};
   if (auto good = check_version(transaction.get(), context_.version_table, context_.file); !good) return good.failure();
-  for (std::size_t i = 0; i < core::table_count; ++i) {
-    try {
-      lmdb::dbi_open(transaction.get(), std::string{core::table_names[i]}.c_str(), 0, &context_.tables[i]);
-    } catch (const lmdb::not_found_error&) {
-      const std::string name{core::table_names[i]};
-      return error{errc::data_loss, context_.file.string() + " is missing the table " + name, {}};
-    }
-  }
-  lmdb::dbi_open(transaction.get(), run_table_name, 0, &context_.run_table);
+  if (const std::string missing = open_trees(context_, transaction.get(), 0); !missing.empty())
+    return error{errc::data_loss, context_.file.string() + " is missing the table " + missing, {}};
   redo_ = read_redo(transaction.get(), context_.version_table);
   transaction.commit();  // keeps the handles
   lmdb::txn_begin(context_.env, nullptr, MDB_RDONLY, &context_.usage_reader);

@@ -17,75 +17,35 @@ constexpr std::uint64_t meta_pages = 2;
 constexpr MDB_dbi free_list_handle = 0;  // fixed by LMDB
 constexpr MDB_dbi main_handle = 1;
 
-MDB_val to_val(std::string_view text) { return {text.size(), const_cast<char*>(text.data())}; }
-std::string_view to_view(const MDB_val& value) { return {static_cast<const char*>(value.mv_data), value.mv_size}; }
-MDB_dbi handle_of(const lmdb_context& context, core::table where) {
-  return context.tables[static_cast<std::size_t>(where)];
+bool is_possible_key(std::string_view key) { return !key.empty() && key.size() <= key_bytes_max; }
+
+/// Turns an lmdb::error of `read` into the exception that core passes through.
+template <class Read>
+auto reading(const lmdb_context& context, const Read& read) try {
+  return read();
+} catch (const lmdb::error& failure) {
+  raise(failure.code(), "cannot read", context.file);
 }
 
-/// A cursor that is closed before its transaction ends.
-class open_cursor {
- public:
-  open_cursor(MDB_txn* transaction, MDB_dbi handle) { lmdb::cursor_open(transaction, handle, &cursor_); }
-  ~open_cursor() { lmdb::cursor_close(cursor_); }
-  open_cursor(const open_cursor&) = delete;
-  open_cursor& operator=(const open_cursor&) = delete;
-  bool move(MDB_val& key, MDB_val& value, MDB_cursor_op how) { return lmdb::cursor_get(cursor_, &key, &value, how); }
-
- private:
-  MDB_cursor* cursor_ = nullptr;
-};
-
-/// `find(key, value)` returns whether the row exists.
-template <class Find>
-std::optional<std::string_view> get_value(const lmdb_context& context, std::string_view text, const Find& find) {
-  if (text.empty() || text.size() > key_bytes_max) return std::nullopt;  // no such key can be there
-  MDB_val key = to_val(text);
-  MDB_val value{};
-  try {
-    if (!find(key, value)) return std::nullopt;
-  } catch (const lmdb::error& failure) {
-    raise(failure.code(), "cannot read", context.file);
-  }
-  return to_view(value);
+void scan_tree(lmdb_context& context, MDB_txn* transaction, core::table where, std::string_view start,
+               bool is_ascending, const core::scan_visitor& visit) {
+  reading(context, [&] {
+    row_cursor cursor{transaction, context.tree(where)};
+    for (bool is_there = is_ascending ? cursor.seek(start) : cursor.seek_before(start); is_there;) {
+      joined_values memory;
+      is_there = visit(cursor.key(), cursor.value(memory)) && cursor.next();
+    }
+  });
 }
 
-void scan_up(const lmdb_context& context, MDB_txn* transaction, core::table where, std::string_view from,
-             const core::scan_visitor& visit) {
-  try {
-    open_cursor cursor{transaction, handle_of(context, where)};
-    MDB_val key = to_val(from);
-    MDB_val value{};
-    bool is_there = cursor.move(key, value, from.empty() ? MDB_FIRST : MDB_SET_RANGE);
-    while (is_there && visit(to_view(key), to_view(value))) is_there = cursor.move(key, value, MDB_NEXT);
-  } catch (const lmdb::error& failure) {
-    raise(failure.code(), "cannot scan", context.file);
-  }
+std::uint64_t count_entries(lmdb_context& context, MDB_txn* transaction, core::table where) {
+  return reading(context, [&] { return context.tree(where).rows(transaction); });
 }
 
-void scan_down(const lmdb_context& context, MDB_txn* transaction, core::table where, std::string_view before,
-               const core::scan_visitor& visit) {
-  try {
-    open_cursor cursor{transaction, handle_of(context, where)};
-    MDB_val key = to_val(before);
-    MDB_val value{};
-    // The first key that is not smaller than `before`: the scan starts one before it.
-    const bool has_bound = !before.empty() && cursor.move(key, value, MDB_SET_RANGE);
-    bool is_there = cursor.move(key, value, has_bound ? MDB_PREV : MDB_LAST);
-    while (is_there && visit(to_view(key), to_view(value))) is_there = cursor.move(key, value, MDB_PREV);
-  } catch (const lmdb::error& failure) {
-    raise(failure.code(), "cannot scan", context.file);
-  }
-}
-
-std::uint64_t count_entries(const lmdb_context& context, MDB_txn* transaction, core::table where) {
-  MDB_stat figures{};
-  try {
-    lmdb::dbi_stat(transaction, handle_of(context, where), &figures);
-  } catch (const lmdb::error& failure) {
-    raise(failure.code(), "cannot read", context.file);
-  }
-  return figures.ms_entries;
+std::uint32_t stored_format(MDB_txn* transaction, MDB_dbi version_table) {
+  const MDB_val name = to_val(format_row);
+  MDB_val format{};
+  return lmdb::dbi_get(transaction, version_table, &name, &format) ? core::read_u32(to_view(format), 0) : 0;
 }
 
 std::uint64_t pages_of(MDB_txn* transaction, MDB_dbi handle) {
@@ -102,11 +62,13 @@ void put_row(MDB_txn* transaction, MDB_dbi handle, std::string_view name, std::s
   lmdb::dbi_put(transaction, handle, &key, &data, 0);
 }
 
+void raise_format(MDB_txn* transaction, MDB_dbi version_table, std::uint32_t format) {
+  if (stored_format(transaction, version_table) < format)
+    put_row(transaction, version_table, format_row, core::key{}.u32(format));
+}
+
 void write_redo(MDB_txn* transaction, MDB_dbi version_table, const redo_point& point) {
-  const MDB_val name = to_val(format_row);
-  MDB_val format{};
-  if (!lmdb::dbi_get(transaction, version_table, &name, &format) || core::read_u32(to_view(format), 0) < format_version)
-    put_row(transaction, version_table, format_row, core::key{}.u32(format_version));
+  raise_format(transaction, version_table, format_version);
   put_row(transaction, version_table, redo_row,
           core::key{}.u64(point.id).u64(point.generation).u8(point.is_partial ? 1 : 0));
 }
@@ -118,9 +80,9 @@ void lmdb_context::refresh_pages() {
   try {
     lmdb::txn_renew(usage_reader);
     std::uint64_t used = meta_pages + pages_of(usage_reader, free_list_handle) + pages_of(usage_reader, main_handle);
-    used += pages_of(usage_reader, version_table) + pages_of(usage_reader, run_table);
-    for (const MDB_dbi handle : tables) used += pages_of(usage_reader, handle);
-    pages.log.store(pages_of(usage_reader, tables[static_cast<std::size_t>(core::table::log)]),
+    used += pages_of(usage_reader, version_table) + value_parts.pages(usage_reader) + log_parts.pages(usage_reader);
+    for (const row_tree& one : trees) used += one.pages(usage_reader);
+    pages.log.store(tree(core::table::log).pages(usage_reader) + log_parts.pages(usage_reader),
                     std::memory_order_relaxed);
     MDB_envinfo info{};
     lmdb::env_info(env, &info);
@@ -174,24 +136,28 @@ const run_list* lmdb_snapshot::runs_of(core::table where) const {
   return list->runs.empty() ? nullptr : &*list;
 }
 
+lmdb_snapshot::lookup* lmdb_snapshot::find_in_tree(core::table where, std::string_view key) const {
+  const row_tree& tree = context_.tree(where);
+  if (!is_possible_key(key) || !(tree.checked.is_used || tree.plain.is_used)) return nullptr;
+  auto& kept = cursors_[static_cast<std::size_t>(where)];
+  if (!kept) kept = std::make_unique<lookup>(transaction_, tree);
+  return kept->cursor.find(key) ? kept.get() : nullptr;
+}
+
 std::optional<std::string_view> lmdb_snapshot::get(core::table where, std::string_view key) const {
-  return get_value(context_, key, [&](MDB_val& name, MDB_val& value) {
+  return reading(context_, [&] {
     const run_list* const runs = runs_of(where);
-    if (const auto row = runs == nullptr ? std::nullopt : runs->find(blocks(), key)) {
-      value = to_val(row->value);
-      return !row->is_erased;
-    }
-    auto& kept = cursors_[static_cast<std::size_t>(where)];
-    auto cursor = std::move(kept);  // a cursor that has failed is not used again
-    if (!cursor) {
-      MDB_cursor* opened = nullptr;
-      lmdb::cursor_open(transaction_, handle_of(context_, where), &opened);
-      cursor.reset(opened);
-    }
-    const bool is_there = lmdb::cursor_get(cursor.get(), &name, &value, MDB_SET);
-    kept = std::move(cursor);
-    return is_there;
+    if (const auto row = runs == nullptr ? std::nullopt : runs->find(blocks(), key))
+      return row->is_erased ? std::nullopt : std::optional{row->value};
+    lookup* const found = find_in_tree(where, key);
+    return found == nullptr ? std::nullopt : std::optional{found->cursor.value(found->values)};
   });
+}
+
+std::optional<std::size_t> lmdb_snapshot::value_bytes(core::table where, std::string_view key) const {
+  if (runs_of(where) != nullptr) return read_snapshot::value_bytes(where, key);
+  const lookup* const found = reading(context_, [&] { return find_in_tree(where, key); });
+  return found == nullptr ? std::nullopt : std::optional{found->cursor.value_bytes()};
 }
 
 void lmdb_snapshot::scan_with_runs(core::table where, std::string_view start, bool is_ascending,
@@ -214,7 +180,7 @@ void lmdb_snapshot::scan_with_runs(core::table where, std::string_view start, bo
     goes_on = visit(key, value);
     return goes_on;
   };
-  (is_ascending ? scan_up : scan_down)(context_, transaction_, where, start, visit_tree_row);
+  scan_tree(context_, transaction_, where, start, is_ascending, visit_tree_row);
   while (goes_on && cursor.row() != nullptr) take();
 } catch (const lmdb::error& failure) {
   raise(failure.code(), "cannot scan", context_.file);
@@ -222,12 +188,12 @@ void lmdb_snapshot::scan_with_runs(core::table where, std::string_view start, bo
 
 void lmdb_snapshot::scan(core::table where, std::string_view from, const core::scan_visitor& visit) const {
   if (runs_of(where) != nullptr) return scan_with_runs(where, from, true, visit);
-  scan_up(context_, transaction_, where, from, visit);
+  scan_tree(context_, transaction_, where, from, true, visit);
 }
 
 void lmdb_snapshot::scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const {
   if (runs_of(where) != nullptr) return scan_with_runs(where, before, false, visit);
-  scan_down(context_, transaction_, where, before, visit);
+  scan_tree(context_, transaction_, where, before, false, visit);
 }
 
 std::uint64_t lmdb_snapshot::size(core::table where) const {
@@ -248,7 +214,10 @@ lmdb_write_transaction::lmdb_write_transaction(lmdb_context& context) : context_
   ::mdb_reader_check(context_.env, nullptr);
   try {
     lmdb::txn_begin(context_.env, nullptr, 0, &transaction_);
+    if (stored_format(transaction_, context_.version_table) >= format_version_with_checksums)
+      layout_ = row_layout::checked;
   } catch (const lmdb::error& failure) {
+    lmdb::txn_abort(transaction_);
     context_.is_writing.store(false);
     raise(failure.code(), "cannot open a write transaction", context_.file);
   }
@@ -270,7 +239,7 @@ MDB_txn* lmdb_write_transaction::open_transaction() const {
 }
 
 void check_key(core::table where, std::string_view key) {
-  if (!key.empty() && key.size() <= key_bytes_max) return;
+  if (is_possible_key(key)) return;
   throw core::table_error{errc::internal,
                           "a key of the table " + std::string{core::table_names[static_cast<std::size_t>(where)]} +
                               " has " + std::to_string(key.size()) + " bytes; the length must be 1 to 511"};
@@ -282,55 +251,65 @@ void lmdb_write_transaction::fail(int code, const char* doing) {
 }
 
 std::optional<std::string_view> lmdb_write_transaction::get(core::table where, std::string_view key) const {
-  MDB_txn* const transaction = open_transaction();
-  return get_value(context_, key, [&](const MDB_val& name, MDB_val& value) {
-    return lmdb::dbi_get(transaction, handle_of(context_, where), &name, &value);
+  return reading(context_, [&] {
+    row_cursor cursor{open_transaction(), context_.tree(where)};
+    return is_possible_key(key) && cursor.find(key) ? std::optional{cursor.value(values_)} : std::nullopt;
+  });
+}
+
+std::optional<std::size_t> lmdb_write_transaction::value_bytes(core::table where, std::string_view key) const {
+  return reading(context_, [&] {
+    row_cursor cursor{open_transaction(), context_.tree(where)};
+    return is_possible_key(key) && cursor.find(key) ? std::optional{cursor.value_bytes()} : std::nullopt;
   });
 }
 
 void lmdb_write_transaction::scan(core::table where, std::string_view from, const core::scan_visitor& visit) const {
-  scan_up(context_, open_transaction(), where, from, visit);
+  scan_tree(context_, open_transaction(), where, from, true, visit);
 }
 
 void lmdb_write_transaction::scan_back(core::table where, std::string_view before,
                                        const core::scan_visitor& visit) const {
-  scan_down(context_, open_transaction(), where, before, visit);
+  scan_tree(context_, open_transaction(), where, before, false, visit);
 }
 
 std::uint64_t lmdb_write_transaction::size(core::table where) const {
   return count_entries(context_, open_transaction(), where);
 }
 
-void lmdb_write_transaction::put(core::table where, std::string_view key, std::string_view value) {
+void lmdb_write_transaction::use_checksums() {
+  if (layout_ != row_layout::plain) return;
+  raise_format(open_transaction(), context_.version_table, format_version_with_checksums);
+  layout_ = row_layout::checked;
+}
+
+void lmdb_write_transaction::split_values() {
+  if (layout_ == row_layout::checked) layout_ = row_layout::split;
+}
+
+void lmdb_write_transaction::write_row(core::table where, std::string_view key, std::string_view value,
+                                       bool may_be_last) {
   check_key(where, key);
-  const MDB_val name = to_val(key);
-  MDB_val data = to_val(value);
   try {
     has_changes_ = true;
-    lmdb::dbi_put(open_transaction(), handle_of(context_, where), &name, &data, 0);
+    context_.tree(where).put(open_transaction(), layout_, key, value, may_be_last);
   } catch (const lmdb::error& failure) {
     fail(failure.code(), "cannot write");
   }
 }
 
+void lmdb_write_transaction::put(core::table where, std::string_view key, std::string_view value) {
+  write_row(where, key, value, false);
+}
+
 void lmdb_write_transaction::append(core::table where, std::string_view key, std::string_view value) {
-  check_key(where, key);
-  const MDB_val name = to_val(key);
-  MDB_val data = to_val(value);
-  try {
-    has_changes_ = true;
-    if (lmdb::dbi_put(open_transaction(), handle_of(context_, where), &name, &data, MDB_APPEND)) return;
-  } catch (const lmdb::error& failure) {
-    fail(failure.code(), "cannot append");
-  }
-  put(where, key, value);  // not the largest key after all
+  write_row(where, key, value, true);
 }
 
 bool lmdb_write_transaction::erase(core::table where, std::string_view key) {
-  if (key.empty() || key.size() > key_bytes_max) return false;
-  const MDB_val name = to_val(key);
+  if (!is_possible_key(key)) return false;
   try {
-    const bool was_there = lmdb::dbi_del(open_transaction(), handle_of(context_, where), &name, nullptr);
+    const bool was_there = context_.tree(where).erase(open_transaction(), key);
     has_changes_ = has_changes_ || was_there;
     return was_there;
   } catch (const lmdb::error& failure) {

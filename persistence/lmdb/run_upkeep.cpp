@@ -42,7 +42,7 @@ void run_upkeep::advance(std::chrono::milliseconds time_max) {
   bool are_loaded = true;
   try {
     lmdb::txn_renew(file_.usage_reader);
-    const run_blocks blocks{file_.usage_reader, file_.run_table};
+    const run_blocks blocks{file_.usage_reader, &file_.run_tree()};
     for (const core::table where : tables_with_runs) {
       const run_list list = run_list::read(blocks, file_.filters, where);
       // The newest runs are the smallest, and their filters save as many searches as the others.
@@ -52,7 +52,7 @@ void run_upkeep::advance(std::chrono::milliseconds time_max) {
       }
     }
     has_work_ = is_merging || !are_loaded;
-  } catch (const lmdb::error&) {
+  } catch (const std::runtime_error&) {
     has_work_ = false;  // a read or checkpoint that meets the same damage reports it
   }
   if (are_loaded) {

@@ -10,8 +10,7 @@ namespace hive::persistence {
 namespace {
 
 constexpr std::size_t leaf_bytes = 4096;
-/// What LMDB keeps on one overflow page.
-constexpr std::size_t block_bytes_max = leaf_bytes - 16;
+constexpr std::size_t block_bytes_max = page_value_bytes - large_header_bytes;
 
 // Changes go to the B-tree if they rewrite at most `direct_pages` pages, plus one for every `rows_per_direct_page`.
 constexpr std::size_t direct_pages = 256;
@@ -46,7 +45,7 @@ class run_writer::block_writer {
     if (run_.filter) run_.filter->add(probes_);
     probes_.clear();
     std::string_view last_row = std::string_view{block_}.substr(last_row_at_);
-    put_row(blocks_.transaction, blocks_.handle, run_blocks::key_of(run_.id, run_row::take_from(last_row).key), block_);
+    blocks_.put(run_blocks::key_of(run_.id, run_row::take_from(last_row).key), block_);
     block_.clear();
   }
 
@@ -62,7 +61,7 @@ run_writer::run_writer(lmdb_context& file, lmdb_write_transaction& transaction, 
     : file_(file),
       transaction_(transaction),
       where_(where),
-      blocks_{transaction.open_transaction(), file.run_table},
+      blocks_{transaction.open_transaction(), &file.run_tree(), transaction.layout()},
       list_(run_list::read(blocks_, file.filters, where)) {}
 
 bool run_writer::are_scattered(std::span<const run_row> rows) const {
@@ -92,7 +91,7 @@ void run_writer::add(std::span<const run_row> rows) {
   writer.flush();
   added_ += rows.size();
   store_list();
-  put_row(blocks_.transaction, file_.version_table, format_row, core::key{}.u32(format_version_with_runs));
+  raise_format(blocks_.transaction, file_.version_table, format_version_with_runs);
 }
 
 std::size_t run_writer::remove(std::string_view key) {
@@ -143,9 +142,7 @@ void run_writer::drop_empty_runs() {
   }
 }
 
-void run_writer::store_list() {
-  put_row(blocks_.transaction, blocks_.handle, run_list::key_of(where_), list_.serialize());
-}
+void run_writer::store_list() { blocks_.put(run_list::key_of(where_), list_.serialize()); }
 
 template <class Predicate>
 std::size_t run_writer::keep_rows(std::uint64_t run, const run_block& block, const Predicate& is_kept) {
@@ -154,12 +151,11 @@ std::size_t run_writer::keep_rows(std::uint64_t run, const run_block& block, con
     const run_row row = run_row::take_from(rest);
     if (is_kept(row)) row.append_to(kept);
   }
-  std::string name = run_blocks::key_of(run, block.bound);
+  const std::string name = run_blocks::key_of(run, block.bound);
   if (kept.empty()) {
-    const MDB_val key{name.size(), name.data()};
-    lmdb::dbi_del(blocks_.transaction, blocks_.handle, &key, nullptr);
+    blocks_.tree->erase(blocks_.transaction, name);
   } else if (kept.size() != block.rows.size()) {
-    put_row(blocks_.transaction, blocks_.handle, name, kept);
+    blocks_.put(name, kept);
   }
   return kept.size();
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/tables/keys.hpp"
+#include "persistence/lmdb/row_cursor.hpp"
 
 namespace hive::persistence {
 namespace {
@@ -12,17 +13,18 @@ constexpr std::size_t run_record_bytes = 28;
 /// In the place of a value's size.
 constexpr std::size_t erased_size = UINT8_MAX;
 
-std::string_view text_of(const MDB_val& value) { return {static_cast<const char*>(value.mv_data), value.mv_size}; }
+/// The rows of this tree are never split, so the view is into the file.
+std::string_view stored_value(const row_cursor& cursor) {
+  joined_values unused;
+  return cursor.value(unused);
+}
 
 /// The first row from `at` on, or the one before that, if it is a block of this run.
-std::optional<run_block> seek_block(const run_blocks& blocks, std::uint64_t run, std::string at, bool is_before) {
-  auto cursor = lmdb::cursor::open(blocks.transaction, blocks.handle);
-  MDB_val key{at.size(), at.data()};
-  MDB_val value{};
-  bool is_there = cursor.get(&key, &value, MDB_SET_RANGE);
-  if (is_before) is_there = cursor.get(&key, &value, is_there ? MDB_PREV : MDB_LAST);
-  if (!is_there || core::read_u64(text_of(key), 0) != run) return std::nullopt;
-  return run_block{text_of(key).substr(run_id_bytes), text_of(value)};
+std::optional<run_block> seek_block(const run_blocks& blocks, std::uint64_t run, std::string_view at, bool is_before) {
+  row_cursor cursor{blocks.transaction, *blocks.tree};
+  const bool is_there = is_before ? cursor.seek_before(at) : cursor.seek(at);
+  if (!is_there || core::read_u64(cursor.key(), 0) != run) return std::nullopt;
+  return run_block{cursor.key().substr(run_id_bytes), stored_value(cursor)};
 }
 
 }  // namespace
@@ -58,12 +60,9 @@ std::optional<run_block> run_blocks::before(std::uint64_t run, std::string_view 
 }
 
 run_list run_list::read(const run_blocks& blocks, const run_filters& filters, core::table where) {
-  std::string name = key_of(where);
-  const MDB_val key{name.size(), name.data()};
-  MDB_val value{};
-  if (!lmdb::dbi_get(blocks.transaction, blocks.handle, &key, &value))
-    return {std::uint64_t{static_cast<std::uint8_t>(where)} << 56U, {}};
-  const std::string_view row = text_of(value);
+  row_cursor cursor{blocks.transaction, *blocks.tree};
+  if (!cursor.find(key_of(where))) return {std::uint64_t{static_cast<std::uint8_t>(where)} << 56U, {}};
+  const std::string_view row = stored_value(cursor);
   if (row.size() % run_record_bytes != run_id_bytes) lmdb::error::raise("a list of sorted runs", MDB_CORRUPTED);
   run_list list{core::read_u64(row, 0), {}};
   for (std::size_t at = run_id_bytes; at < row.size(); at += run_record_bytes) {

@@ -12,11 +12,12 @@
 #include <vector>
 
 #include "core/tables/table.hpp"
+#include "persistence/lmdb/row_tree.hpp"
 #include "persistence/lmdb/run_filters.hpp"
 
 /// Sorted runs hold the scattered changes of a table, which would each rewrite a page of its B-tree. A newer run hides
 /// the older ones, and all of them hide the B-tree (docs/internals/storage.md#sorted-runs). This file reads them.
-/// Everything here throws lmdb::error.
+/// Everything here throws lmdb::error, and core::table_error for a damaged row.
 namespace hive::persistence {
 
 /// The tables whose keys are often random.
@@ -53,8 +54,10 @@ struct run_block {
 /// The LMDB table that has the blocks of all runs, as one transaction sees it.
 struct run_blocks {
   MDB_txn* transaction;
-  MDB_dbi handle;
+  row_tree* tree;
+  row_layout layout = row_layout::plain;  // for put()
 
+  void put(std::string_view key, std::string_view value) const { tree->put(transaction, layout, key, value); }
   static std::string key_of(std::uint64_t run, std::string_view bound);
   /// The first block of the run whose bound is not less than `key`.
   [[nodiscard]] std::optional<run_block> from(std::uint64_t run, std::string_view key) const;

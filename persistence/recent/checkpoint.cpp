@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "core/tables/features.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
 #include "persistence/lmdb/run_writer.hpp"
 
@@ -13,6 +14,8 @@ namespace {
 
 /// Pages that a transaction replaces are free for the next but one.
 constexpr std::uint64_t small_portion_rows = 16;
+/// The list of the pages that a small portion frees should fit on one page, because there may be no run of several.
+constexpr std::uint64_t freed_bytes_per_row = 32ULL << 10;
 /// Of each merge of sorted runs, in one checkpoint.
 constexpr std::uint64_t merged_rows_min = 4096;
 
@@ -25,12 +28,13 @@ class checkpoint_writer {
       : file_(file), rows_(rows), between_(between) {}
   /// Does not write what these erase.
   void leave_out(const recent_rows& later) { later_ = &later; }
+  void split_values() { splits_values_ = true; }
   void allow_runs() { allows_runs_ = true; }
 
   /// `end` goes with the last row.
   result<void> write(kind which, std::uint64_t portion_rows, const redo_point& end) try {
     portion_rows_ = portion_rows;
-    transaction_.emplace(file_);
+    begin();
     for (std::size_t i = 0; i < core::table_count; ++i) {
       const auto where = static_cast<core::table>(i);
       if (allows_runs_ && run_table_index(where) && write_as_run(where)) continue;
@@ -45,6 +49,22 @@ class checkpoint_writer {
   }
 
  private:
+  void begin() {
+    transaction_.emplace(file_);
+    if (transaction_->layout() == row_layout::plain && allows_checksums()) transaction_->use_checksums();
+    if (splits_values_) transaction_->split_values();
+  }
+
+  /// A later level counts too, so that an upgrade frees a checkpoint that finds no run of pages for a large value.
+  [[nodiscard]] bool allows_checksums() const {
+    for (const recent_rows* one : {later_, &rows_}) {
+      const recent_row* level =
+          one == nullptr ? nullptr : find_row(one->root(core::table::meta), std::string_view{"rules_level"});
+      if (level != nullptr) return has_feature(core::read_u64(level->value(), 0), core::feature::row_checksums);
+    }
+    return has_feature(*transaction_, core::feature::row_checksums);
+  }
+
   /// Returns false if the rows belong in the B-tree. Advances the merges in either case.
   bool write_as_run(core::table where) {
     std::vector<run_row> rows;
@@ -76,7 +96,8 @@ class checkpoint_writer {
       const auto blocks = runs ? runs->remove(row.key()) : 0;
       // Each block is a page, as a row may be. A whole checkpoint counts only rows, because a commit that is written
       // through must fit into one portion.
-      if (which != kind::all) portion_count_ += blocks;
+      if (which != kind::all)
+        portion_count_ += blocks + transaction_->value_bytes(where, row.key()).value_or(0) / freed_bytes_per_row;
       if (row.is_erased) {
         transaction_->erase(where, row.key());
       } else if (row.key() > last_key) {
@@ -90,7 +111,7 @@ class checkpoint_writer {
       transaction_->write_redo(between_);
       if (auto written = transaction_->commit(); !written) return written;
       runs.reset();
-      transaction_.emplace(file_);
+      begin();
     }
     return {};
   }
@@ -99,6 +120,7 @@ class checkpoint_writer {
   const recent_rows& rows_;
   const recent_rows* later_ = nullptr;
   bool allows_runs_ = false;
+  bool splits_values_ = false;
   const redo_point between_;
   std::optional<lmdb_write_transaction> transaction_;
   std::uint64_t portion_rows_ = 0;
@@ -109,9 +131,10 @@ class checkpoint_writer {
 }  // namespace
 
 result<void> write_checkpoint(lmdb_context& file, const recent_rows& rows, const checkpoint_span& span,
-                              bool allows_runs) {
+                              bool allows_runs, bool splits_values) {
   checkpoint_writer writer{file, rows, span.between()};
   if (allows_runs) writer.allow_runs();
+  if (splits_values) writer.split_values();
   return writer.write(kind::all, portion_rows_max, span.after);
 }
 
@@ -126,6 +149,7 @@ result<void> write_checkpoint_in_steps(lmdb_context& file, const recent_rows& ro
   }
   checkpoint_writer rest{file, rows, span.between()};
   rest.leave_out(later);
+  rest.split_values();
   return rest.write(kind::written, small_portion_rows, span.after);
 }
 

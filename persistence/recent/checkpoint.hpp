@@ -23,7 +23,7 @@ struct checkpoint_span {
 /// whoever reads sees them through the memtable, and they are written again. Without `allows_runs`, no sorted
 /// run is added or merged.
 result<void> write_checkpoint(lmdb_context& file, const recent_rows& rows, const checkpoint_span& span,
-                              bool allows_runs);
+                              bool allows_runs, bool splits_values = false);
 
 /// The same for a file with too little room. What is erased makes room for the rest, and little at a time needs little.
 /// What `later` rows erase goes first, too: then `after` must say that a part of the next checkpoint is there.

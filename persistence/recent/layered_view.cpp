@@ -58,6 +58,18 @@ std::optional<std::string_view> layered_view::get_older(core::table where, std::
   return row->is_erased ? std::nullopt : std::optional{row->value()};
 }
 
+std::optional<std::size_t> layered_view::value_bytes(core::table where, std::string_view key) const {
+  const recent_row* row = find_row(recent_.newer.rows.root(where), key);
+  if (row == nullptr) return older_value_bytes(where, key);
+  return row->is_erased ? std::nullopt : std::optional{row->value().size()};
+}
+
+std::optional<std::size_t> layered_view::older_value_bytes(core::table where, std::string_view key) const {
+  const recent_row* row = find_row(recent_.older.rows.root(where), key);
+  if (row == nullptr) return file_->value_bytes(where, key);
+  return row->is_erased ? std::nullopt : std::optional{row->value().size()};
+}
+
 void layered_view::put(core::table where, std::string_view key, std::string_view value, bool is_new) {
   recent_.newer.table->put(recent_.newer.rows, where, key, value, is_new);
   if (gaps_ != nullptr) gaps_->note_put(where, key);
@@ -67,9 +79,9 @@ bool layered_view::erase(core::table where, std::string_view key) {
   layer& newer = recent_.newer;
   const recent_row* row = find_row(newer.rows.root(where), key);
   if (row != nullptr && row->is_erased) return false;
-  const auto older = row != nullptr && row->hides_nothing ? std::nullopt : get_older(where, key);
+  const auto older = row != nullptr && row->hides_nothing ? std::nullopt : older_value_bytes(where, key);
   if (row == nullptr && !older) return false;
-  newer.rows.erased_bytes += file_bytes_of(key, row == nullptr ? *older : row->value());
+  newer.rows.erased_bytes += file_bytes_of(key, row == nullptr ? *older : row->value_bytes);
   // What came and goes between two checkpoints leaves nothing behind: a scan of a queue would pass all its marks.
   if (older) {
     newer.table->mark_erased(newer.rows, where, key);

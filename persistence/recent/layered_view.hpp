@@ -37,6 +37,7 @@ class layered_view {
   void lay_over(const core::table_reader& file) { file_ = &file; }
 
   [[nodiscard]] std::optional<std::string_view> get(core::table where, std::string_view key) const;
+  [[nodiscard]] std::optional<std::size_t> value_bytes(core::table where, std::string_view key) const;
   void scan(core::table where, std::string_view from, const core::scan_visitor& visit) const;
   void scan_back(core::table where, std::string_view before, const core::scan_visitor& visit) const;
   /// Takes longer the more rows are in memory.
@@ -52,6 +53,7 @@ class layered_view {
 
  private:
   [[nodiscard]] std::optional<std::string_view> get_older(core::table where, std::string_view key) const;
+  [[nodiscard]] std::optional<std::size_t> older_value_bytes(core::table where, std::string_view key) const;
   template <class ScanFile>
   void merge(recent_cursor newer, recent_cursor older, bool is_ascending, const ScanFile& scan_file,
              const core::scan_visitor& visit, const core::bounded_visitor* bounds, std::size_t& marks) const;

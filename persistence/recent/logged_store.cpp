@@ -11,6 +11,7 @@
 #include "core/tables/forwarding_reader.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
+#include "persistence/lmdb/row_verification.hpp"
 #include "persistence/recent/checkpoint.hpp"
 
 namespace hive::persistence {
@@ -145,7 +146,7 @@ result<void> logged_store::start() {
   reader_.emplace(file_->context());
   reader_->release();  // LMDB would keep all pages that it sees
   auto ready = file_->redo().id == 0 ? begin_log() : recover();
-  if (!ready) return ready;
+  if (!ready) return damage().value_or(ready.failure());
   if (maintains_runs_) runs_.look_for_work();
   thread_ = std::thread([this] { run(); });
   return {};
@@ -212,7 +213,14 @@ std::unique_ptr<read_snapshot> logged_store::read() {
   return std::make_unique<snapshot>(file_->context(), recent_);
 }
 
+result<void> logged_store::verify(verification& position, std::uint64_t bytes) try {
+  return verify_rows(file_->context(), lmdb_snapshot{file_->context()}, position, bytes);
+} catch (const core::table_error& problem) {
+  return error{problem.code(), problem.what(), {}};
+}
+
 std::unique_ptr<write_transaction> logged_store::write() {
+  if (const auto found = damage()) throw core::table_error{errc::unavailable, found->message};
   if (is_writing_.exchange(true)) throw core::table_error{errc::internal, "a write transaction is open already"};
   try {
     const std::lock_guard lock(mutex_);
@@ -225,6 +233,7 @@ std::unique_ptr<write_transaction> logged_store::write() {
 }
 
 result<void> logged_store::commit(transaction& changes, bool may_wait) {
+  if (const auto found = damage()) return error{errc::unavailable, found->message, {}};
   if (auto room = make_room(changes); !room) return room;
   const std::lock_guard turn(commit_mutex_);
   bool is_through = false;
@@ -425,7 +434,7 @@ std::optional<error> logged_store::broken() const {
 
 /// A later write that succeeds proves nothing: the kernel tells of a failed one once, and may have dropped its pages.
 void logged_store::note_failure(const error& why) {
-  if (!disk_failure_ && why.code != errc::resource_exhausted) disk_failure_ = why;
+  if (!disk_failure_ && why.code != errc::resource_exhausted && !damage()) disk_failure_ = why;
 }
 
 }  // namespace hive::persistence

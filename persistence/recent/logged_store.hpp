@@ -36,6 +36,8 @@ class logged_store final : public store {
   [[nodiscard]] bool is_behind() const override;
   [[nodiscard]] bool is_stalled() const override;
   [[nodiscard]] std::optional<error> broken() const override;
+  [[nodiscard]] std::optional<error> damage() const override { return file_->context().damage.first(); }
+  result<void> verify(verification& position, std::uint64_t bytes) override;
   result<void> checkpoint() override;
   result<void> close() override;
   result<void> copy_to(const std::filesystem::path& target) override;

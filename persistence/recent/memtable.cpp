@@ -13,8 +13,8 @@ namespace {
 constexpr std::uint64_t page_bytes = 4096;
 /// LMDB keeps a larger row on pages of its own.
 constexpr std::uint64_t page_row_bytes_max = 2030;
-constexpr std::uint64_t row_head_bytes = 10;
-constexpr std::uint64_t page_head_bytes = 16;
+constexpr std::uint64_t row_head_bytes = 14;   // LMDB's, and the checksum
+constexpr std::uint64_t page_head_bytes = 40;  // LMDB's, and the header of a large row
 
 /// Big-endian, from `at` on; zeros behind the end.
 std::uint64_t word_of(std::string_view key, std::size_t at) {
@@ -37,11 +37,11 @@ std::uint64_t word_of(std::string_view key, std::size_t at) {
 }  // namespace
 
 /// Pages of a table that are written in no order are two thirds full, and with large rows half.
-std::uint64_t file_bytes_of(std::string_view key, std::string_view value) {
-  const std::uint64_t row_bytes = key.size() + value.size() + row_head_bytes;
+std::uint64_t file_bytes_of(std::string_view key, std::size_t value_bytes) {
+  const std::uint64_t row_bytes = key.size() + value_bytes + row_head_bytes;
   if (row_bytes <= page_row_bytes_max / 4) return row_bytes + row_bytes / 2;
   if (row_bytes <= page_row_bytes_max) return 2 * row_bytes;
-  return (value.size() + page_head_bytes + page_bytes - 1) / page_bytes * page_bytes + key.size() + 2 * row_head_bytes;
+  return (value_bytes + page_head_bytes + page_bytes - 1) / page_bytes * page_bytes + key.size() + 2 * row_head_bytes;
 }
 
 recent_key::recent_key(std::string_view key) : text(key), head{word_of(key, 0), word_of(key, 8)} {}
@@ -64,7 +64,7 @@ void memtable::put(recent_rows& rows, core::table where, std::string_view key, s
   row.value_begin = kept.data();
   row.value_bytes = static_cast<std::uint32_t>(kept.size());
   ++rows.changes;
-  rows.growth_bytes += file_bytes_of(key, value);
+  rows.growth_bytes += file_bytes_of(key, value.size());
 }
 
 void memtable::mark_erased(recent_rows& rows, core::table where, std::string_view key) {

@@ -57,7 +57,7 @@ struct recent_rows {
 };
 
 /// What a row takes in the data file, about.
-std::uint64_t file_bytes_of(std::string_view key, std::string_view value);
+std::uint64_t file_bytes_of(std::string_view key, std::size_t value_bytes);
 
 /// The row of this key, which may be a mark; null: there is none.
 const recent_row* find_row(const recent_row* root, const recent_key& key);

@@ -66,15 +66,16 @@ class aging_keys {
   /// Counts the rows in the blocks, instead of trusting the list of runs.
   key_footprint footprint() {
     const lmdb_write_transaction transaction{context()};
-    const run_blocks blocks{transaction.open_transaction(), context().run_table};
+    const run_blocks blocks{transaction.open_transaction(), &context().run_tree()};
     key_footprint found{.rows = transaction.size(where),
                         .runs = run_list::read(blocks, context().filters, where).runs.size(),
                         .filter_bytes = context().filters.words() * sizeof(std::uint64_t),
                         .file_bytes = (context().pages.used + context().pages.free) * file_->page_bytes()};
-    auto cursor = lmdb::cursor::open(blocks.transaction, blocks.handle);
-    for (lmdb::val name, block; cursor.get(name, block, MDB_NEXT);) {
-      if (name.size() == 1) continue;  // the list
-      for (std::string_view rest{block.data(), block.size()}; !rest.empty(); ++found.rows)
+    row_cursor cursor{blocks.transaction, *blocks.tree};
+    joined_values memory;
+    for (bool is_there = cursor.seek({}); is_there; is_there = cursor.next()) {
+      if (cursor.key().size() == 1) continue;  // the list
+      for (std::string_view rest = cursor.value(memory); !rest.empty(); ++found.rows)
         found.marks += run_row::take_from(rest).is_erased ? 1U : 0U;
     }
     return found;

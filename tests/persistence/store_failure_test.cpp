@@ -308,7 +308,7 @@ TEST_CASE("a creation that was cut off is started anew") {
 }
 
 TEST_CASE("another format version is refused with both versions") {
-  const auto version = GENERATE(0U, 4U, 77U);
+  const auto version = GENERATE(0U, 5U, 77U);
   const temporary_folder folder;
   make_store(folder.path(), 1);
   {
@@ -326,7 +326,7 @@ TEST_CASE("another format version is refused with both versions") {
   const auto failure = failure_of_open(folder.path());
   CHECK(failure.code == errc::failed_precondition);
   CHECK(failure.message.find("format " + std::to_string(version) + " ") != std::string::npos);
-  CHECK(failure.message.find("reads formats 1 to 3") != std::string::npos);
+  CHECK(failure.message.find("reads formats 1 to 4") != std::string::npos);
 }
 
 TEST_CASE("an LMDB file of another program is refused and left alone") {

@@ -240,6 +240,8 @@ result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes, cons
   options.map_bytes_max = std::max(options.map_bytes_max, 4 * bytes);
   const auto store = persistence::store::open(options);
   if (!store) return store.failure();
+  persistence::verification all;
+  if (auto intact = (*store)->verify(all, UINT64_MAX); !intact) return intact.failure();
   try {
     auto facts = check_tables(*(*store)->read());
     if (!facts) return facts;
