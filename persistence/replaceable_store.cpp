@@ -103,10 +103,8 @@ class replaceable_store final : public store {
   }
   result<void> checkpoint() override { return attempt(&store::checkpoint); }
   result<void> close() override { return current_ ? current_->close() : result<void>{}; }
-  result<void> copy_to(const std::filesystem::path& target) override {
-    return attempt([&](store& current) { return current.copy_to(target); });
-  }
-  void stop_copies() override { ask(&store::stop_copies); }
+  result<std::shared_ptr<store_copy>> open_copy() override { return attempt(&store::open_copy); }
+  void release_disk_space() override { ask(&store::release_disk_space); }
   result<void> replace(const std::filesystem::path& folder) override;
 
  private:

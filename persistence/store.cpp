@@ -13,10 +13,6 @@ namespace {
 constexpr std::uint64_t map_bytes_min = 16ULL << 20;
 constexpr std::uint64_t map_bytes_limit = 1ULL << 46;  // address space of a process is 2^47
 constexpr std::uint32_t readers_limit = 1U << 16;
-/// With less the file cannot grow.
-constexpr std::uint64_t disk_bytes_min = 64ULL << 10;
-/// With so much free inside, it need not grow. It never shrinks, so that a purge frees nothing of the disk.
-constexpr std::uint64_t reusable_bytes_min = 4ULL << 20;
 
 result<void> check_options(const store_options& options) {
   if (options.map_bytes_max < map_bytes_min || options.map_bytes_max > map_bytes_limit) {
@@ -38,17 +34,25 @@ std::string store::why_full() const {
   const auto now = figures();
   const auto lacking = lacks();
   if (lacking == shortage::map && now.used_bytes <= now.limit_bytes) {
-    return "the storage is full: its free pages cannot be reused, usually because a backup or another program is still "
+    return "the storage is full: its free pages cannot be reused, usually because another program is still "
            "reading data.mdb. New work is rejected until that reader ends or you raise storage.map_bytes_max";
   }
   if (lacking == shortage::map) {
     return "the storage is full: " + std::to_string(now.used_bytes) + " of " + std::to_string(now.map_bytes) +
            " bytes are used. New work is rejected until you purge tasks or raise storage.map_bytes_max";
   }
-  const bool has_room = now.disk_free_bytes >= disk_bytes_min || now.free_pages * now.page_bytes >= reusable_bytes_min;
-  if (lacking == shortage::none && has_room) return {};
+  if (lacking == shortage::disk && now.used_bytes > now.limit_bytes) {
+    return "the disk of the data folder is full: the database uses " + std::to_string(now.used_bytes) + " of the " +
+           std::to_string(now.room_bytes) +
+           " bytes that it can get. New work is rejected until you purge tasks or free disk space";
+  }
+  if (lacking != shortage::disk) return {};
   return "the disk of the data folder is full: " + std::to_string(now.disk_free_bytes) +
          " bytes are free. New work is rejected until you free disk space";
+}
+
+result<std::shared_ptr<store_copy>> store::open_copy() {
+  return error{errc::failed_precondition, "this store cannot be copied", {}};
 }
 
 result<std::unique_ptr<store>> store::open(const store_options& options) {

@@ -28,7 +28,9 @@ struct store_options {
   /// filters.
   bool maintains_runs = true;
   /// How long rows wait for a checkpoint. Longer means fewer writes of the same page, and slower searches in memory.
-  std::chrono::milliseconds checkpoint_interval{200};
+  std::chrono::milliseconds checkpoint_interval{5'000};
+  /// So many bytes of rows bring the checkpoint forward, or 1/256 of the room if that is less. At least 1 MiB applies.
+  std::uint64_t checkpoint_bytes = 32ULL << 20;
   /// Ends the message about a damaged row. By default, the message advises to restore a backup.
   std::string damage_advice = {};
   /// What a read of a damaged row throws. With unavailable, clients ask another member.
@@ -52,15 +54,20 @@ struct storage_figures {
   std::uint64_t free_pages = 0;
   std::uint32_t page_bytes = 0;
   std::uint64_t commits = 0;  // since open; one fsync each
-  /// New work is refused once more than this is used: the map without its reserve.
+  /// New work is refused once more than this is used: room_bytes without the reserve.
   std::uint64_t limit_bytes = 0;
   /// Of the file system that holds the file, for this process.
   std::uint64_t disk_free_bytes = std::numeric_limits<std::uint64_t>::max();
   std::uint64_t log_bytes = 0;  // the part of used_bytes that the replicated log takes
+  /// What used_bytes can reach: the smaller of map_bytes and disk_room_bytes.
+  std::uint64_t room_bytes = 0;
+  std::uint64_t disk_room_bytes = std::numeric_limits<std::uint64_t>::max();  // the file's blocks and the free ones
+  std::uint64_t pinned_bytes = 0;  // free pages that an open copy keeps from being reused
+  std::uint64_t copies_ended = 0;  // since open: copies that were ended to make room
 };
 
-/// What there is too little of, so that new work is to be refused.
-enum class shortage : std::uint8_t { none, map, disk };
+/// What there is too little of, so that new work is to be refused. copy: only until a copy has advanced.
+enum class shortage : std::uint8_t { none, map, disk, copy };
 
 /// One consistent snapshot. Keep it short: pages that it sees cannot be reused meanwhile.
 class read_snapshot : public core::table_reader {};
@@ -76,6 +83,29 @@ class write_transaction : public core::table_transaction {
   /// durable. Everybody sees it at once. A crash loses the end of such commits, never one between others.
   virtual result<void> commit_later() { return commit(); }
 };
+
+/// A consistent, compacted data file that needs no redo log. It is made as it is read. Thread-safe, and may outlive its
+/// store.
+class store_copy {
+ public:
+  /// So much before the end of the furthest read can be read again.
+  static constexpr std::size_t repeatable_bytes = 8UL << 20;
+
+  store_copy() = default;
+  store_copy(const store_copy&) = delete;
+  store_copy& operator=(const store_copy&) = delete;
+  virtual ~store_copy() = default;
+
+  [[nodiscard]] virtual std::uint64_t bytes() const = 0;
+  /// The range must lie within the copy. not_found: it is too far back, or the store was closed. data_loss: the store
+  /// is damaged. resource_exhausted: the store needed the room.
+  virtual result<std::string> read(std::uint64_t offset, std::size_t size) = 0;
+  /// Shows the tables of the copy. Call it before the first read.
+  virtual result<void> inspect(const std::function<void(const core::table_reader&)>& visit) = 0;
+};
+
+/// The size of a store_copy according to its first two pages; 0 if `head` does not have them.
+std::uint64_t bytes_of_copy(std::string_view head);
 
 /// The tables of one shard on disk (docs/internals/storage.md): LMDB, and a redo log for what is newer. Locked against
 /// a second process by flock on `<folder>/LOCK`. read() may be called from any thread; write() from one thread at a
@@ -100,18 +130,20 @@ class store {
   /// What the tables of the state machine take, without the log of a cluster, once what was erased is out of the file.
   /// O(1), any thread; looks at no disk.
   [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
-  /// map: less than the reserve (1/16 of the map, at least 4 MiB, at most 1 GiB) is free: new work is to be refused,
-  /// completions and purges still fit. disk: a commit met a full disk; until one succeeds or 16 MiB are free. O(1), any
-  /// thread; looks at the disk, which may hang.
+  /// map or disk, whichever sets the room: less than the reserve (1/16 of the room, 4 MiB to 1 GiB) is free. New work
+  /// is to be refused; completions and purges still fit. Also disk: a commit met a full disk, until one succeeds or 16
+  /// MiB are free. O(1), any thread; may look at the disk, which may hang.
   [[nodiscard]] virtual shortage lacks() const = 0;
-  [[nodiscard]] bool is_nearly_full() const { return lacks() != shortage::none; }
+  [[nodiscard]] bool is_nearly_full() const {
+    const shortage lacking = lacks();
+    return lacking == shortage::map || lacking == shortage::disk;
+  }
   /// Commits come faster than the data file takes them, and the next one will wait for it: whoever can wait with new
   /// work should. O(1), any thread; looks at no disk.
   [[nodiscard]] virtual bool is_behind() const { return false; }
-  /// Whether the store has been behind for 5 s, all the time because of the same checkpoint. As cheap as is_behind().
+  /// Whether one checkpoint has kept the store behind for 5 s, or has lasted a minute. As cheap as is_behind().
   [[nodiscard]] virtual bool is_stalled() const { return false; }
-  /// The same as lacks() in words, with the remedy; empty while there is room. Also when the file can not grow and no
-  /// commit has found out yet.
+  /// The same as is_nearly_full() in words, with the remedy; empty while there is room.
   [[nodiscard]] std::string why_full() const;
   /// Why nothing more can be written until the store is opened anew: a write or sync has failed for another reason than
   /// room, so that nobody knows what stands on the disk. Any thread.
@@ -128,11 +160,10 @@ class store {
   /// Ends the work of this store, with everything in the data file, which then stands for itself. Nothing else may be
   /// called afterwards. The destructor does it too, but tells nobody of a failure.
   virtual result<void> close() { return {}; }
-  /// A consistent compacted copy while serving; `target` is a folder that must not exist or be empty.
-  virtual result<void> copy_to(const std::filesystem::path& target) = 0;
-  /// Makes the copies that are under way fail with unavailable: the process is about to end, and a copy of a large
-  /// store would hold it up. Any thread.
-  virtual void stop_copies() {}
+  /// A copy of everything that was committed before the call. Waits for a checkpoint. Any thread.
+  virtual result<std::shared_ptr<store_copy>> open_copy();
+  /// Returns the disk space that the store holds but does not use, so that its replacement fits beside it.
+  virtual void release_disk_space() {}
   /// Puts the state in `folder` (a closed store, on the same file system) in the place of this one, which is gone then.
   /// For the writer between two transactions. A crash leaves the one or the other. unavailable: snapshots stayed open
   /// for too long, nothing was changed. After any other failure either state may be in place, as after a crash: each

@@ -101,6 +101,8 @@ struct service_context {
   shared_text storage_trouble;
   /// The size of the tables above which history is purged early; 0: never. Kept by storage_watch.
   std::atomic<std::uint64_t> purge_above_bytes{0};
+  /// Whether this cluster was founded to purge early enough for two databases on a disk. Kept by the replicator.
+  std::atomic<bool> fits_two_databases{false};
   /// When the node's certificate or its CA expires; 0: there is none. Kept by hived's certificate_watch.
   std::atomic<std::int64_t> certificate_expiry_unix_s{0};
   /// Events that are on their way to their readers: the writer adds, event_bus takes off.

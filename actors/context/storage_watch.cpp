@@ -1,10 +1,7 @@
 #include "actors/context/storage_watch.hpp"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <exception>
-#include <filesystem>
 #include <string>
 
 #include "config/logging.hpp"
@@ -19,50 +16,55 @@ constexpr const char* log_component = "persistence";
 /// A disk that is nearly full has room now and again: tasks end, and their pages are used anew.
 constexpr int looks_with_room_min = 3;
 
-/// The disk space that the files below a folder take. They may come and go meanwhile.
-std::uint64_t disk_bytes_in(const std::filesystem::path& folder) {
-  constexpr std::uint64_t block_bytes = 512;
-  std::uint64_t bytes = 0;
-  std::error_code failure;
-  for (std::filesystem::recursive_directory_iterator at{folder, failure}, end; !failure && at != end;
-       at.increment(failure)) {
-    struct stat status {};
-    if (::lstat(at->path().c_str(), &status) == 0) bytes += static_cast<std::uint64_t>(status.st_blocks) * block_bytes;
-  }
-  return bytes;
-}
-
-/// The size to which the disk lets the files grow.
-std::uint64_t disk_room(const persistence::storage_figures& figures) {
-  return figures.file_bytes + std::min(figures.disk_free_bytes, figures.map_bytes);
-}
+/// A longer log is being kept for a snapshot and soon goes again, so history must not be purged for it.
+constexpr std::uint64_t lasting_log_bytes_max = 160ULL << 20;
+/// The background scan verifies so much at each look, and begins a new pass at most this often.
+constexpr std::uint64_t scan_bytes = 2ULL << 20;
+constexpr std::chrono::hours scan_interval{6};
 
 }  // namespace
 
-std::uint64_t purge_threshold_bytes(const config::node_config& settings, const persistence::storage_figures& figures) {
+std::uint64_t two_databases_bytes(const persistence::storage_figures& figures) {
+  return figures.disk_room_bytes / 100 * two_databases_percent;
+}
+
+std::uint64_t purge_threshold_bytes(const config::node_config& settings, const persistence::storage_figures& figures,
+                                    bool fits_two_databases) {
   const auto& storage = settings.storage;
-  if (storage.keep_percent_max == 0 || figures.map_bytes == 0) return storage.keep_bytes_max;
-  const std::uint64_t share = std::min(figures.map_bytes, disk_room(figures)) * storage.keep_percent_max / 100;
-  const std::uint64_t for_tables = share > figures.log_bytes ? share - figures.log_bytes : 1;
+  if (storage.keep_percent_max == 0 || figures.room_bytes == 0) return storage.keep_bytes_max;
+  std::uint64_t share = figures.room_bytes * storage.keep_percent_max / 100;
+  if (fits_two_databases && !storage.is_keep_chosen) share = std::min(share, two_databases_bytes(figures));
+  const std::uint64_t for_tables = share - std::min({figures.log_bytes, lasting_log_bytes_max, share / 8});
   return storage.keep_bytes_max == 0 ? for_tables : std::min(storage.keep_bytes_max, for_tables);
 }
 
 bool has_room_for_old_labels(const config::node_config& settings, const persistence::storage_figures& figures) {
-  std::uint64_t room = std::min(figures.limit_bytes, disk_room(figures));
+  std::uint64_t room = figures.limit_bytes;
   if (const std::uint64_t threshold = purge_threshold_bytes(settings, figures); threshold != 0)
     room = std::min(room, threshold + figures.log_bytes);
   return figures.used_bytes < room - room / 10;
 }
 
-/// A copy for a backup or a snapshot soon goes again, so history must not be purged for it. One look can miss a copy
-/// that is just being removed, so the threshold falls only when several agree.
-void storage_watch::update_purge_threshold() {
-  persistence::storage_figures figures = context_->store->figures();
-  figures.disk_free_bytes = std::min(figures.disk_free_bytes, figures.map_bytes) +
-                            disk_bytes_in(std::filesystem::path{context_->config.node.data_dir} / "copies");
+/// One look can miss blocks that the file is just taking, so the threshold falls only when several agree.
+void storage_watch::update_purge_threshold(const persistence::storage_figures& figures) {
   std::shift_right(thresholds_.begin(), thresholds_.end(), 1);
-  thresholds_.front() = purge_threshold_bytes(context_->config, figures);
+  thresholds_.front() = purge_threshold_bytes(context_->config, figures, context_->fits_two_databases);
   context_->purge_above_bytes = std::ranges::max(thresholds_);
+}
+
+void storage_watch::look_for_damage() {
+  if (is_damage_logged_) return;
+  if (const auto now = std::chrono::steady_clock::now(); scan_.is_done && now - scan_began_ >= scan_interval) {
+    scan_ = {};
+    scan_began_ = now;
+  }
+  // The store remembers damage. After any other failure, the next look continues.
+  if (!scan_.is_done) static_cast<void>(context_->store->verify(scan_, scan_bytes));
+  if (const auto found = context_->store->damage()) {
+    config::logger(log_component)
+        ->error("the disk has returned damaged data, so this node takes no more writes: {}", found->message);
+    is_damage_logged_ = true;
+  }
 }
 
 void storage_watch::look() {
@@ -70,7 +72,13 @@ void storage_watch::look() {
     // A start reads again what the disk has, and writes it anew.
     if (const auto why = context_->store->broken(); why && context_->on_actor_ended)
       context_->on_actor_ended("storage", why->message);
-    update_purge_threshold();
+    const persistence::storage_figures figures = context_->store->figures();
+    update_purge_threshold(figures);
+    if (figures.copies_ended > std::exchange(copies_ended_, figures.copies_ended))
+      config::logger(log_component)
+          ->error("a backup or snapshot was ended to make room used_bytes={} room_bytes={}", figures.used_bytes,
+                  figures.room_bytes);
+    look_for_damage();
     auto& told = context_->storage_trouble;
     const std::string why = context_->store->why_full();
     const bool was_full = !told.get().empty();

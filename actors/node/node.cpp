@@ -96,6 +96,8 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
   const auto figures = context.store->figures();
   status.set_storage_used_bytes(figures.used_bytes);
   status.set_storage_map_bytes(figures.map_bytes);
+  status.set_storage_room_bytes(figures.room_bytes);
+  status.set_storage_limit_bytes(figures.limit_bytes);
   status.set_storage_purge_bytes(context.purge_above_bytes);
   status.set_is_storage_full(context.store->is_nearly_full());
   status.set_subscribers(context.subscribers);

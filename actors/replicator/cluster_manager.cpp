@@ -92,10 +92,10 @@ void cluster_manager_state::copy_state(caf::typed_response_promise<v1::OpenBacku
 
 caf::result<v1::ReadBackupResponse> cluster_manager_state::serve(v1::ReadBackupRequest& request) {
   if (request.has_piece()) {
-    // Reading a byte of the copy keeps it open.
+    // An empty page of its list keeps it open.
     when_answered(
-        self, self->request(copies, caf::infinite, read_copy{request.backup_id(), 0, 1}), [](const copy_bytes&) {},
-        [](const caf::error&) {});
+        self, self->request(copies, caf::infinite, read_copy{request.backup_id(), UINT64_MAX, 0, true}),
+        [](const copy_bytes&) {}, [](const caf::error&) {});
     return self->delegate(files, std::move(request));
   }
   const read_copy wanted{request.backup_id(), request.offset(), request.bytes_max(), request.lists_pieces()};

@@ -1,38 +1,27 @@
 #include "actors/replicator/copy_server.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <set>
+#include <filesystem>
+#include <map>
+#include <optional>
 #include <utility>
+#include <vector>
 
-#include <caf/allowed_unsafe_message_type.hpp>
+#include <caf/stateful_actor.hpp>
+#include <caf/typed_event_based_actor.hpp>
+#include <caf/typed_response_promise.hpp>
 
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
-#include "base/file_io.hpp"
+#include "config/repeated_line.hpp"
 #include "core/queries/backup_pieces.hpp"
 
 namespace hive {
 namespace {
 
-/// Empties the files before it removes them. Freeing a large one takes seconds, and storage_watch must see it until
-/// then.
-void remove_copies(const std::filesystem::path& folder) {
-  std::error_code failure;
-  std::filesystem::recursive_directory_iterator at;
-  if (is_directory(symlink_status(folder, failure))) at = {folder, failure};  // what a link leads to is not ours
-  for (; !failure && at != end(at); at.increment(failure)) {
-    std::error_code ignored;
-    if (is_regular_file(at->symlink_status(ignored))) std::filesystem::resize_file(at->path(), 0, ignored);
-  }
-  std::filesystem::remove_all(folder, failure);
-}
-
-}  // namespace
+constexpr const char* log_component = "persistence";
+constexpr std::size_t listed_pieces_max = 1'000;
+constexpr auto tick_interval = std::chrono::seconds(10);
 
 /// Keeps the node from removing pieces from the file store while it lives.
 class removal_pause {
@@ -46,255 +35,177 @@ class removal_pause {
   service_context_ptr context_;
 };
 
-/// A finished copy; its folder goes with it. Reading needs no lock: the file never changes.
-class copy_file {
- public:
-  /// Takes the folder over, also if that fails.
-  static result<std::shared_ptr<copy_file>> open(std::filesystem::path folder) {
-    std::shared_ptr<copy_file> made(new copy_file(std::move(folder)));
-    const auto path = made->folder_ / "data.mdb";
-    made->file_ = unique_fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-    const off_t size = made->file_.is_open() ? ::lseek(made->file_.get(), 0, SEEK_END) : -1;
-    if (size < 0) return error{errc::internal, "cannot open " + path.string() + ": " + std::strerror(errno), {}};
-    made->bytes_ = static_cast<std::uint64_t>(size);
+/// One copy. It waits for the disk, so each has an actor of its own.
+struct copier_state {
+  static inline const char* const name = "copier";
+
+  result<copy_info> open(const service_context_ptr& context, bool with_files) {
+    // The pause begins first, so that every piece that the copy names is still in the store.
+    if (with_files) pause.emplace(context);
+    auto opened = context->store->open_copy();
+    if (!opened) {
+      error why = opened.failure();
+      // With a field, clients do not retry: a full disk stays full until somebody makes room.
+      if (why.code == errc::resource_exhausted) why.field = "storage";
+      return why;
+    }
+    copy = *std::move(opened);
+    if (with_files) {
+      const auto listed =
+          copy->inspect([this](const core::table_reader& tables) { pieces = core::list_backup_pieces(tables); });
+      if (!listed) return listed.failure();
+    }
+    copy_info made{.bytes = copy->bytes(), .pieces = pieces.size()};
+    for (const v1::BackupPiece& piece : pieces) made.piece_bytes += piece.bytes();
     return made;
   }
-  ~copy_file() {
-    file_.reset();
-    remove_copies(folder_);
+
+  [[nodiscard]] result<copy_bytes> read(const read_copy& request) const {
+    if (request.lists_pieces) {
+      copy_bytes page;
+      for (std::uint64_t i = request.offset; i < pieces.size() && page.pieces.size() < listed_pieces_max; ++i)
+        page.pieces.push_back(pieces[i]);
+      return page;
+    }
+    if (request.offset > copy->bytes()) {
+      return error{errc::invalid_argument,
+                   "offset " + std::to_string(request.offset) + " is beyond the copy's " +
+                       std::to_string(copy->bytes()) + " bytes",
+                   "offset"};
+    }
+    const std::size_t wanted = request.bytes_max == 0 ? copy_bytes_max : std::min(request.bytes_max, copy_bytes_max);
+    const auto size = static_cast<std::size_t>(std::min<std::uint64_t>(wanted, copy->bytes() - request.offset));
+    auto data = copy->read(request.offset, size);
+    if (!data) return data.failure();
+    return copy_bytes{std::move(*data), request.offset + size == copy->bytes()};
   }
-  copy_file(const copy_file&) = delete;
-  copy_file& operator=(const copy_file&) = delete;
 
-  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
-
-  /// The whole range, which must lie within the file.
-  [[nodiscard]] result<std::string> read(std::uint64_t offset, std::size_t size) const {
-    std::string data(size, '\0');
-    const bool is_read = pread_all(file_.get(), data, offset);
-    if (is_read && data.size() == size) return data;
-    const char* const why = is_read ? "the file was truncated" : std::strerror(errno);
-    return error{errc::internal, "cannot read the copy in " + folder_.string() + ": " + why, {}};
-  }
-
-  /// Of a copy with files; set before the copy is shared.
+  std::optional<removal_pause> pause;
+  std::shared_ptr<persistence::store_copy> copy;
   std::vector<v1::BackupPiece> pieces;
-  std::unique_ptr<removal_pause> pause;
-
- private:
-  explicit copy_file(std::filesystem::path folder) : folder_(std::move(folder)) {}
-
-  std::filesystem::path folder_;
-  unique_fd file_;
-  std::uint64_t bytes_ = 0;
 };
 
-namespace {
+using copier_actor =
+    caf::typed_actor<caf::replies_to<open_copy>::with<copy_info>, caf::replies_to<read_copy>::with<copy_bytes>>;
 
-struct make_copy {
-  std::filesystem::path folder;
-  bool with_files = false;
+copier_actor::behavior_type copier(copier_actor::stateful_pointer<copier_state> self, service_context_ptr context) {
+  return {guarded(self,
+                  [self, context = std::move(context)](open_copy request) -> caf::result<copy_info> {
+                    return to_caf(self->state.open(context, request.with_files));
+                  }),
+          guarded(self, [self](const read_copy& request) -> caf::result<copy_bytes> {
+            return to_caf(self->state.read(request));
+          })};
+}
+
+struct copy_server_state {
+  static inline const char* const name = "copy_server";
+
+  caf::result<copy_info> on_open(open_copy request);
+  caf::result<copy_bytes> on_read(const read_copy& request);
+  void drop(std::uint64_t id);
+  void on_tick();
+  void on_exit(const caf::exit_msg& message);
+
+  struct holder {
+    copier_actor copier;
+    caf::typed_response_promise<copy_info> opener;
+    std::optional<caf::actor_clock::time_point> read_at = {};  // none while it is being opened
+  };
+
+  copy_server_actor::stateful_pointer<copy_server_state> self = nullptr;
+  service_context_ptr context;
+  bool is_threaded = true;
+  std::map<std::uint64_t, holder> holders;
+  bool is_ticking = false;
+  std::uint64_t next_id = 1;
+  config::repeated_line failure_line;
 };
-using copy_file_ptr = std::shared_ptr<copy_file>;
-
-}  // namespace
-}  // namespace hive
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(hive::make_copy)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(hive::copy_file_ptr)
-
-namespace hive {
-namespace {
-
-constexpr const char* log_component = "persistence";
-constexpr std::size_t listed_pieces_max = 1'000;
-constexpr auto tick_interval = std::chrono::seconds(10);
-/// What a copy must leave of the disk: the store itself grows meanwhile.
-constexpr std::uint64_t disk_reserve_bytes = 64ULL << 20;
-
-using copier_actor = caf::typed_actor<caf::replies_to<make_copy>::with<copy_file_ptr>>;
-
-result<void> copy_store(const service_context& context, const std::filesystem::path& folder) {
-  if (context.is_stopping) return node_is_stopping();
-  std::error_code unknown;
-  const std::filesystem::path disk = context.config.node.data_dir;
-  const auto space = std::filesystem::space(disk, unknown);
-  const auto needed = context.store->figures().used_bytes + disk_reserve_bytes;
-  if (!unknown && space.available < needed) {
-    return error{errc::resource_exhausted,
-                 "a copy needs " + std::to_string(needed) + " bytes of disk space in " + disk.string() +
-                     ", but the free space is only " + std::to_string(space.available),
-                 "storage"};
-  }
-  if (auto copied = context.store->copy_to(folder); !copied) {
-    remove_copies(folder);
-    error why = copied.failure();
-    // With a field, clients do not retry: a full disk stays full until somebody makes room.
-    if (why.code == errc::resource_exhausted) why.field = "storage";
-    return why;
-  }
-  return {};
-}
-
-result<std::vector<v1::BackupPiece>> list_pieces_of_copy(const service_context& context,
-                                                         const std::filesystem::path& folder) {
-  persistence::store_options options;
-  options.folder = folder;
-  options.maintains_runs = false;
-  options.map_bytes_max = context.store->figures().map_bytes;
-  const auto copy = persistence::store::open(options);
-  if (!copy) return copy.failure();
-  auto pieces = core::list_backup_pieces(*(*copy)->read());
-  if (auto closed = (*copy)->close(); !closed) return closed.failure();
-  return pieces;
-}
-
-result<copy_file_ptr> make_copy_file(const service_context_ptr& context, const make_copy& order) {
-  // The pause begins first, so that every piece that the copy names is still in the store.
-  auto pause = order.with_files ? std::make_unique<removal_pause>(context) : nullptr;
-  if (auto copied = copy_store(*context, order.folder); !copied) return copied.failure();
-  auto pieces = order.with_files ? list_pieces_of_copy(*context, order.folder) : std::vector<v1::BackupPiece>{};
-  auto file = copy_file::open(order.folder);
-  if (!file) return file;
-  if (!pieces) return pieces.failure();
-  (*file)->pieces = *std::move(pieces);
-  (*file)->pause = std::move(pause);
-  return file;
-}
-
-/// Makes one copy and ends.
-copier_actor::behavior_type copier(copier_actor::pointer self, service_context_ptr context) {
-  return {guarded(self, [self, context = std::move(context)](const make_copy& order) -> caf::result<copy_file_ptr> {
-    self->quit();
-    return to_caf(make_copy_file(context, order));
-  })};
-}
-
-}  // namespace
-
-std::size_t copy_server_state::files() const {
-  std::set<const copy_file*> distinct;
-  for (const auto& [id, one] : holders) distinct.insert(one.file.get());
-  return distinct.size() + (is_copying ? 1 : 0) + (waiting.empty() ? 0 : 1);
-}
 
 caf::result<copy_info> copy_server_state::on_open(open_copy request) {
   if (context->is_stopping) return refuse(*context, name, node_is_stopping());
-  if (holders.size() + waiting.size() + served.size() >= copy_holders_max ||
-      (waiting.empty() && files() >= copies_max)) {
+  if (holders.size() >= copies_max) {
     return refuse(*context, name,
                   {errc::resource_exhausted,
-                   "there are " + std::to_string(files()) + " copies of the state in use: try again later",
+                   "there are " + std::to_string(holders.size()) + " copies of the state in use: try again later",
                    {}});
   }
-  waiting.push_back(self->make_response_promise<copy_info>());
-  are_files_wanted = are_files_wanted || request.with_files;
-  auto answer = waiting.back();
-  if (!is_copying) start();
-  return answer;
-}
-
-void copy_server_state::start() {
-  is_copying = true;
-  served = std::exchange(waiting, {});
-  const auto target = folder / std::to_string(next_folder++);
+  const std::uint64_t id = next_id++;
   const auto worker = is_threaded ? self->spawn<caf::detached>(copier, context) : self->spawn(copier, context);
+  auto answer = self->make_response_promise<copy_info>();
+  holders[id] = {worker, answer};
   when_answered(
-      self, self->request(worker, caf::infinite, make_copy{target, std::exchange(are_files_wanted, false)}),
-      [this](const copy_file_ptr& file) { on_made(std::exchange(served, {}), file); },
-      [this](const caf::error& failure) { on_failed(std::exchange(served, {}), failure); });
-}
-
-void copy_server_state::on_made(std::vector<promise> openers, const std::shared_ptr<copy_file>& file) {
-  is_copying = false;
-  config::logger(log_component)->debug("copied bytes={} for={}", file->bytes(), openers.size());
-  std::uint64_t piece_bytes = 0;
-  for (const v1::BackupPiece& piece : file->pieces) piece_bytes += piece.bytes();
-  for (auto& opener : openers) {
-    const std::uint64_t id = next_id++;
-    holders[id] = {file, self->clock().now()};
-    opener.deliver(copy_info{id, file->bytes(), file->pieces.size(), piece_bytes});
-  }
-  if (!is_ticking) self->delayed_send(self, tick_interval, caf::tick_atom::value);
-  is_ticking = true;
-  if (!waiting.empty()) start();
-}
-
-void copy_server_state::on_failed(std::vector<promise> openers, const caf::error& failure) {
-  is_copying = false;
-  // Whoever asks for it goes on asking.
-  const error why = to_error(failure);
-  if (failure_line.allows(to_string(why.code), std::chrono::steady_clock::now()))
-    config::logger(log_component)->warn("cannot copy the store: {}", to_string(why));
-  for (auto& opener : openers) opener.deliver(failure);
-  if (!waiting.empty()) start();
+      self, self->request(worker, caf::infinite, request),
+      [this, id](copy_info made) {
+        made.id = id;
+        holders.at(id).read_at = self->clock().now();
+        holders.at(id).opener.deliver(made);
+        if (!std::exchange(is_ticking, true)) self->delayed_send(self, tick_interval, caf::tick_atom::value);
+      },
+      [this, id](const caf::error& failure) {
+        // Whoever asks for it goes on asking.
+        const error why = to_error(failure);
+        if (failure_line.allows(to_string(why.code), std::chrono::steady_clock::now()))
+          config::logger(log_component)->warn("cannot copy the store: {}", to_string(why));
+        holders.at(id).read_at = self->clock().now();
+        holders.at(id).opener.deliver(failure);
+        drop(id);
+      });
+  return answer;
 }
 
 caf::result<copy_bytes> copy_server_state::on_read(const read_copy& request) {
   const auto found = holders.find(request.id);
-  if (found == holders.end()) {
+  if (found == holders.end() || !found->second.read_at) {
     return make_error({errc::not_found,
                        "there is no copy " + std::to_string(request.id) + ": it was released, it was idle for " +
                            std::to_string(copy_idle_max.count()) + " minutes, or the node restarted",
                        {}});
   }
   found->second.read_at = self->clock().now();
-  const auto& file = *found->second.file;
-  if (request.lists_pieces) {
-    copy_bytes page;
-    for (std::uint64_t i = request.offset; i < file.pieces.size() && page.pieces.size() < listed_pieces_max; ++i)
-      page.pieces.push_back(file.pieces[i]);
-    return page;
-  }
-  if (request.offset > file.bytes()) {
-    return make_error({errc::invalid_argument,
-                       "offset " + std::to_string(request.offset) + " is beyond the copy's " +
-                           std::to_string(file.bytes()) + " bytes",
-                       "offset"});
-  }
-  const std::size_t wanted = request.bytes_max == 0 ? copy_bytes_max : std::min(request.bytes_max, copy_bytes_max);
-  const auto size = static_cast<std::size_t>(std::min<std::uint64_t>(wanted, file.bytes() - request.offset));
-  auto data = file.read(request.offset, size);
-  if (!data) return make_error(data.failure());
-  return copy_bytes{std::move(*data), request.offset + size == file.bytes()};
+  return self->delegate(found->second.copier, request);
 }
 
-void copy_server_state::on_drop(drop_copy request) { holders.erase(request.id); }
+void copy_server_state::drop(std::uint64_t id) {
+  const auto found = holders.find(id);
+  if (found == holders.end() || !found->second.read_at) return;
+  self->send_exit(found->second.copier, caf::exit_reason::user_shutdown);
+  holders.erase(found);
+}
 
 void copy_server_state::on_tick() {
   const auto oldest = self->clock().now() - copy_idle_max;
-  std::erase_if(holders, [oldest](const auto& entry) { return entry.second.read_at <= oldest; });
+  for (auto one = holders.begin(); one != holders.end();) {
+    const auto& [id, held] = *one++;
+    if (held.read_at <= oldest) drop(id);
+  }
   is_ticking = !holders.empty();
   if (is_ticking) self->delayed_send(self, tick_interval, caf::tick_atom::value);
 }
 
 void copy_server_state::on_exit(const caf::exit_msg& message) {
-  for (auto* openers : {&served, &waiting}) {
-    for (auto& opener : *openers) opener.deliver(make_error(node_is_stopping()));
-    openers->clear();
+  for (auto& [id, held] : holders) {
+    if (!held.read_at) held.opener.deliver(make_error(node_is_stopping()));
+    self->send_exit(held.copier, caf::exit_reason::user_shutdown);
   }
-  holders.clear();
-  context->store->stop_copies();
   self->quit(message.reason);
 }
-
-namespace {
 
 copy_server_actor::behavior_type copy_server(copy_server_actor::stateful_pointer<copy_server_state> self,
                                              service_context_ptr context, bool is_threaded) {
   auto& state = self->state;
   state.self = self;
   state.context = std::move(context);
-  state.folder = std::filesystem::path(state.context->config.node.data_dir) / "copies";
   state.is_threaded = is_threaded;
   // An id of another node, or of an earlier start of this one, must not name another copy here.
   state.next_id = state.context->incarnation + 1;
-  remove_copies(state.folder);
+  std::error_code ignored;  // releases up to 1.2.0 kept their copies on the disk
+  std::filesystem::remove_all(std::filesystem::path(state.context->config.node.data_dir) / "copies", ignored);
   self->set_exit_handler([&state](const caf::exit_msg& message) { state.on_exit(message); });
   return {
       guarded(self, [&state](open_copy request) { return state.on_open(request); }),
       guarded(self, [&state](const read_copy& request) { return state.on_read(request); }),
-      guarded(self, [&state](drop_copy request) { state.on_drop(request); }),
+      guarded(self, [&state](drop_copy request) { state.drop(request.id); }),
       guarded(self, [&state](caf::tick_atom) { state.on_tick(); }),
   };
 }

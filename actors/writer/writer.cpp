@@ -164,8 +164,14 @@ std::optional<error> writer::no_room(const std::string& why) const {
 
 /// What waits beyond this entry is for the next cycle.
 void writer::make_entry(const std::string& refusal, core::table_transaction& tables) {
-  const bool is_full = refusal.empty() && !pending_.empty() && context_->store->is_nearly_full();
-  const std::string why = is_full ? context_->store->why_full() : refusal;
+  using persistence::shortage;
+  const shortage lacking = refusal.empty() && !pending_.empty() ? context_->store->lacks() : shortage::none;
+  std::string why = refusal;
+  if (lacking == shortage::copy) {
+    why = "the node has little room and is slowing new work until a backup or snapshot has advanced; try again";
+  } else if (lacking != shortage::none) {
+    why = context_->store->why_full();
+  }
   const auto lack = why.empty() ? std::nullopt : no_room(why);
   const std::uint32_t known_rules = order_.known_rules();
   maker_->note_peers_index_room(order_.have_peers_index_room());

@@ -441,6 +441,9 @@ int run(int argc, char** argv) {
   storage.map_bytes_max = settings->storage.map_bytes_max;
   storage.readers_max = settings->storage.readers_max;
   storage.writes_through = !settings->cluster.is_on();
+  // Rows in memory count with the most that they can take, which must stay small beside a limit on history.
+  if (const std::uint64_t kept = settings->storage.keep_bytes_max; kept != 0)
+    storage.checkpoint_bytes = std::min(storage.checkpoint_bytes, kept / 64);
   if (!parsed->is_upgrading_in_place) {
     storage.on_conversion_copy = [](const std::filesystem::path& copy) {
       config::logger("node")->info(

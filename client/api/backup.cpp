@@ -21,8 +21,8 @@
 namespace hive {
 namespace {
 
-/// Copying a large store takes the node a while, and it may have to finish another copy first.
-constexpr milliseconds open_timeout{600'000};
+/// Up to release 1.2.0, a node copies its whole store before it answers, and tells nothing of its progress.
+constexpr milliseconds open_timeout = std::chrono::hours{24};
 constexpr milliseconds connection_check_interval{250};
 constexpr milliseconds close_patience{1'000};
 constexpr std::uint32_t chunk_bytes = 512U << 10U;

@@ -14,6 +14,7 @@
 
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
+#include "persistence/store.hpp"
 
 namespace hive::persistence {
 
@@ -369,6 +370,14 @@ result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pa
 
 result<std::uint64_t> end_of_pages(const std::filesystem::path& file) {
   return walk_file<std::uint64_t>(file, [](file_walker walker) { return walker.end_of_pages(); });
+}
+
+std::uint64_t bytes_of_copy(std::string_view head) {
+  if (head.size() < meta_bytes || read_at<std::uint32_t>(head.data() + page_header_bytes) != file_magic) return 0;
+  const std::uint64_t page_bytes = read_at<std::uint32_t>(head.data() + page_size_offset);
+  if (head.size() < page_bytes + meta_bytes) return 0;
+  const char* const last_page = head.data() + page_size_offset + 2 * tree_record_bytes;
+  return (std::max(read_at<std::uint64_t>(last_page), read_at<std::uint64_t>(last_page + page_bytes)) + 1) * page_bytes;
 }
 
 result<void> set_page_size(const std::filesystem::path& file, std::uint32_t page_bytes) {

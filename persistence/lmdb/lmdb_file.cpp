@@ -4,16 +4,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <functional>
 #include <string>
-#include <thread>
-#include <vector>
 
-#include "base/paced_sync.hpp"
 #include "core/tables/keys.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/file_check.hpp"
@@ -40,31 +35,10 @@ constexpr std::uint32_t own_readers = 2;
 constexpr auto first_added_table = static_cast<std::size_t>(core::table::log);
 /// Leaf pages that are read at open, to bound the time that it takes (64 MiB).
 constexpr std::uint64_t checked_leaf_pages_max = 16384;
-/// A copy that was begun while a checkpoint was half done is made again.
-constexpr int copies_max = 5;
 /// What must be free to make a store or its lock file: LMDB maps that, and a page of it without room ends the process.
 constexpr std::uint64_t creation_bytes_min = 128ULL << 10;
 /// And to convert one, after which the former program does not run any more: this one must have room for its redo log.
 constexpr std::uint64_t conversion_bytes_min = 4ULL << 20;
-
-/// All that comes out of `source`, to disk piece by piece. Answers errno, or 0.
-int write_steadily(int source, int target, const std::function<bool()>& is_stopped,
-                   const std::function<bool()>& is_store_busy) {
-  std::vector<char> room(64UL << 10);
-  std::uint64_t end = 0;
-  paced_sync pace;
-  while (!is_stopped()) {
-    const ssize_t read = ::read(source, room.data(), room.size());
-    if (read < 0 && errno == EINTR) continue;
-    if (read < 0) return errno;
-    if (read == 0) return ::fsync(target) == 0 ? 0 : errno;
-    const auto size = static_cast<std::size_t>(read);
-    if (const int code = write_all(target, {iovec{room.data(), size}, iovec{}}, end); code != 0) return code;
-    end += size;
-    if (!pace.note_write(target, size, is_store_busy())) return errno;
-  }
-  return 0;
-}
 
 /// LMDB calls it on an inconsistency, then aborts: the process must not write on a damaged file.
 void report_broken_invariant(MDB_env* env, const char* message) {
@@ -80,8 +54,7 @@ struct env_closer {
 using env_handle = std::unique_ptr<MDB_env, env_closer>;
 
 /// MDB_NOTLS: a snapshot may be used and ended by any thread. Nothing that weakens durability.
-env_handle open_env(const std::filesystem::path& place, std::uint64_t map_bytes, std::uint32_t readers,
-                    unsigned flags = 0) {
+env_handle open_env(const std::filesystem::path& place, std::uint64_t map_bytes, std::uint32_t readers) {
   MDB_env* raw = nullptr;
   lmdb::env_create(&raw);
   env_handle env{raw};
@@ -89,7 +62,7 @@ env_handle open_env(const std::filesystem::path& place, std::uint64_t map_bytes,
   lmdb::env_set_mapsize(raw, map_bytes);
   lmdb::env_set_max_readers(raw, readers + own_readers);
   lmdb::env_set_max_dbs(raw, static_cast<MDB_dbi>(2 * tree_count + 3));
-  lmdb::env_open(raw, place.c_str(), MDB_NOTLS | flags, 0600);
+  lmdb::env_open(raw, place.c_str(), MDB_NOTLS, 0600);
   return env;
 }
 
@@ -108,19 +81,6 @@ class scoped_transaction {
  private:
   MDB_txn* transaction_ = nullptr;
 };
-
-std::string get_row(MDB_txn* transaction, MDB_dbi handle, std::string_view name) {
-  const MDB_val key{name.size(), const_cast<char*>(name.data())};
-  MDB_val data{};
-  if (!lmdb::dbi_get(transaction, handle, &key, &data)) return {};
-  return {static_cast<const char*>(data.mv_data), data.mv_size};
-}
-
-/// A row from before there was a redo log is empty.
-redo_point read_redo(MDB_txn* transaction, MDB_dbi handle) {
-  const std::string row = get_row(transaction, handle, redo_row);
-  return {core::read_u64(row, 0), core::read_u64(row, 8), core::read_number(row, 16, 1) != 0};
-}
 
 /// Opens all databases but the version table. With MDB_CREATE, it adds those that came after the first format. Returns
 /// the name of one that is missing, or nothing.
@@ -192,13 +152,13 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
   } catch (const lmdb::not_found_error&) {
     return error{errc::failed_precondition, file.string() + " is not a hive database: it has no table \"hive\"", {}};
   }
-  const std::string row = get_row(transaction, handle, format_row);
+  const std::string_view row = get_row(transaction, handle, format_row);
   if (row.size() != 4) return error{errc::data_loss, file.string() + " has no format version" + restore_advice, {}};
   const std::uint32_t found = core::read_u32(row, 0);
   if (found >= former_format_version && found <= format_version_with_checksums) return found;
   return error{errc::failed_precondition,
                file.string() + " has storage format " + std::to_string(found) + " (created by hive " +
-                   get_row(transaction, handle, creator_row) + "); hive " HIVE_VERSION " reads formats " +
+                   std::string{get_row(transaction, handle, creator_row)} + "); hive " HIVE_VERSION " reads formats " +
                    std::to_string(former_format_version) + " to " + std::to_string(format_version_with_checksums) +
                    (found > format_version ? ": use a newer hive" : ": use the hive version that wrote it"),
                {}};
@@ -219,18 +179,6 @@ result<void> publish_copy(const std::filesystem::path& target) {
   if (std::rename(part.c_str(), (target / data_file_name).c_str()) != 0)
     return to_failure(errno, "cannot create the copy", part);
   return sync_folder(target);
-}
-
-/// The copy stands alone. False: it shows a checkpoint that was half done.
-bool finish_copy(const std::filesystem::path& file, std::uint64_t map_bytes) {
-  const env_handle env = open_env(file, map_bytes, 1, MDB_NOSUBDIR | MDB_NOLOCK);
-  scoped_transaction transaction{env.get(), 0};
-  MDB_dbi handle = 0;
-  lmdb::dbi_open(transaction.get(), version_table_name, 0, &handle);
-  if (read_redo(transaction.get(), handle).is_partial) return false;
-  write_redo(transaction.get(), handle, {});
-  transaction.commit();
-  return true;
 }
 
 }  // namespace
@@ -348,60 +296,11 @@ result<void> lmdb_file::write_redo(const redo_point& point) {
   return {};
 }
 
-result<void> lmdb_file::copy_to(const std::filesystem::path& target) {
-  std::error_code failure;
-  if (std::filesystem::exists(target, failure) &&
-      (!std::filesystem::is_directory(target, failure) || !std::filesystem::is_empty(target, failure))) {
-    return error{errc::already_exists, target.string() + " exists and is not an empty folder", "target"};
-  }
-  if (auto made = create_folder(target); !made) return made;
-  const auto part = part_in(target);
-  bool is_whole = false;
-  for (int i = 0; i < copies_max && !is_whole; ++i) {
-    auto copied = write_copy(part);
-    if (copied) copied = finish(part, is_whole);
-    if (!copied) {
-      std::filesystem::remove(part, failure);
-      return copied;
-    }
-  }
-  if (!is_whole) {
-    std::filesystem::remove(part, failure);
-    return error{errc::unavailable, "the storage is nearly full and too busy to copy; try again", {}};
-  }
-  return publish_copy(target);
-}
-
-result<void> lmdb_file::finish(const std::filesystem::path& part, bool& is_whole) {
-  try {
-    is_whole = finish_copy(part, map_bytes_);
-    return {};
-  } catch (const lmdb::error& problem) {
-    return to_failure(problem.code(), "cannot finish the copy", part);
-  }
-}
-
-/// LMDB writes to a pipe, so that what comes out of it can go to the disk in pieces: a commit would wait for all that
-/// the page cache holds of a copy. Closing the pipe is also the only way to end it.
 result<void> lmdb_file::write_copy(const std::filesystem::path& part) {
   const unique_fd target{::open(part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
   if (!target.is_open()) return to_failure(errno, "cannot create the copy", part);
-  std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return to_failure(errno, "cannot create the copy", part);
-  unique_fd source{ends[0]};
-  unique_fd pipe{ends[1]};
-  const auto is_stopped = [this, stops_before = copy_stops_.load()] { return copy_stops_ != stops_before; };
-  const auto is_busy = [this, before = context_.pages.commits.load()] { return context_.pages.commits != before; };
-  int copied = MDB_SUCCESS;
-  std::thread copier([&] {
-    copied = ::mdb_env_copyfd2(context_.env, pipe.get(), MDB_CP_COMPACT);
-    pipe = {};
-  });
-  const int written = write_steadily(source.get(), target.get(), is_stopped, is_busy);
-  source = {};
-  copier.join();
-  if (is_stopped()) return error{errc::unavailable, "the copy was canceled because the node is stopping", {}};
-  const int code = written != 0 ? written : copied;
+  int code = ::mdb_env_copyfd2(context_.env, target.get(), MDB_CP_COMPACT);
+  if (code == MDB_SUCCESS && ::fsync(target.get()) != 0) code = errno;
   return code == MDB_SUCCESS ? result<void>{} : to_failure(code, "cannot copy the storage", part);
 }
 

@@ -34,11 +34,6 @@ class lmdb_file {
     return context_.pages.used.load(std::memory_order_relaxed) * page_bytes_;
   }
 
-  /// A copy that holds everything and has no redo log. unavailable: stop_copies, or a checkpoint was half done: again.
-  result<void> copy_to(const std::filesystem::path& target);
-  /// Any thread.
-  void stop_copies() { ++copy_stops_; }
-
  private:
   struct env_closer {
     void operator()(MDB_env* env) const;
@@ -49,14 +44,12 @@ class lmdb_file {
   result<void> keep_former_format(const std::filesystem::path& target);
   void add_tables();
   result<void> write_copy(const std::filesystem::path& part);
-  result<void> finish(const std::filesystem::path& part, bool& is_whole);
 
   std::unique_ptr<MDB_env, env_closer> env_;
   lmdb_context context_;
   redo_point redo_;
   std::uint64_t map_bytes_ = 0;
   std::uint32_t page_bytes_ = 0;
-  std::atomic<unsigned> copy_stops_ = 0;
 };
 
 }  // namespace hive::persistence

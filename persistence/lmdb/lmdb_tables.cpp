@@ -1,6 +1,7 @@
 #include "persistence/lmdb/lmdb_tables.hpp"
 
 #include <cerrno>
+#include <cstring>
 #include <string>
 #include <utility>
 
@@ -14,7 +15,6 @@ namespace {
 
 constexpr std::size_t key_bytes_max = 511;  // LMDB's own, as it is built by default
 constexpr std::uint64_t meta_pages = 2;
-constexpr MDB_dbi free_list_handle = 0;  // fixed by LMDB
 constexpr MDB_dbi main_handle = 1;
 
 bool is_possible_key(std::string_view key) { return !key.empty() && key.size() <= key_bytes_max; }
@@ -43,9 +43,18 @@ std::uint64_t count_entries(lmdb_context& context, MDB_txn* transaction, core::t
 }
 
 std::uint32_t stored_format(MDB_txn* transaction, MDB_dbi version_table) {
-  const MDB_val name = to_val(format_row);
-  MDB_val format{};
-  return lmdb::dbi_get(transaction, version_table, &name, &format) ? core::read_u32(to_view(format), 0) : 0;
+  return core::read_u32(get_row(transaction, version_table, format_row), 0);
+}
+
+/// The pages that the transaction which this reader sees has freed.
+std::uint64_t pages_freed(MDB_txn* reader) {
+  std::size_t id = ::mdb_txn_id(reader);
+  MDB_val key{sizeof id, &id};
+  MDB_val list{};
+  std::uint64_t count = 0;
+  if (lmdb::cursor::open(reader, free_list_handle).get(&key, &list, MDB_SET))
+    std::memcpy(&count, list.mv_data, sizeof count);
+  return count;
 }
 
 std::uint64_t pages_of(MDB_txn* transaction, MDB_dbi handle) {
@@ -60,6 +69,18 @@ void put_row(MDB_txn* transaction, MDB_dbi handle, std::string_view name, std::s
   const MDB_val key = to_val(name);
   MDB_val data = to_val(value);
   lmdb::dbi_put(transaction, handle, &key, &data, 0);
+}
+
+std::string_view get_row(MDB_txn* transaction, MDB_dbi version_table, std::string_view name) {
+  const MDB_val key = to_val(name);
+  MDB_val data{};
+  return lmdb::dbi_get(transaction, version_table, &key, &data) ? to_view(data) : std::string_view{};
+}
+
+/// A row from before there was a redo log is empty.
+redo_point read_redo(MDB_txn* transaction, MDB_dbi version_table) {
+  const std::string_view row = get_row(transaction, version_table, redo_row);
+  return {core::read_u64(row, 0), core::read_u64(row, 8), core::read_number(row, 16, 1) != 0};
 }
 
 void raise_format(MDB_txn* transaction, MDB_dbi version_table, std::uint32_t format) {
@@ -87,6 +108,8 @@ void lmdb_context::refresh_pages() {
     MDB_envinfo info{};
     lmdb::env_info(env, &info);
     const std::uint64_t allocated = info.me_last_pgno + 1;
+    if (const auto id = ::mdb_txn_id(usage_reader); std::exchange(pages.counted_transaction, id) != id)
+      pages.freed += pages_freed(usage_reader);
     pages.used.store(used, std::memory_order_relaxed);
     pages.free.store(allocated > used ? allocated - used : 0, std::memory_order_relaxed);
   } catch (const lmdb::error&) {
@@ -339,10 +362,7 @@ result<void> lmdb_write_transaction::commit() {
     const int code = ::mdb_txn_commit(transaction_);  // frees it, whether it succeeds or not
     // An EIO that is not the kernel's is LMDB's word for a write that was cut short: the rest had no room.
     if (code != MDB_SUCCESS) lmdb::error::raise("mdb_txn_commit", code == EIO && errno != EIO ? ENOSPC : code);
-    if (has_changes_) {
-      context_.pages.commits.fetch_add(1, std::memory_order_relaxed);
-      context_.refresh_pages();
-    }
+    if (has_changes_) context_.refresh_pages();
   } catch (const lmdb::error& failure) {
     outcome = to_failure(failure.code(), "cannot commit", context_.file);
   }

@@ -17,6 +17,8 @@
 
 namespace hive::persistence {
 
+/// Fixed by LMDB. Under the id of each transaction, it has the count and the numbers of the pages that it freed.
+constexpr MDB_dbi free_list_handle = 0;
 /// The tables, and the blocks of the sorted runs.
 constexpr std::size_t tree_count = core::table_count + 1;
 
@@ -38,6 +40,9 @@ constexpr std::uint32_t former_format_version = 1;
 constexpr std::string_view format_row = "format_version";
 constexpr std::string_view redo_row = "redo";
 void put_row(MDB_txn* transaction, MDB_dbi version_table, std::string_view name, std::string_view value);
+/// Empty if there is none.
+std::string_view get_row(MDB_txn* transaction, MDB_dbi version_table, std::string_view name);
+redo_point read_redo(MDB_txn* transaction, MDB_dbi version_table);
 /// Leaves a newer format as it is.
 void raise_format(MDB_txn* transaction, MDB_dbi version_table, std::uint32_t format);
 void write_redo(MDB_txn* transaction, MDB_dbi version_table, const redo_point& point);
@@ -47,10 +52,11 @@ void check_key(core::table where, std::string_view key);
 
 /// Pages of the environment as of the last commit. Written by the writer, read by anyone.
 struct page_figures {
-  std::atomic<std::uint64_t> used{0};  // reachable, the two meta pages included
-  std::atomic<std::uint64_t> free{0};  // in the free list
-  std::atomic<std::uint64_t> log{0};   // of those used: the replicated log
-  std::atomic<std::uint64_t> commits{0};
+  std::atomic<std::uint64_t> used{0};     // reachable, the two meta pages included
+  std::atomic<std::uint64_t> free{0};     // in the free list
+  std::atomic<std::uint64_t> log{0};      // of those used: the replicated log
+  std::atomic<std::uint64_t> freed{0};    // by all commits since the file was opened
+  std::uint64_t counted_transaction = 0;  // the last one in `freed`
 };
 
 /// What transactions share with their store. Lives as long as the store, which outlives them.

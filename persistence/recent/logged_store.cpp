@@ -1,7 +1,5 @@
 #include "persistence/recent/logged_store.hpp"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <string>
 #include <tuple>
@@ -18,26 +16,25 @@ namespace hive::persistence {
 
 namespace {
 
-constexpr std::uint64_t reserve_bytes_min = 4ULL << 20;
-constexpr std::uint64_t reserve_bytes_limit = 1ULL << 30;
-/// Of the reserve, what no commit may use: a checkpoint writes pages anew before it frees the old ones.
-constexpr std::uint64_t checkpoint_share = 8;
 /// After a full disk, new work stays refused until so much is free.
 constexpr std::uint64_t disk_reserve_bytes = 16ULL << 20;
-/// So many rows in memory bring the next checkpoint forward.
-constexpr std::uint64_t checkpoint_bytes = 8ULL << 20;
-/// Beyond it each commit waits a little while a checkpoint is written, so that a fast writer goes at the pace of the
-/// disk and yet falls silent for no longer than the others of a cluster bear.
-constexpr std::uint64_t braked_bytes = 16ULL << 20;
+/// The redo log takes a few times this share of the room.
+constexpr std::uint64_t checkpoints_per_room = 256;
+constexpr std::uint64_t checkpoint_bytes_min = 1ULL << 20;
+/// Many small commits bring the checkpoint forward by the memory that they take.
+constexpr std::uint64_t tree_bytes_max = 32ULL << 20;
 constexpr std::chrono::milliseconds brake{100};
 constexpr std::chrono::seconds behind_max{5};
+constexpr std::chrono::seconds checkpoint_time_max{60};
 /// Beyond it a commit waits until everything stands in the data file.
-constexpr std::uint64_t recent_bytes_max = 160ULL << 20;
+constexpr std::uint64_t recent_bytes_max = 256ULL << 20;
 /// Commits of so much, in rows of such a size, go straight to the data file.
 constexpr std::uint64_t bulky_bytes_min = 128ULL << 10;
 constexpr std::uint64_t bulky_row_bytes = 4ULL << 10;
 /// So much may wait in memory for the next write to the log, whose files have this room from the start.
 constexpr std::size_t later_bytes_max = 512ULL << 10;
+
+bool has_no_room(const result<void>& done) { return !done && done.failure().code == errc::resource_exhausted; }
 
 }  // namespace
 
@@ -137,6 +134,9 @@ logged_store::logged_store(unique_fd lock, std::unique_ptr<lmdb_file> file, cons
       writes_through_(options.writes_through),
       maintains_runs_(options.maintains_runs),
       checkpoint_interval_(options.checkpoint_interval),
+      checkpoint_bytes_max_(options.checkpoint_bytes),
+      room_(*file_),
+      copies_(*file_),
       log_(options.folder, id_),
       mark_(options.folder, id_),
       runs_(file_->context()) {}
@@ -148,6 +148,7 @@ result<void> logged_store::start() {
   auto ready = file_->redo().id == 0 ? begin_log() : recover();
   if (!ready) return damage().value_or(ready.failure());
   if (maintains_runs_) runs_.look_for_work();
+  update_room();
   thread_ = std::thread([this] { run(); });
   return {};
 }
@@ -193,6 +194,7 @@ logged_store::~logged_store() { std::ignore = close(); }
 
 result<void> logged_store::close() {
   if (!thread_.joinable()) return {};  // it was never opened, or is closed
+  copies_.end_all({errc::not_found, "the copy was canceled because the node closed its storage", {}});
   {
     const std::lock_guard lock(mutex_);
     is_stopping_ = true;
@@ -235,12 +237,23 @@ std::unique_ptr<write_transaction> logged_store::write() {
 result<void> logged_store::commit(transaction& changes, bool may_wait) {
   if (const auto found = damage()) return error{errc::unavailable, found->message, {}};
   if (auto room = make_room(changes); !room) return room;
+  // During a copy, each write to the data file pins more pages.
+  auto written = write_changes(changes, may_wait, writes_through_ && is_bulky(changes) && copies_.is_empty());
+  if (has_no_room(written)) {
+    // The log cannot grow. After a checkpoint it begins anew, and the data file may have free pages.
+    reader_->release();
+    if (checkpoint()) written = write_changes(changes, false, true);
+  }
+  return written;
+}
+
+result<void> logged_store::write_changes(transaction& changes, bool may_wait, bool prefers_file) {
   const std::lock_guard turn(commit_mutex_);
-  bool is_through = false;
+  std::unique_lock file_turn(file_mutex_, std::defer_lock);
   {
     const std::lock_guard lock(mutex_);
     // While a checkpoint is under way the data file would have to be waited for.
-    is_through = writes_through_ && recent_.older.table == nullptr && !is_keeping_up_ && is_bulky(changes);
+    if (prefers_file && recent_.older.table == nullptr) std::ignore = file_turn.try_lock();
     if (changes.newest().table != recent_.newer.table) {  // a checkpoint has begun meanwhile
       reader_->release();
       reader_->renew();
@@ -249,9 +262,10 @@ result<void> logged_store::commit(transaction& changes, bool may_wait) {
   }
   if (may_wait && later_.changes().size() + changes.record().changes().size() <= later_bytes_max)
     return write_later(changes);
-  const auto has_no_room = [](const result<void>& done) {
-    return !done && done.failure().code == errc::resource_exhausted;
-  };
+  // All in one transaction of LMDB: nothing of a commit that fails may be there.
+  const recent_rows& all = changes.newest().rows;
+  const bool is_through =
+      file_turn.owns_lock() && all.changes < portion_rows_max && all.growth_bytes < portion_growth_max;
   auto written = is_through ? write_through(changes.newest()) : write_ahead(changes);
   if (is_through && has_no_room(written)) written = write_ahead(changes);
   has_failed_for_room_.store(has_no_room(written));
@@ -260,7 +274,10 @@ result<void> logged_store::commit(transaction& changes, bool may_wait) {
 }
 
 result<void> logged_store::append(std::uint64_t generation, redo_record& record) {
+  const std::uint64_t log_bytes = log_.bytes();
+  log_.keep_at_most(braked_bytes());
   auto written = log_.append(generation, record);
+  if (log_.bytes() != log_bytes) room_.measure();
   if (written) mark_.advance({generation, log_.last_batch()});
   return written;
 }
@@ -287,19 +304,19 @@ result<void> logged_store::write_later(transaction& changes) {
   return {};
 }
 
-/// Large rows would be written twice, to the log and to the data file. All in one transaction of LMDB: nothing of a
-/// commit that fails may be there.
+/// Large rows would be written twice, to the log and to the data file. But the commit must not wait for many others.
 bool logged_store::is_bulky(const transaction& changes) {
-  const recent_rows& all = changes.newest().rows;
   const std::uint64_t bytes = changes.growth_bytes();
   return bytes >= bulky_bytes_min && bytes >= bulky_row_bytes * changes.change_count() &&
-         all.changes < portion_rows_max && all.growth_bytes < portion_growth_max;
+         changes.newest().rows.growth_bytes <= 2 * bytes;
 }
 
 /// A commit that is a checkpoint of its own. `newest`: its rows and those that were committed before it.
 result<void> logged_store::write_through(const layer& newest) {
-  auto written = write_checkpoint(file_->context(), newest.rows,
-                                  {{id_, checkpointed_, false}, {id_, newest.generation, false}}, allows_runs());
+  auto written =
+      write_checkpoint(file_->context(), newest.rows, {{id_, checkpointed_, false}, {id_, newest.generation, false}},
+                       allows_runs(), room_.is_fragmented());
+  update_room();
   const std::lock_guard lock(mutex_);
   if (!written) {
     note_failure(written.failure());
@@ -318,13 +335,14 @@ void logged_store::publish(const layer& newest) {
   {
     const std::lock_guard lock(mutex_);
     const bool is_first = recent_.newer.rows.changes == 0;
-    if (recent_.newer.rows.growth_bytes <= braked_bytes && newest.rows.growth_bytes > braked_bytes)
+    if (recent_.newer.rows.growth_bytes <= braked_bytes() && newest.rows.growth_bytes > braked_bytes())
       braked_at_ = clock::now();
     recent_.newer.rows = newest.rows;
     if (is_first) changed_at_ = clock::now();
-    const bool is_large = newest.rows.growth_bytes >= checkpoint_bytes;
-    // What was erased makes room only once it is erased in the file.
-    const bool is_needed = is_large || needed_bytes() > limit_bytes();
+    const bool is_large = std::max(newest.rows.growth_bytes, newest.rows.erased_bytes) >= checkpoint_bytes() ||
+                          newest.table->tree_bytes() >= tree_bytes_max;
+    // What was erased makes room only once it is erased in the file, and no copy pins it.
+    const bool is_needed = is_large || (needed_bytes() > room_.limit_bytes() && copies_.is_empty());
     is_due = is_first || (is_needed && !is_wanted_);
     is_wanted_ = is_wanted_ || is_needed;
   }
@@ -333,9 +351,8 @@ void logged_store::publish(const layer& newest) {
 
 /// Under mutex_. What erases more than it writes always fits: otherwise nobody could make room.
 bool logged_store::has_room(const transaction& changes) const {
-  const std::uint64_t reserve = file_->map_bytes() - limit_bytes();
   return changes.growth_bytes() <= changes.erased_bytes() ||
-         needed_bytes() + changes.growth_bytes() <= file_->map_bytes() - reserve / checkpoint_share;
+         needed_bytes() + copies_.pinned_bytes() + changes.growth_bytes() <= room_.commit_limit_bytes();
 }
 
 /// Waits for a checkpoint if the data file, the memory or the log has no room otherwise.
@@ -344,25 +361,33 @@ result<void> logged_store::make_room(const transaction& changes) {
   const auto is_behind = [this] {
     return recent_.newer.generation - checkpointed_ > 2 || recent_bytes() > recent_bytes_max;
   };
+  if (const std::uint64_t pinned = copies_.pinned_bytes();
+      pinned != 0 && file_->used_bytes() + pinned > room_.limit_bytes())
+    copies_.end_for_room(open_copies::choice::stalled);
   {
     std::unique_lock lock(mutex_);
-    if (recent_.newer.rows.growth_bytes > braked_bytes)
+    if (recent_.newer.rows.growth_bytes > braked_bytes())
       changed_.wait_for(lock, brake, [this] { return recent_.older.table == nullptr; });
     if (disk_failure_) return *disk_failure_;
     if (!is_behind() && has_room(changes)) return {};
   }
   reader_->release();  // LMDB would keep all pages that it sees, and nobody reads from here on
   const auto written = checkpoint();
-  const std::lock_guard lock(mutex_);
+  room_.measure();
+  std::unique_lock lock(mutex_);
   if (is_behind()) return written ? error{errc::unavailable, "the storage is busy; try again", {}} : written.failure();
-  if (!has_room(changes)) return to_failure(MDB_MAP_FULL, "cannot write", file_->context().file);
+  if (has_room(changes)) return {};
+  if (needed_bytes() + changes.growth_bytes() > room_.commit_limit_bytes())
+    return to_failure(room_.is_set_by_disk() ? ENOSPC : MDB_MAP_FULL, "cannot write", file_->context().file);
+  lock.unlock();
+  copies_.end_for_room(open_copies::choice::all);
   return {};
 }
 
 // ---- figures
 
-std::uint64_t logged_store::limit_bytes() const {
-  return file_->map_bytes() - std::clamp(file_->map_bytes() / 16, reserve_bytes_min, reserve_bytes_limit);
+std::uint64_t logged_store::checkpoint_bytes() const {
+  return std::max(std::min(room_.bytes() / checkpoints_per_room, checkpoint_bytes_max_), checkpoint_bytes_min);
 }
 
 std::uint64_t logged_store::recent_bytes() const {
@@ -384,10 +409,14 @@ storage_figures logged_store::figures() const {
     found.used_bytes = needed_bytes();
     found.recent_bytes = recent_bytes();
   }
-  struct stat status {};
-  if (::stat(file.file.c_str(), &status) == 0) found.file_bytes = static_cast<std::uint64_t>(status.st_blocks) * 512;
-  found.limit_bytes = limit_bytes();
-  found.disk_free_bytes = disk_bytes_available(file.file);
+  const file_room::disk_figures disk = room_.measure();
+  found.file_bytes = disk.file_bytes;
+  found.disk_free_bytes = disk.free_bytes;
+  found.disk_room_bytes = disk.room_bytes;
+  found.room_bytes = room_.bytes();
+  found.limit_bytes = std::min(room_.limit_bytes(), found.room_bytes);  // another thread may measure in between
+  found.pinned_bytes = copies_.pinned_bytes();
+  found.copies_ended = copies_.ended_for_room();
   return found;
 }
 
@@ -399,32 +428,35 @@ std::uint64_t logged_store::state_bytes() const {
 }
 
 shortage logged_store::lacks() const {
-  bool has_failed = has_failed_for_room_.load();
-  {
-    const std::lock_guard lock(mutex_);
-    if (needed_bytes() > limit_bytes()) return shortage::map;
-    // Only a whole checkpoint counts: on a full disk some of its small parts succeed again and again.
-    const bool is_checkpoint_stuck = failure_ && failure_->code == errc::resource_exhausted;
-    // The file has reached the end of the map, and a reader keeps its free pages from being reused.
-    const std::uint64_t free_bytes = file_->context().pages.free.load(std::memory_order_relaxed) * file_->page_bytes();
-    if (is_checkpoint_stuck && file_->used_bytes() + free_bytes > limit_bytes()) return shortage::map;
-    has_failed = has_failed || is_checkpoint_stuck;
-  }
+  std::unique_lock lock(mutex_);
+  const std::uint64_t needed = needed_bytes();
+  // Only a whole checkpoint counts: on a full disk some of its small parts succeed again and again.
+  const bool is_checkpoint_stuck = failure_ && failure_->code == errc::resource_exhausted;
+  lock.unlock();
+  if (needed > room_.limit_bytes()) room_.measure();  // somebody may have made room
+  const std::uint64_t limit = room_.limit_bytes();
+  // A stuck file has reached the end of its room if a reader keeps its free pages from being reused.
+  const std::uint64_t free_bytes = file_->context().pages.free.load(std::memory_order_relaxed) * file_->page_bytes();
+  if (needed > limit || (is_checkpoint_stuck && file_->used_bytes() + free_bytes > limit))
+    return room_.is_set_by_disk() ? shortage::disk : shortage::map;
   // A full disk: let completions reuse free pages, but no new work until a commit succeeds or there is room.
-  return has_failed && disk_bytes_available(file_->context().file) < disk_reserve_bytes ? shortage::disk
-                                                                                        : shortage::none;
+  if ((has_failed_for_room_ || is_checkpoint_stuck) && disk_bytes_available(file_->context().file) < disk_reserve_bytes)
+    return shortage::disk;
+  return copies_.is_outpaced(needed + copies_.pinned_bytes(), limit) ? shortage::copy : shortage::none;
 }
 
 bool logged_store::is_behind() const {
   const std::lock_guard lock(mutex_);
   // After a failure no waiting helps, and what makes room must get through.
-  return !failure_ && recent_.older.table != nullptr && recent_.newer.rows.growth_bytes > braked_bytes;
+  return !failure_ && recent_.older.table != nullptr && recent_.newer.rows.growth_bytes > braked_bytes();
 }
 
 bool logged_store::is_stalled() const {
-  if (!is_behind()) return false;
+  const bool is_braked = is_behind();
   const std::lock_guard lock(mutex_);
-  return clock::now() - braked_at_ > behind_max;
+  const auto now = clock::now();
+  return is_busy_ && (now - busy_since_ > checkpoint_time_max ||
+                      (is_braked && now - std::max(braked_at_, busy_since_) > behind_max));
 }
 
 std::optional<error> logged_store::broken() const {

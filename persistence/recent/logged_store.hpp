@@ -9,10 +9,12 @@
 #include <thread>
 
 #include "persistence/folder.hpp"
+#include "persistence/lmdb/file_room.hpp"
 #include "persistence/lmdb/lmdb_file.hpp"
 #include "persistence/lmdb/run_upkeep.hpp"
 #include "persistence/recent/commit_mark.hpp"
 #include "persistence/recent/layered_view.hpp"
+#include "persistence/recent/open_copies.hpp"
 #include "persistence/recent/redo_log.hpp"
 #include "persistence/store.hpp"
 
@@ -40,8 +42,8 @@ class logged_store final : public store {
   result<void> verify(verification& position, std::uint64_t bytes) override;
   result<void> checkpoint() override;
   result<void> close() override;
-  result<void> copy_to(const std::filesystem::path& target) override;
-  void stop_copies() override { file_->stop_copies(); }
+  result<std::shared_ptr<store_copy>> open_copy() override;
+  void release_disk_space() override;
 
  private:
   class snapshot;
@@ -50,9 +52,13 @@ class logged_store final : public store {
 
   result<void> begin_log();
   result<void> recover();
-  [[nodiscard]] std::uint64_t limit_bytes() const;
+  /// So many rows in memory bring the next checkpoint forward.
+  [[nodiscard]] std::uint64_t checkpoint_bytes() const;
+  /// Beyond it each commit waits a little while a checkpoint is written, so that a fast writer goes at the pace of the
+  /// disk and yet falls silent for no longer than the others of a cluster bear.
+  [[nodiscard]] std::uint64_t braked_bytes() const { return 2 * checkpoint_bytes(); }
   /// A file that is nearly full gets no new sorted run, because erasing a row would take room instead of making it.
-  [[nodiscard]] bool allows_runs() const { return maintains_runs_ && file_->used_bytes() <= limit_bytes(); }
+  [[nodiscard]] bool allows_runs() const { return maintains_runs_ && file_->used_bytes() <= room_.limit_bytes(); }
   /// What the rows in memory will add to the data file at most. Under mutex_.
   [[nodiscard]] std::uint64_t recent_bytes() const;
   /// What the data file will take once it holds everything. Under mutex_.
@@ -60,6 +66,7 @@ class logged_store final : public store {
   [[nodiscard]] bool has_room(const transaction& changes) const;
   result<void> make_room(const transaction& changes);
   result<void> commit(transaction& changes, bool may_wait);
+  result<void> write_changes(transaction& changes, bool may_wait, bool prefers_file);
   [[nodiscard]] static bool is_bulky(const transaction& changes);
   /// Appends a batch to the log, and marks it once it is durable. Under commit_mutex_.
   result<void> append(std::uint64_t generation, redo_record& record);
@@ -74,7 +81,8 @@ class logged_store final : public store {
   result<void> write_rows(const layer& rows);
   void wait_for_work(std::unique_lock<std::mutex>& lock);
   void keep_up_runs(std::unique_lock<std::mutex>& lock);
-  void set_keeping_up(bool is_on);
+  /// After a write to the data file. Under file_mutex_.
+  void update_room();
   result<void> log_later();
   void forget_later();
   layer logged_rows();
@@ -86,6 +94,9 @@ class logged_store final : public store {
   const bool writes_through_;
   const bool maintains_runs_;
   const std::chrono::milliseconds checkpoint_interval_;
+  const std::uint64_t checkpoint_bytes_max_;
+  mutable file_room room_;
+  open_copies copies_;
   redo_log log_;
   commit_mark mark_;
   run_upkeep runs_;                      // of whoever may write to the data file
@@ -97,8 +108,8 @@ class logged_store final : public store {
   std::atomic<std::uint64_t> commits_ = 0;
   std::atomic<bool> has_failed_for_room_ = false;  // the last commit found the disk full
 
-  std::mutex commit_mutex_;     // while a transaction is committed or the memtables change; before mutex_
-  bool is_keeping_up_ = false;  // under commit_mutex_: the thread is writing to the data file for the sorted runs
+  std::mutex file_mutex_;    // while the data file is written or must not be; before commit_mutex_, or only tried
+  std::mutex commit_mutex_;  // while a transaction is committed or the memtables change; before mutex_
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   layers recent_;
@@ -107,8 +118,8 @@ class logged_store final : public store {
   clock::time_point changed_at_;    // when the first change of the newer one came
   clock::time_point braked_at_;     // when the newer one grew large enough to brake commits
   bool is_wanted_ = false;          // a checkpoint at once
-  unsigned copies_ = 0;             // that are being made
   bool is_busy_ = false;
+  clock::time_point busy_since_;
   bool is_stopping_ = false;
   std::uint64_t failures_ = 0;
   std::optional<error> failure_;       // of the last checkpoint

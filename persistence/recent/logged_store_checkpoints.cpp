@@ -8,6 +8,10 @@ namespace hive::persistence {
 namespace {
 
 constexpr std::chrono::milliseconds failure_pause{250};
+/// Between two steps of the upkeep of sorted runs, while rows wait for their checkpoint.
+constexpr std::chrono::milliseconds upkeep_pause{200};
+/// To begin a copy at a moment when no checkpoint is half done.
+constexpr int copy_tries_max = 20;
 
 }  // namespace
 
@@ -24,16 +28,24 @@ result<void> logged_store::checkpoint() {
   return failure_.value_or(error{errc::unavailable, "the storage is busy; try again", {}});
 }
 
-result<void> logged_store::copy_to(const std::filesystem::path& target) {
-  if (auto written = checkpoint(); !written) return written;
-  std::unique_lock lock(mutex_);
-  ++copies_;
-  lock.unlock();
-  auto copied = file_->copy_to(target);
-  lock.lock();
-  --copies_;
-  changed_.notify_all();  // merges have waited
-  return copied;
+result<std::shared_ptr<store_copy>> logged_store::open_copy() {
+  if (const auto found = damage()) return *found;
+  for (int i = 0; i < copy_tries_max; ++i) {
+    if (auto written = checkpoint(); !written) return written.failure();
+    const std::lock_guard file_turn(file_mutex_);
+    if (auto copy = copies_.open(); !copy || *copy != nullptr) return copy;
+  }
+  return error{errc::unavailable, "the storage is nearly full and too busy to copy; try again", {}};
+}
+
+void logged_store::release_disk_space() {
+  const std::lock_guard file_turn(file_mutex_);
+  room_.release_unused();
+}
+
+void logged_store::update_room() {
+  if (maintains_runs_) room_.claim_reserve();
+  room_.measure();
 }
 
 /// The newer rows as far as a crash leaves them. What only memory has must not reach the data file: a part of a commit
@@ -49,32 +61,40 @@ void logged_store::forget_later() {
 }
 
 result<void> logged_store::write_rows(const layer& rows) {
+  const std::lock_guard file_turn(file_mutex_);
   checkpoint_span span{{id_, checkpointed_, false}, {id_, rows.generation, has_erased_ahead_}};
-  auto written = write_checkpoint(file_->context(), rows.rows, span, allows_runs());
-  if (!written && written.failure().code == errc::resource_exhausted) {
+  auto written = write_checkpoint(file_->context(), rows.rows, span, allows_runs(), room_.is_fragmented());
+  const auto lacks_room = [&] { return !written && written.failure().code == errc::resource_exhausted; };
+  if (lacks_room() && !copies_.is_empty()) written = write_checkpoint(file_->context(), rows.rows, span, false, true);
+  if (lacks_room()) {
+    copies_.end_for_room(open_copies::choice::all);  // small steps reuse the pages that they free
     const layer later = logged_rows();
     has_erased_ahead_ = has_erased_ahead_ || later.rows.changes > 0;
     span.after.is_partial = has_erased_ahead_;
     written = write_checkpoint_in_steps(file_->context(), rows.rows, later.rows, span);
   }
   if (written) has_erased_ahead_ = false;
+  update_room();
   return written;
 }
 
 /// Waits until there is a memtable to be written, or nothing more will come.
 void logged_store::wait_for_work(std::unique_lock<std::mutex>& lock) {
+  auto upkeep_due = clock::now() + upkeep_pause;
   while (!is_stopping_ && recent_.older.table == nullptr) {
     const bool has_changes = recent_.newer.rows.changes > 0;
+    const auto now = clock::now();
     const auto due = changed_at_ + checkpoint_interval_;
-    if (has_changes && (is_wanted_ || clock::now() >= due)) return;
-    if (has_changes) {
-      changed_.wait_until(lock, due);
-      continue;
-    }
+    if (has_changes && (is_wanted_ || now >= due)) return;
     is_wanted_ = false;
     // While a copy is made, no page is reused, so a merge would only grow the file.
-    if (runs_.has_work() && copies_ == 0) {
+    if (runs_.has_work() && copies_.is_empty() && (!has_changes || now >= upkeep_due)) {
       keep_up_runs(lock);
+      upkeep_due = clock::now() + upkeep_pause;
+    } else if (runs_.has_work()) {
+      changed_.wait_for(lock, upkeep_pause);
+    } else if (has_changes) {
+      changed_.wait_until(lock, due);
     } else {
       changed_.wait(lock);
     }
@@ -113,20 +133,15 @@ result<void> logged_store::freeze() {
   return log_later();
 }
 
-/// One step, while there is nothing to write. Without it, an idle store would keep the rows that a large purge has
+/// One step, while no checkpoint is due. Without it, an idle store would keep the rows that a large purge has
 /// erased.
 void logged_store::keep_up_runs(std::unique_lock<std::mutex>& lock) {
   lock.unlock();
-  set_keeping_up(true);
+  std::unique_lock file_turn(file_mutex_);
   const auto done = runs_.work();
-  set_keeping_up(false);
+  file_turn.unlock();
   lock.lock();
   if (!done) note_failure(done.failure());
-}
-
-void logged_store::set_keeping_up(bool is_on) {
-  const std::lock_guard turn(commit_mutex_);
-  is_keeping_up_ = is_on;
 }
 
 void logged_store::run() {
@@ -143,6 +158,7 @@ void logged_store::run() {
     layer rows = recent_.older;
     if (written) {
       is_busy_ = true;
+      busy_since_ = clock::now();
       lock.unlock();
       written = write_rows(rows);
       if (maintains_runs_) runs_.load_filters();  // nothing is written through while there are older rows

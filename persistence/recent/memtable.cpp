@@ -91,6 +91,7 @@ recent_row*& memtable::enter(recent_rows& rows, core::table where) {
 recent_row* memtable::copy(const recent_row& row) {
   auto* made = new (memory_->rows.allocate(sizeof(recent_row), alignof(recent_row))) recent_row(row);
   made->transaction = transaction_;
+  tree_bytes_ += sizeof(recent_row);
   return made;
 }
 

@@ -82,6 +82,9 @@ class memtable {
   /// Takes the row itself away. Does nothing if there is none.
   void remove(recent_rows& rows, core::table where, std::string_view key);
 
+  /// The memory of its trees, without keys and values. Each transaction copies its paths, so small ones take the most.
+  [[nodiscard]] std::uint64_t tree_bytes() const { return tree_bytes_; }
+
  private:
   /// Each table has its own, so that rows which follow each other by their keys mostly do so in memory: a checkpoint
   /// reads them at the pace of the processor's prefetching.
@@ -104,6 +107,7 @@ class memtable {
   std::array<std::unique_ptr<table_memory>, core::table_count> memories_;
   table_memory* memory_ = nullptr;  // of the table that is being changed
   std::uint32_t transaction_ = 0;   // a memtable lives for a moment
+  std::uint64_t tree_bytes_ = 0;
   std::uint32_t random_ = 0x9E3779B9;
 };
 

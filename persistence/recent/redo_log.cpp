@@ -28,8 +28,6 @@ constexpr std::size_t change_head_bytes = 7;  // table and kind, size of the key
 constexpr std::uint8_t erased_flag = 0x80;
 /// Written in one go: a write to blocks that are new also waits for the journal of the file system.
 constexpr std::uint64_t ahead_bytes = 1ULL << 20;
-/// Beyond it a file is cut when it is begun anew.
-constexpr std::uint64_t kept_bytes_max = 64ULL << 20;
 /// How far behind a batch that cannot be read others are looked for, by their numbers.
 constexpr std::uint64_t batches_ahead_max = 1ULL << 20;
 constexpr std::uint64_t changes_bytes_max = (1ULL << 32) - alignment;
@@ -314,8 +312,8 @@ void redo_log::write_ahead(const file& target, std::uint64_t from) const {
 void redo_log::begin_file(file& target, std::uint64_t generation) {
   target.end = 0;
   generation_ = generation;
-  if (target.written_end <= kept_bytes_max) return;
-  if (::ftruncate(target.opened.get(), static_cast<off_t>(kept_bytes_max)) == 0) target.written_end = kept_bytes_max;
+  if (target.written_end <= kept_bytes_max_) return;
+  if (::ftruncate(target.opened.get(), static_cast<off_t>(kept_bytes_max_)) == 0) target.written_end = kept_bytes_max_;
 }
 
 result<void> redo_log::append(std::uint64_t generation, redo_record& record) {

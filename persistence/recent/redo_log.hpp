@@ -87,6 +87,10 @@ class redo_log {
   }
   /// The number of the last batch that was read or appended.
   [[nodiscard]] std::uint64_t last_batch() const { return last_batch_; }
+  /// A longer file is cut to this size when it is begun anew.
+  void keep_at_most(std::uint64_t bytes) { kept_bytes_max_ = bytes; }
+  /// The length of both files.
+  [[nodiscard]] std::uint64_t bytes() const { return files_[0].written_end + files_[1].written_end; }
   /// That failure.
   [[nodiscard]] const std::optional<error>& failure() const { return failure_; }
 
@@ -112,6 +116,7 @@ class redo_log {
   bool has_both_heads_ = false;   // false only in a log that release 1.0.0 made
   std::uint32_t seed_ = 0;        // of its checksums
   std::uint64_t last_batch_ = 0;
+  std::uint64_t kept_bytes_max_ = 64ULL << 20;
   std::optional<error> failure_;
 };
 

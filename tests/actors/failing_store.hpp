@@ -31,7 +31,8 @@ class failing_store final : public persistence::store {
   [[nodiscard]] persistence::shortage lacks() const override {
     return is_disk_full ? persistence::shortage::disk : inner_.lacks();
   }
-  result<void> copy_to(const std::filesystem::path& target) override { return inner_.copy_to(target); }
+  result<std::shared_ptr<persistence::store_copy>> open_copy() override { return inner_.open_copy(); }
+  [[nodiscard]] std::optional<error> damage() const override { return inner_.damage(); }
   result<void> replace(const std::filesystem::path& folder) override {
     if (before_replace) before_replace(folder);
     return inner_.replace(folder);

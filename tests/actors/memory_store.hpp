@@ -31,7 +31,7 @@ class memory_store final : public persistence::store {
   /// Called when a copy begins.
   void on_copy(std::function<void()> hook) { copy_hook_ = std::move(hook); }
   void fail_copies(std::optional<error> failure) { copy_failure_ = std::move(failure); }
-  [[nodiscard]] int copies() const { return copies_; }
+  [[nodiscard]] long open_copies() const { return copies_.use_count() - 1; }
   [[nodiscard]] const core::memory_tables& tables() const { return tables_; }
 
   /// Called before each snapshot; may throw.
@@ -61,16 +61,26 @@ class memory_store final : public persistence::store {
     return is_full_ ? persistence::shortage::map : persistence::shortage::none;
   }
   /// Not a copy that opens: the number of commits that it holds, as text.
-  result<void> copy_to(const std::filesystem::path& target) override {
+  result<std::shared_ptr<persistence::store_copy>> open_copy() override {
     if (copy_hook_) copy_hook_();
     if (copy_failure_) return *copy_failure_;
-    ++copies_;
-    std::filesystem::create_directories(target);
-    std::ofstream(target / "data.mdb", std::ios::binary) << "state of " << commits_ << " commits";
-    return {};
+    return std::shared_ptr<persistence::store_copy>{
+        std::make_shared<text_copy>("state of " + std::to_string(commits_) + " commits", copies_)};
   }
 
  private:
+  struct text_copy final : persistence::store_copy {
+    text_copy(std::string content, std::shared_ptr<int> count) : text(std::move(content)), counted(std::move(count)) {}
+    [[nodiscard]] std::uint64_t bytes() const override { return text.size(); }
+    result<std::string> read(std::uint64_t offset, std::size_t size) override { return text.substr(offset, size); }
+    result<void> inspect(const std::function<void(const core::table_reader&)>& visit) override {
+      visit(core::memory_tables{});
+      return {};
+    }
+    std::string text;
+    std::shared_ptr<int> counted;
+  };
+
   struct snapshot final : core::forwarding_reader<snapshot, persistence::read_snapshot> {
     explicit snapshot(const core::memory_tables& tables) : copy(tables) {}
     [[nodiscard]] const core::memory_tables& source() const { return copy; }
@@ -111,7 +121,7 @@ class memory_store final : public persistence::store {
   std::function<void()> read_hook_;
   int failures_left_ = 0;
   int commits_ = 0;
-  int copies_ = 0;
+  std::shared_ptr<int> copies_ = std::make_shared<int>();  // each open copy shares it
   bool is_full_ = false;
   std::uint64_t room_bytes_ = 1ULL << 30;
 };

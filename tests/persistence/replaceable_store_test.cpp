@@ -75,7 +75,7 @@ TEST_CASE("a store whose replacement could not be moved into place goes on with 
     const auto again = store::open(options_for(stores.folder.path() / "again"));
     REQUIRE(again);
     put(**again, "newest");
-    REQUIRE((*again)->copy_to(stores.folder.path() / "closed"));
+    REQUIRE(persistence::testing::copy_to(*(*again), stores.folder.path() / "closed"));
     REQUIRE(stores.own->replace(stores.folder.path() / "closed"));
     CHECK(value_of(*stores.own) == "newest");
   }
@@ -88,7 +88,7 @@ TEST_CASE("a store that cannot be opened after its replacement is tried again wi
     CHECK_THROWS_AS(stores.own->read(), core::table_error);
     CHECK_THROWS_AS(stores.own->write(), core::table_error);
   }
-  CHECK_FALSE(stores.own->copy_to(stores.folder.path() / "backup"));
+  CHECK_FALSE(persistence::testing::copy_to(*stores.own, stores.folder.path() / "backup"));
   CHECK(stores.own->figures().file_bytes == 0);
   std::filesystem::rename(stores.copy() / "sound", stores.own_file());
   std::atomic<int> found = 0;

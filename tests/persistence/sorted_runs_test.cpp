@@ -170,7 +170,7 @@ TEST_CASE("a table with sorted runs behaves as an ordered map, over merges, snap
     on.expect_samples(*on.opened->read(), on.model);
     if (round % 23 == 22) on.expect_all(*on.opened->read());
   }
-  REQUIRE(on.opened->copy_to(on.folder.path() / "copy"));
+  REQUIRE(persistence::testing::copy_to(*on.opened, on.folder.path() / "copy"));
   on.expect_all(*store::open(testing::options_for(on.folder.path() / "copy")).value()->read());
   CHECK(on.format() == 3);
 }

@@ -23,7 +23,7 @@ struct backup_arguments {
 
 result<backup_summary> download(client& connection, const backup_arguments& told) {
   transfer_line line;
-  line.show("the node is copying its state ...");
+  line.show("waiting for the node ...");
   const auto draw = [&line](std::uint64_t done, std::uint64_t total) { line.draw(done, total); };
   if (told.with_files) return connection.backup_with_files(told.file, draw);
   const auto bytes = connection.backup(told.file, draw);
@@ -195,8 +195,8 @@ void add_backup_commands(CLI::App& app, session& context) {
   backing->add_flag("--overwrite", told->is_overwriting, "Replace FILE if it exists, once the new one is complete");
   backing->add_flag("--with-files", told->with_files, "Also back up the content of the file store");
   backing->footer(
-      "The backup contains every write that was acknowledged before the command began. While it runs, the node needs\n"
-      "free disk space for a copy of its data.");
+      "The backup contains every write that was acknowledged before the command began. It takes as long as it needs:\n"
+      "--timeout limits only the wait for each part.");
   on_chosen(*backing, context, back_up, told);
 
   auto* restoring = app.add_subcommand("restore", "Restore a backup into a data folder. Needs no running node.");

@@ -1,6 +1,4 @@
-// Copies of the state: who shares one, how they are read, when they go.
-#include <set>
-
+// Copies of the state: how they are read, and when they go.
 #include "actors/replicator/copy_server.hpp"
 #include "tests/actors/fixture.hpp"
 #include "tests/persistence/small_store.hpp"
@@ -94,7 +92,7 @@ TEST_CASE_METHOD(copy_fixture, "a copy is read in pieces until its end, and drop
   const auto made = open();
   const std::string whole = "state of 1 commits";
   CHECK(made.bytes == whole.size());
-  CHECK(folders() == 1);
+  CHECK(store.open_copies() == 1);
   const auto begin = read(made.id, 0, 5);
   REQUIRE(begin);
   CHECK(begin->data == "state");
@@ -111,29 +109,7 @@ TEST_CASE_METHOD(copy_fixture, "a copy is read in pieces until its end, and drop
 
   drop(made.id);
   CHECK(read(made.id).failure().code == errc::not_found);
-  CHECK(folders() == 0);
-}
-
-TEST_CASE_METHOD(copy_fixture, "those who ask while a copy is made share the next one, which has what they saw") {
-  const auto first = begin_open();  // ordered, but not made before the others ask
-  const auto second = begin_open();
-  const auto third = begin_open();
-  settle();
-  REQUIRE(*first);
-  REQUIRE(*second);
-  REQUIRE(*third);
-  CHECK(store.copies() == 2);
-  CHECK(std::set{(*first)->id, (*second)->id, (*third)->id}.size() == 3);
-  CHECK(folders() == 2);
-
-  // The shared one goes with its last holder.
-  drop((*second)->id);
-  CHECK(folders() == 2);
-  CHECK(read((*third)->id));
-  drop((*third)->id);
-  CHECK(folders() == 1);
-  drop((*first)->id);
-  CHECK(folders() == 0);
+  CHECK(store.open_copies() == 0);
 }
 
 TEST_CASE_METHOD(copy_fixture, "an answered open_copy holds every commit that came before it") {
@@ -154,10 +130,10 @@ TEST_CASE_METHOD(copy_fixture, "a copy that nobody reads for five minutes is dro
     CHECK(read(active.id));
   }
   CHECK(read(idle.id).failure().code == errc::not_found);
-  CHECK(folders() == 1);
+  CHECK(store.open_copies() == 1);
   advance(6min);
   CHECK(read(active.id).failure().code == errc::not_found);
-  CHECK(folders() == 0);
+  CHECK(store.open_copies() == 0);
 }
 
 TEST_CASE_METHOD(copy_fixture, "more copies than the limit are refused until one is dropped") {
@@ -168,9 +144,9 @@ TEST_CASE_METHOD(copy_fixture, "more copies than the limit are refused until one
   CHECK(ask<copy_info>(server, open_copy{}));
 }
 
-TEST_CASE_METHOD(copy_fixture, "holders of shared copies have a limit, too") {
+TEST_CASE_METHOD(copy_fixture, "copies that are still being opened count toward the limit") {
   std::vector<answer> answers;
-  for (std::size_t i = 0; i < copy_holders_max + 3; ++i) answers.push_back(begin_open());
+  for (std::size_t i = 0; i < copies_max + 3; ++i) answers.push_back(begin_open());
   settle();
   std::size_t refused = 0;
   for (const auto& one : answers) {
@@ -185,12 +161,12 @@ TEST_CASE_METHOD(copy_fixture, "a copy that fails is answered with the reason, a
   store.fail_copies(error{errc::resource_exhausted, "no space", {}});
   const auto failed = ask<copy_info>(server, open_copy{});
   CHECK(failed.failure().code == errc::resource_exhausted);
-  CHECK(folders() == 0);
+  CHECK(store.open_copies() == 0);
   store.fail_copies({});
   CHECK(ask<copy_info>(server, open_copy{}));
 }
 
-TEST_CASE_METHOD(copy_fixture, "the server ends with the node: who waits is told, and the files go") {
+TEST_CASE_METHOD(copy_fixture, "the server ends with the node: who waits is told, and the copies end") {
   open();
   store.on_copy([this] { caf::anon_send_exit(server, caf::exit_reason::user_shutdown); });
   const auto made = begin_open();
@@ -198,7 +174,7 @@ TEST_CASE_METHOD(copy_fixture, "the server ends with the node: who waits is told
   settle();
   CHECK(made->failure().code == errc::unavailable);
   CHECK(waiting->failure().code == errc::unavailable);
-  CHECK(folders() == 0);
+  CHECK(store.open_copies() == 0);
 }
 
 TEST_CASE_METHOD(copy_fixture, "a copy of a real store opens and holds its rows") {

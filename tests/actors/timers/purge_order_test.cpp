@@ -55,13 +55,14 @@ struct purge_order_fixture : test::node_fixture {
 TEST_CASE("by default history is purged at 85 percent of the map, or of the disk space that the database can use") {
   config::node_config settings;
   persistence::storage_figures figures;
-  figures.map_bytes = 100 * gib;
-  figures.file_bytes = gib;
+  figures.room_bytes = 100 * gib;
   CHECK(purge_threshold_bytes(settings, figures) == 85 * gib);
-  figures.disk_free_bytes = 19 * gib;
+  figures.room_bytes = 20 * gib;
   CHECK(purge_threshold_bytes(settings, figures) == 17 * gib);
-  figures.log_bytes = gib;
-  CHECK(purge_threshold_bytes(settings, figures) == 16 * gib);
+  figures.log_bytes = gib / 8;
+  CHECK(purge_threshold_bytes(settings, figures) == 17 * gib - gib / 8);
+  figures.log_bytes = 2 * gib;  // kept for a snapshot
+  CHECK(purge_threshold_bytes(settings, figures) == 17 * gib - (160U << 20U));
   settings.storage.keep_bytes_max = 2 * gib;
   CHECK(purge_threshold_bytes(settings, figures) == 2 * gib);
   settings.storage.keep_bytes_max = 0;
@@ -72,9 +73,8 @@ TEST_CASE("by default history is purged at 85 percent of the map, or of the disk
 TEST_CASE("older labels are indexed only below nine tenths of the size at which the node purges or refuses work") {
   config::node_config settings;
   persistence::storage_figures figures;
-  figures.map_bytes = 100 * gib;
+  figures.room_bytes = 100 * gib;
   figures.limit_bytes = 90 * gib;
-  figures.file_bytes = gib;
   const auto has_room_at = [&](std::uint64_t used_gib) {
     figures.used_bytes = used_gib * gib;
     return has_room_for_old_labels(settings, figures);
@@ -84,7 +84,7 @@ TEST_CASE("older labels are indexed only below nine tenths of the size at which 
   settings.storage.keep_percent_max = 0;
   CHECK(has_room_at(80));
   CHECK_FALSE(has_room_at(81));
-  figures.disk_free_bytes = 19 * gib;
+  figures.limit_bytes = 20 * gib;
   CHECK(has_room_at(17));
   CHECK_FALSE(has_room_at(18));
 }

@@ -30,7 +30,6 @@ class read_only_store final : public persistence::store {
   std::unique_ptr<persistence::write_transaction> write() override { throw std::logic_error{"the store is read-only"}; }
   [[nodiscard]] persistence::storage_figures figures() const override { return {}; }
   [[nodiscard]] persistence::shortage lacks() const override { return persistence::shortage::none; }
-  result<void> copy_to(const std::filesystem::path&) override { throw std::logic_error{"the store has no files"}; }
 
  private:
   const core::table_reader& tables_;
