@@ -48,6 +48,8 @@ result<Config> load(const std::string& path, const std::vector<setting_override>
     // Whoever sets a size, or 0 to keep all history, has decided how much to keep.
     if (is_given(settings, "storage.keep_bytes_max") && !is_given(settings, "storage.keep_percent_max"))
       config.storage.keep_percent_max = 0;
+    config.storage.is_keep_chosen =
+        is_given(settings, "storage.keep_bytes_max") || is_given(settings, "storage.keep_percent_max");
     if (config.http.without_tls) config.http.trust_local_users = false;
   }
   return config;

@@ -5,6 +5,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include "actors/context/storage_watch.hpp"
 #include "base/fnv.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
@@ -27,6 +28,8 @@ using replication::member_row;
 constexpr std::string_view folder_row = "folder";
 /// Row of log_meta: entry | lineage of the log in which the others have another state behind it.
 constexpr std::string_view wrong_state_row = "wrong_state";
+/// Row of log_meta, without a value: see store_standing. Later members get it with their snapshot.
+constexpr std::string_view two_databases_row = "two_databases";
 
 std::string identity_of(const config::node_config& settings) {
   return std::string{core::key{}.u64(settings.cluster.node_id).view()} + settings.cluster.name;
@@ -104,9 +107,12 @@ replication::peer_standing count_start(core::table_transaction& tables, std::uin
           log.applied.members};
 }
 
-result<void> found_in(core::table_transaction& tables, const replication::configuration& founders,
-                      std::uint64_t lineage) {
+result<void> found_in(const persistence::store& store, core::table_transaction& tables,
+                      const replication::configuration& founders, std::uint64_t lineage) {
   replication::put_lineage(tables, lineage);
+  // History that a founder brings along must not be purged for it.
+  if (const auto figures = store.figures(); figures.used_bytes <= two_databases_bytes(figures))
+    tables.put(table::log_meta, two_databases_row, {});
   replication::table_log_store log{tables};
   return replication::found_cluster(log, founders);
 }
@@ -178,7 +184,7 @@ result<replication::peer_standing> prepare_member(persistence::store& store, con
     if (!is_new || founders->members.size() > 1) return {};
     replication::configuration alone = *founders;
     alone.members.front().folder = standing.folder;
-    return found_in(tables, alone, lineage_of(settings, alone));
+    return found_in(store, tables, alone, lineage_of(settings, alone));
   });
   if (!prepared) return prepared.failure();
   return standing;
@@ -196,7 +202,7 @@ error give_up_state(persistence::store& store, const config::node_config& settin
 result<void> found_together(persistence::store& store, const config::node_config& settings,
                             const replication::configuration& founders) {
   return in_transaction(store, [&](core::table_transaction& tables) {
-    return found_in(tables, founders, lineage_of(settings, founders));
+    return found_in(store, tables, founders, lineage_of(settings, founders));
   });
 }
 
@@ -204,7 +210,7 @@ result<void> found_alone(persistence::store& store, const config::node_config& s
   return in_transaction(store, [&](core::table_transaction& tables) {
     const replication::configuration alone{{{replication::node_id{settings.cluster.node_id}, own_endpoint(settings),
                                              replication::member_role::voter, folder_of(tables).folder()}}};
-    return found_in(tables, alone, system_random() | 1U);
+    return found_in(store, tables, alone, system_random() | 1U);
   });
 }
 
@@ -216,6 +222,7 @@ result<store_standing> standing_of(persistence::store& store) {
       return {};
     }
     found.is_founded = true;
+    found.fits_two_databases = tables.get(table::log_meta, two_databases_row).has_value();
     found.lineage = replication::lineage_of(tables);
     return {};
   });

@@ -21,6 +21,7 @@ struct store_standing {
   std::uint64_t lineage = 0;  // of its log, see replication/members/lineage.hpp; 0: none
   /// It is no member's yet, but has tasks, plans or workers.
   bool has_own_work = false;
+  bool fits_two_databases = false;  // by default, the cluster purges early enough for a snapshot beside each database
 };
 result<store_standing> standing_of(persistence::store& store);
 

@@ -312,6 +312,7 @@ result<void> replicator_state::look_at_store() {
   auto found = standing_of(*context->store);
   if (!found) return found.failure();
   standing = *found;
+  context->fits_two_databases = standing.fits_two_databases;
   return {};
 }
 

@@ -70,6 +70,16 @@ TEST_CASE("by default history is purged at 85 percent of the map, or of the disk
   CHECK(purge_threshold_bytes(settings, figures) == 0);
 }
 
+TEST_CASE("a new cluster leaves room for two databases on its disk, unless the operator has chosen a limit") {
+  persistence::storage_figures figures;
+  figures.room_bytes = figures.disk_room_bytes = 100 * gib;
+  CHECK(purge_threshold_bytes({}, figures, true) == 42 * gib);
+  const auto chosen = config::load_node_config("", {{"storage.keep_percent_max", "85"}});
+  CHECK(purge_threshold_bytes(chosen.value(), figures, true) == 85 * gib);
+  figures.disk_room_bytes = 1'000 * gib;
+  CHECK(purge_threshold_bytes({}, figures, true) == 85 * gib);
+}
+
 TEST_CASE("older labels are indexed only below nine tenths of the size at which the node purges or refuses work") {
   config::node_config settings;
   persistence::storage_figures figures;
