@@ -41,8 +41,9 @@ replication::driver_options options_of(const replicator_state& state) {
   options.heartbeat_ms = cluster.heartbeat_ms;
   options.message_bytes_max = 1ULL << 20;
   options.trailing_entries = 100'000;
-  options.trailing_bytes_max = 128ULL << 20;
-  options.pinned_bytes_max = 1ULL << 30;
+  const std::uint64_t room = state.context->store->figures().room_bytes;
+  options.trailing_bytes_max = std::clamp<std::uint64_t>(room / 32, 2ULL << 20, 128ULL << 20);
+  options.pinned_bytes_max = std::clamp<std::uint64_t>(room / 12, 4ULL << 20, 1ULL << 30);
   return options;
 }
 

@@ -1,5 +1,6 @@
 // Who leads and who belongs to the cluster, and telling those who must know.
 #include <algorithm>
+#include <numeric>
 #include <set>
 
 #include "actors/context/storage_watch.hpp"
@@ -59,7 +60,10 @@ void replicator_state::refresh_view() {
   set_serving(driver && driver->is_leader() && driver->applied().term == seen.term &&
               (is_serving() || !driver->is_behind()));
   if (is_serving()) hand_over_if_unfit();
-  has_index_room = has_room_for_old_labels(context->config, context->store->figures());
+  const persistence::storage_figures storage = context->store->figures();
+  has_index_room = has_room_for_old_labels(context->config, storage);
+  // New work stops at the limit, so the log grows only slowly beyond it.
+  if (driver) driver->set_room_for_log(storage.used_bytes <= std::midpoint(storage.limit_bytes, storage.room_bytes));
   if (driver) introduce();
   if (driver) reach_peers(seen);  // without one nothing is known, and the connections may stay
   compare_states();

@@ -32,7 +32,7 @@ driver::driver(driver_options options)
       cache_(options_.cache_bytes_max),
       links_(options_.sequence_base),
       offers_(options_.random_seed + options_.self.value * 0x9e3779b97f4a7c15ULL, options_.snapshots_max,
-              options_.chunk_retry_ms * offer_idle_factor) {
+              options_.chunk_retry_ms * offer_idle_factor, options_.install_ms_max) {
   std::uint64_t state = options_.random_seed;
   last_query_ = next_number(state);
   reads_.number_from(next_number(state));
@@ -332,7 +332,8 @@ log_index driver::compaction_limit() const {
   const log_index floor = sizes_.last_beyond(reached, options_.pinned_entries_max, options_.pinned_bytes_max);
   log_index pinned = limit;
   // One less than is needed: the receiver continues after the entry whose term it checks.
-  if (const auto offered = offers_.pinned()) pinned = std::min(pinned, *offered - 1);
+  const auto offered = offers_.pinned();
+  if (offered) pinned = std::min(pinned, *offered - 1);
   if (is_leader()) {
     for (const member& one : members_.members) {
       raft_index match = 0;
@@ -341,7 +342,8 @@ log_index driver::compaction_limit() const {
         pinned = std::min<log_index>(pinned, match - 1);
     }
   }
-  return std::max(std::min(limit, floor), pinned);
+  const log_index bounded = std::max(std::min(limit, floor), pinned);
+  return offered && has_room_for_log_ ? std::min(bounded, *offered - 1) : bounded;
 }
 
 void driver::compact() {

@@ -186,6 +186,8 @@ class driver {
   /// leads, or fails.
   result<void> transfer(ticket request, node_id to);
 
+  /// Sender: while the disk has room, the log is kept for a snapshot's receiver even beyond the options' bounds.
+  void set_room_for_log(bool has_room) { has_room_for_log_ = has_room; }
   /// Sender: the bytes asked for by effects::snapshot_reads.
   void snapshot_bytes(snapshot_id id, std::uint64_t offset, std::string data, bool is_last);
   /// Sender: the copy cannot be made or read.
@@ -420,6 +422,7 @@ class driver {
   std::optional<transfer_operation> transfer_;
   std::optional<install_operation> install_;
   snapshot_offers offers_;
+  bool has_room_for_log_ = false;
   driver_status counters_;  // only its counters
   role_mark told_;          // as of the last cycle
 

@@ -170,7 +170,11 @@ result<void> driver::on(node_id from, append_result& message) {
   step_message(from, raw);
   raft_index match = 0;
   if (is_leader()) links_.note_following(from, message.term);
-  if (is_leader() && raft_match_index(raft_.get(), from.value, &match) == 0) offers_.note_match(from, match);
+  if (is_leader() && !offers_.is_empty() && raft_match_index(raft_.get(), from.value, &match) == 0) {
+    const log_index kept_anyway =
+        sizes_.last_beyond(applied_.index, options_.trailing_entries, options_.trailing_bytes_max);
+    offers_.note_match(from, match, match > kept_anyway, now_);
+  }
   apply_if_leader();
   return {};
 }

@@ -31,14 +31,16 @@ result<void> driver::on(node_id from, snapshot_pull& message) {
   if (offer == nullptr) {
     send(from, snapshot_chunk{message.snapshot, message.offset, {}, false, true});
   } else {
-    effects_.snapshot_reads.push_back({message.snapshot, offer->index, message.offset, snapshot_chunk_bytes_max});
+    effects_.snapshot_reads.push_back({message.snapshot, offer->index, message.offset, snapshot_chunk_bytes_max, from});
   }
   return {};
 }
 
 void driver::snapshot_bytes(snapshot_id id, std::uint64_t offset, std::string data, bool is_last) {
   const auto* offer = offers_.find(id);
-  if (offer != nullptr) send(offer->peer, snapshot_chunk{id, offset, std::move(data), is_last, false});
+  if (offer == nullptr) return;
+  if (is_last) offers_.note_sent(id);
+  send(offer->peer, snapshot_chunk{id, offset, std::move(data), is_last, false});
 }
 
 void driver::snapshot_failed(snapshot_id id) {
@@ -132,8 +134,8 @@ void driver::snapshot_refused() {
 
 void driver::watch_install() {
   if (!install_ || install_->is_writing || install_->is_staged) return;
-  // The first chunk comes when the leader has copied its whole database, which can take any time. Giving up would only
-  // start another copy. A leader that cannot serve the copy says so.
+  // Up to release 1.2.0, the first chunk comes when the leader has copied its whole database, which can take any time.
+  // Giving up would only start another copy. A leader that cannot serve the copy says so.
   const bool is_sender_leading = current_role().leader == install_->from;
   const time_ms heard_ms = std::max(install_->progress_ms, is_sender_leading ? leader_heard_ms_ : 0);
   if (now_ - heard_ms >= static_cast<time_ms>(options_.chunk_retry_ms) * stalled_retries) {

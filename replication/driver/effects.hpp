@@ -31,6 +31,7 @@ struct snapshot_read {
   log_index index = 0;
   std::uint64_t offset = 0;
   std::size_t bytes_max = 0;
+  node_id peer = {};  // who asks
 };
 
 /// Append to the staged file (offset 0: begin a new one), and answer with driver::snapshot_written.

@@ -21,7 +21,13 @@ snapshot_id snapshot_offers::add(node_id peer, log_index index, time_ms now) {
 
 const snapshot_offers::offer* snapshot_offers::touch(snapshot_id id, node_id peer, time_ms now) {
   const auto found = offers_.find(id);
-  if (found == offers_.end() || found->second.peer != peer) return nullptr;
+  if (found == offers_.end() || found->second.peer != peer || found->second.is_installed) return nullptr;
+  // A peer fetches one copy at a time, so it has given up any earlier one.
+  for (auto one = offers_.begin(); !found->second.is_pulled && one != offers_.end();) {
+    const auto next = std::next(one);
+    if (one->second.peer == peer && one->second.is_pulled) erase(one);
+    one = next;
+  }
   found->second.active_ms = now;
   found->second.is_pulled = true;
   return &found->second;
@@ -36,10 +42,18 @@ void snapshot_offers::close(snapshot_id id) {
   if (const auto found = offers_.find(id); found != offers_.end()) erase(found);
 }
 
-void snapshot_offers::note_match(node_id peer, log_index match) {
+void snapshot_offers::note_match(node_id peer, log_index match, bool is_near, time_ms now) {
   for (auto one = offers_.begin(); one != offers_.end();) {
     const auto next = std::next(one);
-    if (one->second.peer == peer && one->second.index <= match) erase(one);
+    offer& open = one->second;
+    const bool is_reached = open.peer == peer && open.index <= match;
+    if (is_reached && (is_near || !open.is_pulled)) {
+      erase(one);
+    } else if (is_reached && (!open.is_installed || open.index < match)) {
+      if (!std::exchange(open.is_installed, true)) closed_.push_back(one->first);
+      open.index = match;
+      open.active_ms = now;
+    }
     one = next;
   }
 }
@@ -47,7 +61,9 @@ void snapshot_offers::note_match(node_id peer, log_index match) {
 void snapshot_offers::expire(time_ms now) {
   for (auto one = offers_.begin(); one != offers_.end();) {
     const auto next = std::next(one);
-    if (now - one->second.active_ms >= idle_ms_max_) erase(one);
+    const bool is_installing = one->second.is_sent && !one->second.is_installed;
+    if (now - one->second.active_ms >= (is_installing ? std::max(install_ms_max_, idle_ms_max_) : idle_ms_max_))
+      erase(one);
     one = next;
   }
 }
@@ -59,7 +75,7 @@ std::optional<log_index> snapshot_offers::pinned() const {
 }
 
 void snapshot_offers::erase(std::map<snapshot_id, offer>::iterator where) {
-  if (where->second.is_pulled) closed_.push_back(where->first);
+  if (where->second.is_pulled && !where->second.is_installed) closed_.push_back(where->first);
   offers_.erase(where);
 }
 

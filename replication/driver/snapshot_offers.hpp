@@ -18,10 +18,13 @@ class snapshot_offers {
     log_index index = 0;  // the copy must have reached it
     time_ms active_ms = 0;
     bool is_pulled = false;
+    bool is_sent = false;       // to its end: the receiver is verifying and installing it
+    bool is_installed = false;  // the receiver is catching up, and `index` follows it
   };
 
-  snapshot_offers(std::uint64_t random_seed, std::uint32_t offers_max, std::uint32_t idle_ms_max)
-      : state_(random_seed), offers_max_(offers_max), idle_ms_max_(idle_ms_max) {}
+  snapshot_offers(std::uint64_t random_seed, std::uint32_t offers_max, std::uint32_t idle_ms_max,
+                  std::uint32_t install_ms_max)
+      : state_(random_seed), offers_max_(offers_max), idle_ms_max_(idle_ms_max), install_ms_max_(install_ms_max) {}
 
   /// A new offer; an older one to the same peer that was never pulled is forgotten, and beyond the limit the one that
   /// was idle longest.
@@ -30,8 +33,11 @@ class snapshot_offers {
   const offer* touch(snapshot_id id, node_id peer, time_ms now);
   [[nodiscard]] const offer* find(snapshot_id id) const;
   void close(snapshot_id id);
-  /// The peer's log has come to `match`: what it does not need any more is closed.
-  void note_match(node_id peer, log_index match);
+  void note_sent(snapshot_id id) { offers_.at(id).is_sent = true; }
+  /// The peer's log has come to `match`: a copy that it does not need any more is closed. Unless the peer is near the
+  /// log's end, the offer goes on pinning the log for as long as the peer advances.
+  void note_match(node_id peer, log_index match, bool is_near, time_ms now);
+  [[nodiscard]] bool is_empty() const { return offers_.empty(); }
   void expire(time_ms now);
   /// What was closed since the last call.
   std::vector<snapshot_id> take_closed() { return std::exchange(closed_, {}); }
@@ -44,6 +50,7 @@ class snapshot_offers {
   std::uint64_t state_;
   std::uint32_t offers_max_;
   std::uint32_t idle_ms_max_;
+  std::uint32_t install_ms_max_;
   std::map<snapshot_id, offer> offers_;
   std::vector<snapshot_id> closed_;
 };
