@@ -70,6 +70,8 @@ void node_health::watch(caf::actor_system& system, node_actor front) {
 std::optional<std::string> node_health::problem(core::health_question question) const {
   health_signs signs;
   signs.storage_trouble = context_->storage_trouble.get();
+  if (const auto damage = context_->store != nullptr ? context_->store->damage() : std::nullopt)
+    signs.storage_trouble = damage->message;
   signs.stage = context_->is_stopping ? node_stage::stopping : stage_.load();
   signs.silence = std::chrono::duration_cast<std::chrono::milliseconds>(now_() - answered_at_->load());
   if (context_->cluster) {

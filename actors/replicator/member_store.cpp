@@ -6,6 +6,7 @@
 #include <spdlog/spdlog.h>
 
 #include "actors/context/storage_watch.hpp"
+#include "actors/replicator/snapshot_stage.hpp"
 #include "base/fnv.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
@@ -139,6 +140,11 @@ result<replication::configuration> founders_of(const config::node_config& settin
   return members;
 }
 
+std::string replacement_advice(const config::node_config& settings) {
+  return "stop this node, empty its data folder, start it, and run: hivectl cluster replace " +
+         std::to_string(settings.cluster.node_id);
+}
+
 std::string own_endpoint(const config::node_config& settings) {
   return settings.cluster.endpoint.empty() ? settings.node.listen : settings.cluster.endpoint;
 }
@@ -242,14 +248,7 @@ result<void> install_copy(persistence::store& store, const std::filesystem::path
       !read)
     return read;
   {
-    persistence::store_options options;
-    options.folder = folder;
-    options.maintains_runs = false;
-    // The copy may be larger than this node's map. Some ARM kernels have only 512 GiB of address space.
-    std::error_code unknown;
-    const std::uint64_t bytes = std::filesystem::file_size(folder / "data.mdb", unknown);
-    options.map_bytes_max = std::max(settings.storage.map_bytes_max, unknown ? 0 : 4 * bytes);
-    const auto staged = persistence::store::open(options);
+    const auto staged = open_staged(folder, settings);
     if (!staged) return staged.failure();
     auto prepared = in_transaction(**staged, [&](core::table_transaction& tables) -> result<void> {
       replication::table_log_store log{tables};

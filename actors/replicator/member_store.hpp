@@ -58,4 +58,7 @@ result<void> found_alone(persistence::store& store, const config::node_config& s
 result<void> install_copy(persistence::store& store, const std::filesystem::path& folder,
                           const replication::snapshot_swap& swap, const config::node_config& settings);
 
+/// "stop this node, empty its data folder, ...": how an operator gives this member a new copy of the data.
+std::string replacement_advice(const config::node_config& settings);
+
 }  // namespace hive

@@ -167,7 +167,8 @@ void replicator_state::on_wake() {
   if (static_cast<std::int64_t>(now_ms()) < wakes_at_ms) return;  // of before a sooner one was asked for
   wakes_at_ms = -1;
   try {
-    if (!driver) open_driver();
+    if (!driver && !context->store->damage()) open_driver();
+    announce_damage();
     run_cycle();
   } catch (...) {
     arm_timer();  // nobody else wakes it
@@ -331,7 +332,7 @@ void replicator_state::drop_driver() {
   for (const auto& [id, copy] : std::exchange(offered, {})) {
     if (copy.id != 0) self->send(copies, drop_copy{copy.id});
   }
-  if (stage) stage->discard();
+  discard_snapshot();
   set_serving(false);
   seen = {};
   fail_waiting(lost_by_failure());
@@ -352,7 +353,7 @@ replicator_actor::behavior_type replicator(replicator_actor::stateful_pointer<re
   state.copies = std::move(copies);
   state.requests.emplace(replicator_state::name, state.context, std::make_shared<entry_machine>(state.context), state,
                          wake_ups_of(self));
-  state.stage.emplace(state.context->config.node.data_dir);
+  state.stage.emplace(state.context->config, *state.context->store);
   state.stage->discard();
   state.folder = folder;
   state.await_founders();

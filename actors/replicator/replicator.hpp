@@ -121,6 +121,10 @@ struct replicator_state : ordering, replication::state_machine {
   void read_piece(std::uint64_t copy, const replication::snapshot_read& read);
   void close_snapshot(replication::snapshot_id id);
   void write_snapshot(const replication::snapshot_write& piece);
+  void continue_snapshot();
+  void refuse_snapshot(error why);
+  void discard_snapshot();
+  void announce_damage();
   void swap_snapshot(const replication::snapshot_swap& swap);
 
   // ---- who leads (replicator_view.cpp)
@@ -187,10 +191,19 @@ struct replicator_state : ordering, replication::state_machine {
     std::string endpoint;
     replication::time_ms heard_ms = 0;  // last
   };
-  std::map<std::uint64_t, greeter> greeters;                        // not members, as far as we know
-  std::map<std::uint64_t, std::string> troubles;                    // why a peer is not reached
-  std::set<std::uint64_t> unfit_peers;                              // to lead, as they said last
-  std::set<std::uint64_t> peers_with_index_room;                    // the same
+  std::map<std::uint64_t, greeter> greeters;      // not members, as far as we know
+  std::map<std::uint64_t, std::string> troubles;  // why a peer is not reached
+  struct peer_storage {
+    bool is_unfit = false;  // to lead
+    bool has_index_room = false;
+    bool is_damaged = false;
+    bool lacks_snapshot_room = false;
+  };
+  std::map<std::uint64_t, peer_storage> peer_storages;  // as they said last
+  [[nodiscard]] peer_storage storage_of(replication::node_id peer) const {
+    const auto found = peer_storages.find(peer.value);
+    return found == peer_storages.end() ? peer_storage{} : found->second;
+  }
   bool has_index_room = false;                                      // this node, as of the last view
   std::map<std::uint64_t, config::repeated_line> refused_hellos;    // by who said them
   std::map<std::uint64_t, config::repeated_line> refused_messages;  // by linked peer
@@ -217,8 +230,14 @@ struct replicator_state : ordering, replication::state_machine {
   struct offered_copy {
     std::uint64_t id = 0;                // 0: being made
     replication::snapshot_read waiting;  // the latest pull; a follower repeats it until the copy is made
+    std::uint64_t bytes = 0;
   };
   std::map<replication::snapshot_id, offered_copy> offered;
+
+  // a snapshot that this node pulls
+  std::optional<std::uint64_t> unverified_bytes;       // its size, once it is complete and until it is verified
+  std::optional<replication::time_ms> refusal_due_ms;  // it has failed, and the driver is told so then
+  bool lacks_snapshot_room = false;
 
   // who leads, as told
   replication::driver_status seen;

@@ -13,6 +13,8 @@ namespace {
 
 /// Behind a piece of a copy no heartbeat should wait for long.
 constexpr std::size_t piece_bytes_max = 256ULL << 10;
+/// Each new try costs the leader a checkpoint.
+constexpr replication::time_ms refusal_pause_ms = 2'000;
 
 }  // namespace
 
@@ -25,11 +27,25 @@ void replicator_state::send_messages(std::size_t begin, std::size_t end) {
     auto wire = replication::to_wire(message.message);
     wire.set_wall_unix_ms(context->now_unix_ms());
     wire.set_is_disk_full(is_unfit);  // every release reads it as "do not hand over to me"
+    wire.set_lacks_snapshot_room(lacks_snapshot_room);
     wire.set_has_index_room(has_index_room);
     if (is_serving()) wire.set_log_unix_ms(log_now_unix_ms(*context));
     wire.set_digest_index(own_digest.index);
     wire.set_state_digest(own_digest.value);
     context->peers->send(message.to.value, std::move(wire));
+  }
+}
+
+/// Without a driver it sends nothing else, so the others elect a leader and do without it.
+void replicator_state::announce_damage() {
+  if (!context->store->damage()) return;
+  refresh_view();
+  for (const auto& [peer, link] : outbound) {
+    v1::PeerMessage wire;
+    wire.set_session(link.session);
+    wire.set_is_damaged(true);
+    wire.set_is_disk_full(true);
+    context->peers->send(peer, std::move(wire));
   }
 }
 
@@ -50,8 +66,9 @@ void replicator_state::follow_up() {
   for (const auto& one : leaving.completions) complete(one);
   for (const auto& read : leaving.snapshot_reads) read_snapshot(read);
   for (const auto id : leaving.snapshots_closed) close_snapshot(id);
-  if (leaving.discards_staged) stage->discard();
+  if (leaving.discards_staged) discard_snapshot();
   if (leaving.write) write_snapshot(*leaving.write);
+  continue_snapshot();
   if (leaving.swap) swap_snapshot(*leaving.swap);
   const auto now = now_ms();
   if (leaving.is_role_changed || (driver && driver->is_leader() && !is_serving()) || now >= view_due_ms) refresh_view();
@@ -91,8 +108,8 @@ void replicator_state::fail_waiting(const error& why) {
 
 void replicator_state::read_snapshot(const replication::snapshot_read& read) {
   const auto [entry, is_new] = offered.try_emplace(read.id);
-  if (entry->second.id != 0) return read_piece(entry->second.id, read);
   entry->second.waiting = read;
+  if (entry->second.id != 0) return read_piece(entry->second.id, read);
   if (!is_new) return;
   when_answered(
       self, self->request(copies, caf::infinite, open_copy{}),
@@ -100,6 +117,7 @@ void replicator_state::read_snapshot(const replication::snapshot_read& read) {
         const auto found = offered.find(id);
         if (found == offered.end()) return self->send(copies, drop_copy{made.id});
         found->second.id = made.id;
+        found->second.bytes = made.bytes;
         read_piece(made.id, found->second.waiting);
       },
       [this, id = read.id](const caf::error& failure) {
@@ -138,15 +156,46 @@ void replicator_state::write_snapshot(const replication::snapshot_write& piece) 
   if (piece.offset == 0 && trouble.empty())
     config::logger(name)->info("this node is too far behind: fetching the state of the leader");
   const auto written = stage->write(piece);
-  if (!written) {
-    if (std::exchange(trouble, written.failure().message) != written.failure().message)
-      config::logger(name)->error("cannot take the state of the leader: {}", to_string(written.failure()));
-    failed_at_ms = now_ms();
-    stage->discard();
-    in_next_cycle([this] { driver->snapshot_refused(); });
+  if (!written) return refuse_snapshot(written.failure());
+  lacks_snapshot_room = false;
+  if (piece.is_last) {
+    unverified_bytes = *written;
   } else {
     in_next_cycle([this, bytes = *written] { driver->snapshot_written(bytes); });
   }
+}
+
+/// The driver waits for an answer to its last write, which comes from here.
+void replicator_state::continue_snapshot() {
+  if (refusal_due_ms) {
+    failed_at_ms = now_ms();
+    if (failed_at_ms < *refusal_due_ms) return;
+    refusal_due_ms.reset();
+    return in_next_cycle([this] { driver->snapshot_refused(); });
+  }
+  if (!unverified_bytes) return;
+  const auto is_done = stage->verify_more();
+  if (!is_done) return refuse_snapshot(is_done.failure());
+  if (!*is_done) return requests->request_cycle();
+  in_next_cycle([this, bytes = *std::exchange(unverified_bytes, {})] { driver->snapshot_written(bytes); });
+}
+
+void replicator_state::refuse_snapshot(error why) {
+  lacks_snapshot_room = why.code == errc::resource_exhausted;
+  if (lacks_snapshot_room)
+    why.message += ". A snapshot must fit beside this member's database. Free disk space, or " +
+                   replacement_advice(context->config);
+  if (std::exchange(trouble, why.message) != why.message)
+    config::logger(name)->error("cannot take the state of the leader: {}", to_string(why));
+  discard_snapshot();
+  failed_at_ms = now_ms();
+  refusal_due_ms = failed_at_ms + refusal_pause_ms;
+}
+
+void replicator_state::discard_snapshot() {
+  if (stage) stage->discard();
+  unverified_bytes.reset();
+  refusal_due_ms.reset();
 }
 
 void replicator_state::swap_snapshot(const replication::snapshot_swap& swap) {

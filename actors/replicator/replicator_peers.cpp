@@ -229,16 +229,9 @@ void replicator_state::on_message(v1::PeerMessage& message) {
   if (message.wall_unix_ms() != 0) context->time->hear(from->second, message.wall_unix_ms(), read_clocks(*context));
   if (message.log_unix_ms() != 0)
     context->time->hear_leader(from->second, message.log_unix_ms(), read_clocks(*context));
-  if (message.is_disk_full()) {
-    unfit_peers.insert(from->second);
-  } else {
-    unfit_peers.erase(from->second);
-  }
-  if (message.has_index_room()) {
-    peers_with_index_room.insert(from->second);
-  } else {
-    peers_with_index_room.erase(from->second);
-  }
+  peer_storages[from->second] = {message.is_disk_full(), message.has_index_room(), message.is_damaged(),
+                                 message.lacks_snapshot_room()};
+  if (message.is_damaged()) return;
   states.note({from->second}, {message.digest_index(), message.state_digest()});
   auto decoded = replication::from_wire(std::move(message));
   if (!decoded) return warn_refused(from->second, to_string(decoded.failure()));

@@ -55,6 +55,7 @@ void replicator_state::refresh_view() {
   if (driver && !seen.members.members.empty() && !trouble.empty() && now_ms() - failed_at_ms >= calm_ms_min) {
     config::logger(name)->info("replication goes on");
     trouble.clear();
+    lacks_snapshot_room = false;
   }
   // A lone voter leads again in the term that it had, so that its last entries may be still to be applied.
   set_serving(driver && driver->is_leader() && driver->applied().term == seen.term &&
@@ -126,8 +127,7 @@ bool replicator_state::is_disk_full() const {
 
 bool replicator_state::may_find_room() const {
   return is_disk_full() && std::any_of(seen.peers.begin(), seen.peers.end(), [this](const auto& one) {
-           return one.who.role == replication::member_role::voter && one.is_linked &&
-                  !unfit_peers.contains(one.who.id.value);
+           return one.who.role == replication::member_role::voter && one.is_linked && !storage_of(one.who.id).is_unfit;
          });
 }
 
@@ -136,7 +136,7 @@ bool replicator_state::have_peers_index_room() const {
   constexpr replication::log_index lag_max = 16;
   return std::all_of(seen.peers.begin(), seen.peers.end(), [this](const replication::peer_status& one) {
     const bool keeps_up = one.is_linked && one.match != 0 && one.match + lag_max >= seen.commit;
-    return keeps_up && peers_with_index_room.contains(one.who.id.value);
+    return keeps_up && storage_of(one.who.id).has_index_room;
   });
 }
 
@@ -146,7 +146,7 @@ void replicator_state::hand_over_if_unfit() {
   if (now_ms() < hand_over_due_ms || seen.is_transferring || !(is_disk_full() || context->store->is_stalled())) return;
   const auto fit = std::find_if(seen.peers.begin(), seen.peers.end(), [this](const replication::peer_status& one) {
     return one.who.role == replication::member_role::voter && one.is_linked && one.refusal.empty() &&
-           one.match >= seen.commit && !unfit_peers.contains(one.who.id.value);
+           one.match >= seen.commit && !storage_of(one.who.id).is_unfit;
   });
   if (fit == seen.peers.end()) return;
   hand_over_due_ms = now_ms() + hand_over_pause_ms;
@@ -276,6 +276,13 @@ void replicator_state::describe(const replication::driver_status& status) {
     const program its = one.id == own            ? program{context->version, core::rules_level_max}
                         : told != programs.end() ? told->second
                                                  : program{};
+    member.set_is_damaged(storage_of(one.id).is_damaged);
+    member.set_lacks_snapshot_room(one.id == own ? lacks_snapshot_room : storage_of(one.id).lacks_snapshot_room);
+    for (const auto& [id, copy] : offered) {
+      if (copy.waiting.peer != one.id) continue;
+      member.set_snapshot_bytes(copy.bytes);
+      member.set_snapshot_bytes_sent(copy.waiting.offset);
+    }
     member.set_version(its.version);
     member.set_rules_level_max(its.rules_level_max);
     const auto peer = std::find_if(status.peers.begin(), status.peers.end(),

@@ -25,6 +25,7 @@
 #include "actors/node/node.hpp"
 #include "actors/node/node_health.hpp"
 #include "actors/node/node_runtime.hpp"
+#include "actors/replicator/member_store.hpp"
 #include "apps/command_line/command_line.hpp"
 #include "apps/hived/certificate_watch.hpp"
 #include "apps/hived/descriptors.hpp"
@@ -147,6 +148,26 @@ core::core_limits limits_of(const config::node_config& settings) {
   limits.event_retention_ms = settings.events.retention_ms;
   limits.events_max = settings.events.events_max;
   return limits;
+}
+
+persistence::store_options store_options_of(const config::node_config& settings) {
+  persistence::store_options storage;
+  storage.folder = settings.node.data_dir;
+  storage.map_bytes_max = settings.storage.map_bytes_max;
+  storage.readers_max = settings.storage.readers_max;
+  storage.writes_through = !settings.cluster.is_on();
+  // Rows in memory count with the most that they can take, which must stay small beside a limit on history.
+  if (const std::uint64_t kept = settings.storage.keep_bytes_max; kept != 0)
+    storage.checkpoint_bytes = std::min(storage.checkpoint_bytes, kept / 64);
+  if (settings.cluster.is_on()) {
+    storage.damage_advice = "Check the disk. If the other members are healthy, " + replacement_advice(settings);
+    storage.damage_code = errc::unavailable;
+  } else {
+    storage.damage_advice =
+        "Check the disk. To keep the rest of the data, stop this node and run: hivectl storage repair --data-dir " +
+        settings.node.data_dir;
+  }
+  return storage;
 }
 
 /// Readers of the file never see half of it.
@@ -436,14 +457,7 @@ int run(int argc, char** argv) {
   std::optional<startup_watch> watch(std::in_place, signals);
   if (auto logging = config::configure_logging(settings->log); !logging) return fail(logging.failure());
   if (auto sound = check_disk_failures(settings->node.data_dir); !sound) return fail(sound.failure());
-  persistence::store_options storage;
-  storage.folder = settings->node.data_dir;
-  storage.map_bytes_max = settings->storage.map_bytes_max;
-  storage.readers_max = settings->storage.readers_max;
-  storage.writes_through = !settings->cluster.is_on();
-  // Rows in memory count with the most that they can take, which must stay small beside a limit on history.
-  if (const std::uint64_t kept = settings->storage.keep_bytes_max; kept != 0)
-    storage.checkpoint_bytes = std::min(storage.checkpoint_bytes, kept / 64);
+  persistence::store_options storage = store_options_of(*settings);
   if (!parsed->is_upgrading_in_place) {
     storage.on_conversion_copy = [](const std::filesystem::path& copy) {
       config::logger("node")->info(
@@ -463,7 +477,7 @@ int run(int argc, char** argv) {
   const auto served = serve(*settings, **store, signals, watch, last_resort);
   last_resort.reset();
   note_stopping("the storage");
-  if (!served) return fail_with_data(*settings, served.failure());
+  if (!served) return fail_with_data(*settings, (*store)->damage().value_or(served.failure()));
   if (const auto closed = (*store)->close(); !closed) return fail_last_checkpoint(closed.failure());
   config::logger("node")->info("stopped");
   return 0;
