@@ -26,6 +26,10 @@ struct storage_gauges {
   std::uint64_t disk_free_bytes = 0;  // of the disk that holds the file
   bool is_full = false;               // new work is refused
   std::uint64_t recent_bytes = 0;     // committed, and not in the file yet
+  std::uint64_t room_bytes = 0;       // the smaller of what the map and the disk allow
+  std::uint64_t pinned_bytes = 0;     // free, but an open copy keeps them from being reused
+  std::uint64_t copies_ended = 0;     // to make room
+  bool is_damaged = false;
 };
 
 /// How a member of a cluster does. Totals count from the start of the process.
@@ -48,6 +52,7 @@ struct replication_figures {
   std::vector<peer> peers;   // the other members
   bool is_excluded = false;  // this node takes no part
   bool do_states_differ = false;
+  bool lacks_snapshot_room = false;  // this node
   std::uint64_t snapshots_offered = 0;
   std::uint64_t snapshots_installed = 0;
   std::uint64_t messages_refused = 0;    // malformed or impossible

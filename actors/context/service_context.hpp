@@ -30,22 +30,24 @@ class poster;
 class peer_network;
 class piece_store;
 
-/// A text that one thread writes and others read.
-class shared_text {
+/// A value that one thread writes and others read.
+template <class Value>
+class shared_value {
  public:
-  void set(std::string text) {
+  void set(Value value) {
     const std::lock_guard lock(mutex_);
-    text_ = std::move(text);
+    value_ = std::move(value);
   }
-  [[nodiscard]] std::string get() const {
+  [[nodiscard]] Value get() const {
     const std::lock_guard lock(mutex_);
-    return text_;
+    return value_;
   }
 
  private:
   mutable std::mutex mutex_;
-  std::string text_;
+  Value value_;
 };
+using shared_text = shared_value<std::string>;
 
 /// What all actors of one node share. Made by the composition root, never changed afterwards but for the
 /// thread-safe parts. The store and the probe outlive the actor system.
@@ -105,6 +107,12 @@ struct service_context {
   std::atomic<bool> fits_two_databases{false};
   /// When the node's certificate or its CA expires; 0: there is none. Kept by hived's certificate_watch.
   std::atomic<std::int64_t> certificate_expiry_unix_s{0};
+  /// When the newest backup of any member ended; 0: none is known. Raised by note_backup().
+  std::atomic<std::int64_t> last_backup_unix_ms{0};
+  /// When a backup or snapshot was last ended to make room; 0: not since the start. Kept by storage_watch.
+  std::atomic<std::int64_t> copy_ended_unix_ms{0};
+  /// How far back history goes. Kept by the purger, on every member.
+  shared_value<v1::HistoryDepth> history;
   /// Events that are on their way to their readers: the writer adds, event_bus takes off.
   std::atomic<std::size_t> unread_events{0};
   /// Some queue says what its tasks do not say (core::take_queue_defaults): who creates tasks has to look.
@@ -122,6 +130,15 @@ inline core::clock_reading read_clocks(const service_context& context) {
 /// Now, as commands are stamped and timers are due. Any thread.
 inline std::int64_t log_now_unix_ms(const service_context& context) {
   return context.time->now_unix_ms(read_clocks(context));
+}
+
+/// Records the end of a backup, unless a later one is known. Any thread.
+inline void note_backup(service_context& context, std::int64_t unix_ms) {
+  std::int64_t known = context.last_backup_unix_ms;
+  // A time from a clock that was far ahead would hide the age of all later backups.
+  if (unix_ms <= known || unix_ms > context.now_unix_ms()) return;
+  while (known < unix_ms && !context.last_backup_unix_ms.compare_exchange_weak(known, unix_ms)) {
+  }
 }
 
 /// Whether the writer has been at one cycle for so long, most often because the disk does not answer, that the others

@@ -74,10 +74,12 @@ void storage_watch::look() {
       context_->on_actor_ended("storage", why->message);
     const persistence::storage_figures figures = context_->store->figures();
     update_purge_threshold(figures);
-    if (figures.copies_ended > std::exchange(copies_ended_, figures.copies_ended))
+    if (figures.copies_ended > std::exchange(copies_ended_, figures.copies_ended)) {
+      context_->copy_ended_unix_ms = context_->now_unix_ms();
       config::logger(log_component)
           ->error("a backup or snapshot was ended to make room used_bytes={} room_bytes={}", figures.used_bytes,
                   figures.room_bytes);
+    }
     look_for_damage();
     auto& told = context_->storage_trouble;
     const std::string why = context_->store->why_full();

@@ -28,6 +28,7 @@ void replicator_state::send_messages(std::size_t begin, std::size_t end) {
     wire.set_wall_unix_ms(context->now_unix_ms());
     wire.set_is_disk_full(is_unfit);  // every release reads it as "do not hand over to me"
     wire.set_lacks_snapshot_room(lacks_snapshot_room);
+    wire.set_last_backup_unix_ms(context->last_backup_unix_ms);
     wire.set_has_index_room(has_index_room);
     if (is_serving()) wire.set_log_unix_ms(log_now_unix_ms(*context));
     wire.set_digest_index(own_digest.index);

@@ -232,6 +232,7 @@ void replicator_state::on_message(v1::PeerMessage& message) {
   peer_storages[from->second] = {message.is_disk_full(), message.has_index_room(), message.is_damaged(),
                                  message.lacks_snapshot_room()};
   if (message.is_damaged()) return;
+  note_backup(*context, message.last_backup_unix_ms());
   states.note({from->second}, {message.digest_index(), message.state_digest()});
   auto decoded = replication::from_wire(std::move(message));
   if (!decoded) return warn_refused(from->second, to_string(decoded.failure()));

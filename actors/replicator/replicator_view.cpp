@@ -227,6 +227,7 @@ void replicator_state::measure(const replication::driver_status& status) const {
   }
   figures.is_excluded = !status.exclusion.empty();
   figures.do_states_differ = difference.has_value();
+  figures.lacks_snapshot_room = lacks_snapshot_room;
   figures.snapshots_offered = status.snapshots_offered;
   figures.snapshots_installed = snapshots_installed;
   figures.messages_refused = status.messages_refused;
