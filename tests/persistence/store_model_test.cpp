@@ -55,6 +55,7 @@ class model_run {
     const auto name = some_key();
     const auto stop_after = pick(3) == 0 ? pick(5) : 100000;
     CHECK(reader.get(where, name) == model.get(where, name));
+    CHECK(reader.value_bytes(where, name) == model.value_bytes(where, name));
     CHECK(reader.size(where) == model.size(where));
     CHECK(up(reader, where, name, stop_after) == up(model, where, name, stop_after));
     CHECK(down(reader, where, name, stop_after) == down(model, where, name, stop_after));
@@ -109,6 +110,10 @@ TEST_CASE("the store behaves as ordered maps do, over commits, aborts, snapshots
     const core::memory_tables before = committed;
     auto writer = (*opened)->write();
     core::memory_tables changed = committed;
+    if (round >= 60 && seed != 1) {  // from here on, rows with checksums lie between the older ones
+      testing::use_checksums(*writer);
+      testing::use_checksums(changed);
+    }
     for (unsigned i = 0, count = run.pick(40); i < count; ++i) {
       run.change(*writer, changed);
       if (i % 8 == 0) run.look(*writer, changed);

@@ -81,6 +81,40 @@ TEST_CASE("a leader keeps entries for a lagging follower up to a larger bound in
   CHECK(stored_log_bytes(node) <= pinned_bytes + trailing_bytes / 32);
 }
 
+TEST_CASE("while it has room, a leader keeps the log until a snapshot's receiver has caught up") {
+  lone_node node{1, 3, bounded_by_bytes()};
+  node.lead();
+  node.engine->set_room_for_log(true);
+  const term_number term = node.engine->status().term;
+  const auto exceed_bounds = [&node] {
+    for (int i = 0; i < 50; ++i) commit_entry_of(node, large_bytes);
+    return node.engine->status().first;
+  };
+  node.cycle([](driver& one) { one.close_link(node_id{3}); });
+  exceed_bounds();
+  node.connect(3);
+  auto offers = messages_of<install_snapshot>(node.hear(3, append_result{term, 3, 2}));
+  for (int i = 0; i < 5 && offers.empty(); ++i)
+    offers = messages_of<install_snapshot>(node.hear(3, append_result{term, 2, 1}));
+  const install_snapshot offer = offers.at(0);
+  node.hear(3, snapshot_pull{offer.snapshot, 0});
+  CHECK(exceed_bounds() <= offer.point.index);
+  node.cycle([&](driver& one) { one.snapshot_bytes(offer.snapshot, 0, "state", true); });
+  CHECK(node.hear(3, append_result{term, 0, offer.point.index}).snapshots_closed == std::vector{offer.snapshot});
+  CHECK(exceed_bounds() <= offer.point.index);
+  SECTION("it catches up") { node.hear(3, append_result{term, 0, node.engine->status().last}); }
+  SECTION("the room ends") { node.engine->set_room_for_log(false); }
+  SECTION("it stops advancing") {
+    for (time_ms passed = 0; passed < 10ULL * node.options.chunk_retry_ms; passed += node.options.heartbeat_ms) {
+      node.pass(node.options.heartbeat_ms);
+      node.hear(2, append_result{term, 0, node.engine->status().last});
+      node.hear(3, append_result{term, 0, offer.point.index});
+    }
+  }
+  exceed_bounds();
+  CHECK(stored_log_bytes(node) <= pinned_bytes + trailing_bytes / 32);
+}
+
 TEST_CASE("an entry above the log's bound stays until the next one is applied") {
   lone_node node{1, 3, bounded_by_bytes()};
   node.lead();

@@ -30,7 +30,7 @@ result<void> install(const std::filesystem::path& folder, const std::string& cop
   const auto store = persistence::store::open_replaceable(installed_member::options(folder));
   if (!store) return store.failure();
   if (auto prepared = prepare_member(**store, settings, 5); !prepared) return prepared.failure();
-  snapshot_stage stage{folder};
+  snapshot_stage stage{settings, **store};
   if (auto fetched = fetch(stage, copy); !fetched) return fetched;
   if (auto done = install_copy(**store, stage.folder(), installed_member::swap(), settings); !done) return done;
   {

@@ -77,7 +77,7 @@ TEST_CASE("a backup that is made under load holds everything that was acknowledg
   CHECK(told.at("file") == file.string());
   CHECK_FALSE(std::filesystem::exists(file.string() + ".part"));
   // The node has nothing left of it, and goes on.
-  CHECK(eventually([&] { return entries(server.data_folder() / "copies") == 0; }));
+  CHECK_FALSE(std::filesystem::exists(server.data_folder() / "copies"));
   REQUIRE(connection->create_task(task_of("noop")));
 
   node other;
@@ -167,7 +167,7 @@ TEST_CASE("a backup replaces regular files only, and takes no part file of someb
   CHECK(missing.output.find("next:") == std::string::npos);
 }
 
-TEST_CASE("a backup whose node dies leaves no file, and the node's leftovers go with its next start") {
+TEST_CASE("a backup whose node dies begins anew, and leaves no other file") {
   node server;
   const auto connection = server.connect();
   auto spec = task_of("noop");
@@ -179,9 +179,7 @@ TEST_CASE("a backup whose node dies leaves no file, and the node's leftovers go 
     if (std::exchange(is_killed, true)) return;
     CHECK(done == 0);
     server.kill();
-    CHECK(entries(server.data_folder() / "copies") == 1);
     server.start();
-    CHECK(eventually([&] { return entries(server.data_folder() / "copies") == 0; }));
   });
   // The copy was lost, so that the SDK has made another.
   REQUIRE(is_killed);
