@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "apps/hivectl/cluster/catch_up_deadline.hpp"
 #include "apps/hivectl/cluster/cluster_recovery.hpp"
 #include "apps/hivectl/cluster/cluster_status.hpp"
 #include "base/duration.hpp"
@@ -172,6 +173,7 @@ std::string describe_catching_up(const v1::ClusterMember& member) {
   const std::string who = id_text(member.node_id()) + " at " + member.endpoint();
   if (!member.is_linked())
     return who + " is not connected yet" + (member.trouble().empty() ? "" : ": " + member.trouble());
+  if (const std::string state = data_state_text(member); !state.empty()) return who + " " + state;
   if (member.match_index() == 0) return who + " is receiving a snapshot";
   return who + " is " + std::to_string(member.lag()) + " entries behind";
 }
@@ -185,17 +187,26 @@ std::string failure_of(session& context, const v1::ClusterMember& member) {
   return !status || status->failure().empty() ? "" : ", but reports: " + status->failure();
 }
 
+/// The value of --for, if it was given.
+result<std::optional<milliseconds>> catch_up_limit(const cluster_arguments& told) {
+  if (!told.wait) return std::optional<milliseconds>{};
+  const auto wait_ms = parse_duration_ms(*told.wait);
+  if (!wait_ms) return wait_ms.failure();
+  return std::optional{milliseconds{*wait_ms}};
+}
+
 /// Waits until the stand-by has nearly all of the log, then makes it a voter.
 result<v1::ChangeClusterResponse> promote_in_time(session& context, const cluster_arguments& told,
-                                                  steady_clock::time_point deadline) {
+                                                  std::optional<milliseconds> limit) {
+  catch_up_deadline deadline{limit, steady_clock::now()};
   v1::ChangeClusterRequest request;
   request.mutable_promote()->set_node_id(told.node_id);
   progress_line progress;
   std::string last = "its progress is unknown";
   auto missing_since = steady_clock::now();
   std::optional<error> refusal;
-  while (steady_clock::now() < deadline) {
-    const auto leader = find_leader(context, deadline);
+  while (steady_clock::now() < deadline.at()) {
+    const auto leader = find_leader(context, deadline.at());
     if (!leader) return leader.failure();
     const auto* const member = find_member(leader->status, told.node_id);
     if (member == nullptr) {
@@ -207,10 +218,11 @@ result<v1::ChangeClusterResponse> promote_in_time(session& context, const cluste
     missing_since = steady_clock::now();
     if (member->role() == v1::MEMBER_ROLE_VOTER) return v1::ChangeClusterResponse{};
     if (refusal) return *refusal;
+    deadline.observe(member->snapshot_bytes_sent(), member->match_index(), steady_clock::now());
     last = describe_catching_up(*member) + failure_of(context, *member);
     progress.show(last);
     if (member->is_linked() && member->match_index() > 0 && member->lag() <= lag_max) {
-      auto done = leader->connection->change_cluster(request, left_until(deadline));
+      auto done = leader->connection->change_cluster(request, left_until(deadline.at()));
       if (done) return done;
       last = done.failure().message;
       // What does not pass by itself, as an election or a node that fell behind again do; but it may be a voter by now.
@@ -290,8 +302,8 @@ int init_cluster(session& context) {
 }
 
 int add_member(session& context, const cluster_arguments& told) {
-  const auto wait_ms = parse_duration_ms(told.wait);
-  if (!wait_ms) return fail_usage("--for " + wait_ms.failure().message, "for example --for 10m");
+  const auto limit = catch_up_limit(told);
+  if (!limit) return fail_usage("--for " + limit.failure().message, "for example --for 10m");
   const auto is_voter = add_stand_by(context, told, call_deadline(context));
   if (!is_voter) return fail_change(is_voter.failure());
   const std::string who = id_text(told.node_id) + " at " + told.endpoint;
@@ -299,13 +311,13 @@ int add_member(session& context, const cluster_arguments& told) {
   if (told.is_stand_by)
     return tell_change(context, v1::ChangeClusterResponse{},
                        who + " is a standby: it replicates the log but does not vote");
-  const auto promoted = promote_in_time(context, told, steady_clock::now() + milliseconds{*wait_ms});
+  const auto promoted = promote_in_time(context, told, *limit);
   return tell_change(context, promoted, who + " is now a voter");
 }
 
 int replace_member(session& context, const cluster_arguments& told) {
-  const auto wait_ms = parse_duration_ms(told.wait);
-  if (!wait_ms) return fail_usage("--for " + wait_ms.failure().message, "for example --for 10m");
+  const auto limit = catch_up_limit(told);
+  if (!limit) return fail_usage("--for " + limit.failure().message, "for example --for 10m");
   const auto leader = find_leader(context, call_deadline(context));
   if (!leader) return fail_change(leader.failure());
   const auto* const member = find_member(leader->status, told.node_id);
@@ -320,10 +332,13 @@ int replace_member(session& context, const cluster_arguments& told) {
   request.mutable_replace()->set_node_id(told.node_id);
   request.mutable_replace()->set_is_forced(told.is_forced);
   request.mutable_replace()->set_endpoint(told.endpoint);
-  const auto done = change(context, request, steady_clock::now() + milliseconds{*wait_ms});
+  const auto done = change(context, request, catch_up_deadline{*limit, steady_clock::now()}.at());
   const std::string who = id_text(told.node_id);
   const std::string promotion = "hivectl cluster promote " + std::to_string(told.node_id);
   if (!done && done.failure().field == "node_id" && member->is_linked() && !member->is_leader()) {
+    if (member->is_damaged() || member->lacks_snapshot_room())
+      return fail({errc::failed_precondition, who + " still has its old data", "NODE_ID"},
+                  "stop it, empty its data folder, start it, and repeat this command");
     return fail({errc::failed_precondition, who + " is a working member and still has its data", "NODE_ID"},
                 member->role() == v1::MEMBER_ROLE_VOTER
                     ? "to replace it anyway, stop it, empty its data folder, start it, and repeat this command"
@@ -334,7 +349,7 @@ int replace_member(session& context, const cluster_arguments& told) {
     return tell_change(
         context, done,
         who + " was replaced and is replicating the log; it remains a standby until you run " + promotion);
-  const auto promoted = promote_in_time(context, told, steady_clock::now() + milliseconds{*wait_ms});
+  const auto promoted = promote_in_time(context, told, *limit);
   return tell_change(context, promoted, who + " was replaced and is a voter again");
 }
 

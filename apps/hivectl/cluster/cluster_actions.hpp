@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "apps/hivectl/session.hpp"
@@ -11,7 +12,7 @@ namespace hive::hivectl {
 struct cluster_arguments {
   std::uint64_t node_id = 0;
   std::string endpoint;
-  std::string wait = "10m";
+  std::optional<std::string> wait;
   std::string data_dir;
   bool is_stand_by = false;
   bool is_forced = false;

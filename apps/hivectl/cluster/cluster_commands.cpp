@@ -42,6 +42,12 @@ void require_endpoint(CLI::App& command, const arguments_ptr& told, const std::s
       });
 }
 
+void add_catch_up_limit(CLI::App& command, const arguments_ptr& told) {
+  command.add_option_function<std::string>(
+      "--for", [told](const std::string& text) { told->wait = text; },
+      "Time limit, such as 30m (default: stop after 10m without progress)");
+}
+
 void add_role_commands(CLI::App& group, session& context) {
   auto told = std::make_shared<cluster_arguments>();
   const auto run = [&context, told](const auto& fill, const std::string& words) {
@@ -114,7 +120,7 @@ void add_cluster_commands(CLI::App& app, session& context) {
   require_node_id(*adding, told);
   require_endpoint(*adding, told, "ENDPOINT", "The node's cluster.endpoint");
   adding->add_flag("--stand-by", told->is_stand_by, "Keep it as a standby, which does not vote");
-  adding->add_option("--for", told->wait, "How long to wait for it to catch up, such as 30m")->capture_default_str();
+  add_catch_up_limit(*adding, told);
   adding->footer("This command is safe to repeat: it skips the steps that are already done.");
   on_chosen(*adding, context, add_member, told);
 
@@ -125,7 +131,7 @@ void add_cluster_commands(CLI::App& app, session& context) {
       group->add_subcommand("replace", "Rejoin a member that lost its data. It gets a copy from the leader.");
   require_node_id(*replacing, lost);
   replacing->add_flag("--force", lost->is_forced, "Proceed even if another voter is down");
-  replacing->add_option("--for", lost->wait, "How long to wait for it to catch up, such as 30m")->capture_default_str();
+  add_catch_up_limit(*replacing, lost);
   replacing->footer(
       "Use this when the cluster rejects a node because its data folder was emptied or restored from a copy. First "
       "stop\n"

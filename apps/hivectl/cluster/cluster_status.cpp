@@ -79,7 +79,15 @@ result<v1::ClusterStatusResponse> ask_leader_first(session& context) {
 
 std::string linked_text(const v1::ClusterMember& member) {
   if (!member.refusal().empty()) return "refused";
+  if (member.is_damaged()) return "damaged";
   return member.is_linked() ? "yes" : "no";
+}
+
+std::string replacement_steps(const v1::ClusterMember& member) {
+  if (!member.is_damaged() && !member.lacks_snapshot_room()) return {};
+  return std::string{"\nnext:  "} + (member.is_damaged() ? "check its disk; then" : "free disk space; or") +
+         " stop it, empty its data folder, start it, and run hivectl cluster replace " +
+         std::to_string(member.node_id());
 }
 
 table member_table(const v1::ClusterStatusResponse& status) {
@@ -96,6 +104,14 @@ table member_table(const v1::ClusterStatusResponse& status) {
 }  // namespace
 
 std::string id_text(std::uint64_t node_id) { return "node " + std::to_string(node_id); }
+
+std::string data_state_text(const v1::ClusterMember& member) {
+  if (member.is_damaged()) return "has found damaged data on its disk, and has stopped replicating";
+  if (member.lacks_snapshot_room()) return "needs a snapshot, but its disk has no room for one";
+  if (member.snapshot_bytes() == 0) return {};
+  return "is receiving a snapshot: " + byte_count(member.snapshot_bytes_sent()) + " of " +
+         byte_count(member.snapshot_bytes());
+}
 
 int show_cluster_status(session& context) {
   const auto status = ask_leader_first(context);
@@ -128,6 +144,8 @@ int show_cluster_status(session& context) {
       context.out.print_line("\n" + id_text(one.node_id()) + " is rejected by the cluster: " + one.refusal());
     else if (!one.trouble().empty())
       context.out.print_line("\n" + id_text(one.node_id()) + " is unreachable: " + one.trouble());
+    if (const std::string state = data_state_text(one); !state.empty())
+      context.out.print_line("\n" + id_text(one.node_id()) + " " + state + replacement_steps(one));
     if (const auto skew = skew_text(one.clock_skew_ms(), id_text(status->node_id()) + "'s"); !skew.empty())
       context.out.print_line("\nthe clock of " + id_text(one.node_id()) + " is " + skew);
   }

@@ -15,6 +15,9 @@ inline constexpr milliseconds named_patience{1'500};
 /// "node 3".
 std::string id_text(std::uint64_t node_id);
 
+/// Why a member lacks the current data, such as "is receiving a snapshot: 1 GiB of 4 GiB". Usually empty.
+std::string data_state_text(const v1::ClusterMember& member);
+
 /// hivectl cluster status.
 int show_cluster_status(session& context);
 

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/executor/process_runner.hpp"
+#include "apps/hivectl/cluster/catch_up_deadline.hpp"
 #include "tests/apps/hivectl/fake_member.hpp"
 #include "tests/apps/shared_workplace.hpp"
 
@@ -278,6 +279,50 @@ TEST_CASE("a node that does not catch up in time stays a stand-by, and can be le
   CHECK(stays.exit_code == 0);
   CHECK(stays.stdout_text.find("is a standby") != std::string::npos);
   CHECK(script.changes.size() == 2);
+}
+
+TEST_CASE("the wait for a member goes on while it advances, unless --for limits it") {
+  const auto minute = [](int count) { return hivectl::catch_up_deadline::time_point{std::chrono::minutes{count}}; };
+  hivectl::catch_up_deadline open{std::nullopt, minute(0)};
+  open.observe(0, 0, minute(5));
+  CHECK(open.at() == minute(10));
+  open.observe(500, 0, minute(9));
+  open.observe(500, 0, minute(12));
+  open.observe(0, 0, minute(13));  // a new leader
+  CHECK(open.at() == minute(19));
+  open.observe(100, 0, minute(14));
+  CHECK(open.at() == minute(24));
+  open.observe(0, 7, minute(20));
+  CHECK(open.at() == minute(30));
+
+  hivectl::catch_up_deadline fixed{std::chrono::minutes{3}, minute(0)};
+  fixed.observe(500, 7, minute(2));
+  CHECK(fixed.at() == minute(3));
+}
+
+TEST_CASE("cluster status and cluster add say why a member lacks the current data") {
+  fake_member leader;
+  join(leader, 1, leader.endpoint());
+  auto& status = leader.script().status;
+  add_member(status, 4, "127.0.0.1:7118").set_is_damaged(true);
+  add_member(status, 5, "127.0.0.1:7119").set_lacks_snapshot_room(true);
+  auto& joining = add_member(status, 6, "127.0.0.1:7120");
+  joining.set_role(v1::MEMBER_ROLE_STAND_BY);
+  joining.set_match_index(1);
+  joining.set_lag(5'000);
+  joining.set_snapshot_bytes(4ULL << 30U);
+  joining.set_snapshot_bytes_sent(1ULL << 30U);
+  const std::string progress = "is receiving a snapshot: 1.0 GiB of 4.0 GiB";
+
+  const std::string shown = run_cluster(leader.endpoint(), {"status"}).stdout_text;
+  CAPTURE(shown);
+  for (const char* const part : {"node 4 has found damaged data", "hivectl cluster replace 4",
+                                 "node 5 needs a snapshot, but its disk has no room", "hivectl cluster replace 5"})
+    CHECK(shown.find(part) != std::string::npos);
+  CHECK(shown.find("node 6 " + progress) != std::string::npos);
+  CHECK(shown.find("hivectl cluster replace 6") == std::string::npos);
+  const auto late = run_cluster(leader.endpoint(), {"add", "6", "127.0.0.1:7120", "--for", "1s"});
+  CHECK(late.stderr_text.find(progress) != std::string::npos);
 }
 
 TEST_CASE("a cluster without a leader is waited for within the timeout, and the error says so") {

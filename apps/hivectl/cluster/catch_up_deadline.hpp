@@ -1,0 +1,35 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+namespace hive::hivectl {
+
+/// When hivectl stops waiting for a member to catch up.
+class catch_up_deadline {
+ public:
+  using time_point = std::chrono::steady_clock::time_point;
+  static constexpr std::chrono::minutes standstill_max{10};
+
+  /// Without a `limit`, the wait goes on until the member has made no progress for standstill_max.
+  catch_up_deadline(std::optional<std::chrono::milliseconds> limit, time_point now)
+      : is_fixed_(limit.has_value()), at_(now + limit.value_or(standstill_max)) {}
+
+  /// Takes the leader's figures for the member. Both can fall, because a new leader starts a new snapshot.
+  void observe(std::uint64_t snapshot_bytes_sent, std::uint64_t match_index, time_point now) {
+    if (!is_fixed_ && (snapshot_bytes_sent > bytes_sent_ || match_index > match_index_)) at_ = now + standstill_max;
+    bytes_sent_ = snapshot_bytes_sent;
+    match_index_ = match_index;
+  }
+
+  [[nodiscard]] time_point at() const { return at_; }
+
+ private:
+  bool is_fixed_;
+  time_point at_;
+  std::uint64_t bytes_sent_ = 0;
+  std::uint64_t match_index_ = 0;
+};
+
+}  // namespace hive::hivectl
