@@ -12,6 +12,7 @@
 #include "base/hex_text.hpp"
 #include "base/task_scope.hpp"
 #include "base/text.hpp"
+#include "wire/gate/access/certificate_time.hpp"
 
 namespace hive::gate {
 namespace {
@@ -152,9 +153,9 @@ result<identity> identity_of(const x509_st& certificate) {
   }
   auto who = parse_identity(uris);
   if (!who) return who;
-  std::tm until{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(&certificate), &until) != 1) return refuse("its expiry date cannot be read");
-  who->valid_until_unix_s = static_cast<std::int64_t>(::timegm(&until));
+  const auto until = unix_s(X509_get0_notAfter(&certificate));
+  if (!until) return refuse("its expiry date cannot be read");
+  who->valid_until_unix_s = *until;
   return who;
 }
 

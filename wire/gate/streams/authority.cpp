@@ -17,6 +17,7 @@
 
 #include "base/task_scope.hpp"
 #include "base/wall_clock.hpp"
+#include "wire/gate/access/certificate_time.hpp"
 #include "wire/gate/access/identity.hpp"
 #include "wire/gate/streams/ip_address.hpp"
 
@@ -106,11 +107,6 @@ std::string random_suffix() {
   std::array<char, 9> text{};
   std::snprintf(text.data(), text.size(), "%02x%02x%02x%02x", bytes[0], bytes[1], bytes[2], bytes[3]);
   return text.data();
-}
-
-std::int64_t unix_s(const ASN1_TIME* time) {
-  std::tm parts{};
-  return ASN1_TIME_to_tm(time, &parts) == 1 ? static_cast<std::int64_t>(::timegm(&parts)) : 0;
 }
 
 /// Everything that the certificates of authorities and of others have in common.
@@ -244,7 +240,7 @@ result<key_pair> issue_certificate(const key_pair& authority, const certificate_
   if (!issuer_key || X509_check_private_key(issuer.get(), issuer_key.get()) != 1)
     return error{errc::failed_precondition, "the CA's key does not match its certificate", {}};
   validity when = request.when;
-  when.until_unix_s = std::min(when.until_unix_s, unix_s(X509_get0_notAfter(issuer.get())));
+  when.until_unix_s = std::min(when.until_unix_s, unix_s(X509_get0_notAfter(issuer.get())).value_or(0));
   if (when.until_unix_s <= when.from_unix_s)
     return error{
         errc::failed_precondition, "the certificate would expire before it becomes valid; has the CA expired?", {}};
@@ -274,7 +270,7 @@ result<certificate_facts> read_certificate(const std::string& certificate_pem) {
   if (!who) return who.failure();
   certificate_facts facts{who->name, who->cluster, who->roles, alternative_names(certificate.get(), GEN_DNS), {}};
   for (auto& address : alternative_names(certificate.get(), GEN_IPADD)) facts.hosts.push_back(std::move(address));
-  facts.when = {unix_s(X509_get0_notBefore(certificate.get())), who->valid_until_unix_s};
+  facts.when = {unix_s(X509_get0_notBefore(certificate.get())).value_or(0), who->valid_until_unix_s};
   facts.task_types = who->task_types;
   facts.queues = who->queues;
   return facts;

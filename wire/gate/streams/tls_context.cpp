@@ -13,6 +13,8 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include "wire/gate/access/certificate_time.hpp"
+
 namespace hive::gate {
 namespace {
 
@@ -119,9 +121,8 @@ result<void> tls_context::check_own(const tls_files& files) {
   expiry_unix_s_ = own_.valid_until_unix_s;
   const auto* const verified = X509_STORE_CTX_get0_chain(check.get());
   for (int i = 1; i < sk_X509_num(verified); ++i) {
-    std::tm until{};
-    if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(verified, i)), &until) == 1)
-      expiry_unix_s_ = std::min<std::int64_t>(expiry_unix_s_, ::timegm(&until));
+    if (const auto until = unix_s(X509_get0_notAfter(sk_X509_value(verified, i))))
+      expiry_unix_s_ = std::min(expiry_unix_s_, *until);
   }
   if (end_ == tls_end::server && !own_.roles.has_any_of(role::node))
     return error{errc::invalid_argument,
