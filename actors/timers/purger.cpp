@@ -28,6 +28,10 @@ constexpr std::chrono::minutes search_lifetime{10};
 /// Who purges all the time says so once; after such a pause it says so again.
 constexpr std::chrono::minutes told_again_after{10};
 
+/// A share is this fraction of the more valuable history.
+constexpr std::uint64_t share_divisor = 8;
+constexpr milliseconds census_lifetime{10'000};
+
 /// By stage.
 constexpr std::array purge_notices{
     "the oldest completed tasks are being purged before their retention period ends",
@@ -61,12 +65,44 @@ void purger_state::start_over() {
   current = stage::completed;
   parents.clear();
   events_end = 0;
+  keeps_shares = true;
   wake_after(look_interval);
 }
 
 void purger_state::next_stage() {
-  current = static_cast<stage>(static_cast<std::uint8_t>(current) + 1);
+  if (current == stage::with_live_key && std::exchange(keeps_shares, false)) {
+    current = stage::delivered_events;
+  } else {
+    current = static_cast<stage>(static_cast<std::uint8_t>(current) + 1);
+  }
   wake_after({});
+}
+
+void purger_state::measure() {
+  if (const auto found = census.step(*context->store->read(), log_now_unix_ms(*context))) {
+    history = *found;
+    census_due_at = self->clock().now() + census_lifetime;
+  }
+  wake_after({});
+}
+
+std::uint64_t purger_state::failed_share_bytes() const {
+  return keeps_shares ? history.of(core::history_class::with_live_key).bytes / share_divisor : 0;
+}
+
+std::uint64_t purger_state::events_share() const {
+  if (!keeps_shares || history.event_count == 0) return 0;
+  const std::uint64_t later_bytes =
+      history.of(core::history_class::failed).bytes + history.of(core::history_class::with_live_key).bytes;
+  return later_bytes / share_divisor / (history.events.bytes / history.event_count + 1);
+}
+
+void purger_state::purge_failed(std::uint64_t excess_bytes) {
+  const std::uint64_t share = failed_share_bytes();
+  if (share == 0) return purge_tasks(core::history_class::failed, excess_bytes);
+  const std::uint64_t bytes = history.of(core::history_class::failed).bytes;
+  if (bytes <= share) return next_stage();
+  purge_tasks(core::history_class::failed, std::min(excess_bytes, bytes - share));
 }
 
 void purger_state::on_wake() {
@@ -74,6 +110,7 @@ void purger_state::on_wake() {
     look();
   } catch (...) {
     searches = {};
+    census = {};
     start_over();  // nobody else wakes it
     throw;
   }
@@ -89,6 +126,7 @@ void purger_state::look() {
     futile_looks = 0;
     return start_over();
   }
+  if (self->clock().now() >= census_due_at) return measure();
   const std::uint64_t first_event = core::events_since(*context->store->read(), 0).first;
   if (first_event < events_end) return purge_events(events_end);
   if (self->clock().now() >= searches_reset_at) {
@@ -99,7 +137,7 @@ void purger_state::look() {
     case stage::completed:
       return purge_tasks(core::history_class::completed, used - limit);
     case stage::failed:
-      return purge_tasks(core::history_class::failed, used - limit);
+      return purge_failed(used - limit);
     case stage::with_live_key:
       return purge_tasks(core::history_class::with_live_key, used - limit);
     case stage::delivered_events:
@@ -122,7 +160,8 @@ bool purger_state::is_erasing() const {
 std::uint64_t purger_state::purgeable_events_end(const core::table_reader& tables, std::int64_t unix_ms) const {
   if (context->rules_level < core::level_20) return 0;  // older members do not know the command
   const core::event_span kept = core::events_since(tables, unix_ms);
-  const std::uint64_t end = std::min(kept.first, core::event_numbering{tables}.before(kept.end, events_min));
+  const std::uint64_t newest = std::max(events_min, events_share());
+  const std::uint64_t end = std::min(kept.first, core::event_numbering{tables}.before(kept.end, newest));
   return current == stage::all_events ? end : std::min(end, core::first_undelivered_event(tables));
 }
 
@@ -139,7 +178,8 @@ void purger_state::purge_tasks(core::history_class wanted, std::uint64_t excess_
   const std::int64_t before = log_now_unix_ms(*context) - kept_min.count();
   const std::int64_t retention_ms = context->limits.retention_ms;
   if (own.began_before_unix_ms == 0) own.began_before_unix_ms = before;
-  auto found = core::find_ended_tasks(*tables, own.after, {before, retention_ms, excess_bytes, wanted});
+  const bool spares_failed = wanted == core::history_class::with_live_key && failed_share_bytes() != 0;
+  auto found = core::find_ended_tasks(*tables, own.after, {before, retention_ms, excess_bytes, wanted, spares_failed});
   const bool is_pass_over = found.looked_to.empty();
   own.after = std::move(found.looked_to);
   if (is_pass_over) {
@@ -152,6 +192,7 @@ void purger_state::purge_tasks(core::history_class wanted, std::uint64_t excess_
     return next_stage();
   }
   parents = std::move(found.parents);
+  history.of(wanted).bytes -= std::min(history.of(wanted).bytes, found.bytes);
   events_end = purgeable_events_end(*tables, found.ended_unix_ms);  // events go with the tasks that they tell of
   auto request = std::make_shared<ledger_request>();
   for (const std::uint64_t id : found.ids) request->commands.emplace_back().mutable_purge_task()->set_task_id(id);
@@ -178,6 +219,8 @@ void purger_state::on_purged(const ledger_reply& reply, bool are_tasks) {
                                    [](const v1::Outcome& outcome) { return is_ok(outcome.status()); });
   if (are_tasks && context->probe != nullptr) context->probe->purged_for_room(static_cast<std::uint32_t>(count));
   if (!are_tasks && reply.outcomes.front().count() == 0) events_end = 0;  // retention was faster
+  // The shares have shrunk with these tasks.
+  if (are_tasks) current = std::min(current, stage::delivered_events);
   if (static_cast<std::size_t>(count) == reply.outcomes.size()) return wake_after({});
   // One that was refused may have been retried meanwhile, and would be waited for in vain.
   searches = {};
@@ -189,6 +232,7 @@ void purger_state::on_nothing_left() {
   if (++futile_looks == 2) tell("nothing is left to purge: waiting, running and just-finished tasks exceed the limit");
   searches = {};
   current = stage::completed;
+  keeps_shares = true;
   wake_after(futile_looks == 1 ? look_interval : futile_pause);
 }
 

@@ -14,12 +14,16 @@
 #include "actors/context/local_messages.hpp"
 #include "actors/context/service_context.hpp"
 #include "core/queries/history.hpp"
+#include "core/queries/history_census.hpp"
 
 namespace hive {
 
 /// Purges history before its retention ends while the tables are larger than service_context::purge_above_bytes. Only
 /// the leader does so, through commands, so that all members purge the same. It goes through stages, from the least
 /// valuable history to the most valuable, and begins at the first stage again once the tables are small enough.
+///
+/// Events and failed tasks each keep a share, in proportion to the history that is purged after them. The shares shrink
+/// with that history, so they never cost more than a fixed part of it.
 struct purger_state {
   static inline const char* const name = "purger";
   using pointer = purger_actor::stateful_pointer<purger_state>;
@@ -46,6 +50,12 @@ struct purger_state {
   /// Ends the round: the next look begins at the first stage.
   void start_over();
   void next_stage();
+  /// Takes one step of the census.
+  void measure();
+  /// The bytes of failed tasks, and the number of events, that stay while more valuable history is purged.
+  [[nodiscard]] std::uint64_t failed_share_bytes() const;
+  [[nodiscard]] std::uint64_t events_share() const;
+  void purge_failed(std::uint64_t excess_bytes);
   void purge_tasks(core::history_class wanted, std::uint64_t excess_bytes);
   /// The end of the events that the current stage may purge, among those from before this time.
   [[nodiscard]] std::uint64_t purgeable_events_end(const core::table_reader& tables, std::int64_t unix_ms) const;
@@ -64,6 +74,10 @@ struct purger_state {
   stage current = stage::completed;
   std::array<search, core::history_class_count> searches;
   time_point searches_reset_at;
+  core::history_census census;
+  core::history_figures history;  // by the last census, less the tasks that were purged since
+  time_point census_due_at;
+  bool keeps_shares = true;            // false for the rest of a round in which nothing else was left
   std::vector<std::uint64_t> parents;  // core::ended_tasks
   std::uint64_t events_end = 0;        // the events before it belong to tasks that this round has purged
   int futile_looks = 0;                // since the tables became too large: those that found nothing to purge

@@ -109,8 +109,10 @@ std::uint64_t add_if_purgeable(const table_reader& tables, std::string_view time
   const auto status = views::read_status(tables, id);
   if (!status || !can_be_purged(tables, id, *status) || status->finished_unix_ms() >= bounds.before_unix_ms) return 0;
   const auto spec = views::read_spec_without_payload(tables, id);
+  if (!spec) return 0;
+  const history_class kind = class_of(tables, id, *status, *spec, bounds.before_unix_ms);
   // A key may have expired since the search for a lower class passed its task.
-  if (!spec || class_of(tables, id, *status, *spec, bounds.before_unix_ms) > bounds.wanted) return 0;
+  if (kind > bounds.wanted || (kind == history_class::failed && bounds.spares_failed)) return 0;
   const std::int64_t retention_ms = retention_ms_of(tables, *spec, bounds.retention_ms);
   if (is_outdated(tables, timer, id, *status, retention_ms) ||
       std::find(found.ids.begin(), found.ids.end(), id) != found.ids.end())
@@ -129,9 +131,8 @@ std::uint64_t add_if_purgeable(const table_reader& tables, std::string_view time
 ended_tasks find_ended_tasks(const table_reader& tables, std::string_view after, const purge_bounds& bounds) {
   ended_tasks found;
   std::size_t looked_at = 0;
-  std::uint64_t bytes = 0;
   const auto is_enough = [&] {
-    return looked_at >= timers_max || found.ids.size() == tasks_max || bytes >= bounds.bytes;
+    return looked_at >= timers_max || found.ids.size() == tasks_max || found.bytes >= bounds.bytes;
   };
   // A position is the key of a timer, followed by the last of its tasks that was looked at.
   const std::string_view after_row = after.substr(0, timer_key_bytes);
@@ -144,12 +145,22 @@ ended_tasks find_ended_tasks(const table_reader& tables, std::string_view after,
       if (!is_end) return false;
       ++looked_at;
       found.looked_to = key{}.bytes(row).u64(id).view();
-      if (is_retention) bytes += add_if_purgeable(tables, row, id, bounds, found);
+      if (is_retention) found.bytes += add_if_purgeable(tables, row, id, bounds, found);
     }
     return true;
   });
   if (is_end) found.looked_to.clear();
   return found;
+}
+
+std::optional<finished_task> read_finished_task(const table_reader& tables, std::uint64_t id,
+                                                std::int64_t now_unix_ms) {
+  const auto status = views::read_status(tables, id);
+  if (!status || !can_be_purged(tables, id, *status)) return std::nullopt;
+  const auto spec = views::read_spec_without_payload(tables, id);
+  if (!spec) return std::nullopt;
+  return finished_task{class_of(tables, id, *status, *spec, now_unix_ms), status->finished_unix_ms(),
+                       bytes_of(tables, id, *status)};
 }
 
 bool is_being_erased(const table_reader& tables, std::uint64_t parent) {

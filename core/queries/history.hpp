@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,7 @@ struct ended_tasks {
   std::int64_t ended_unix_ms = 0;      // their events before this time can go, too; 0: there are none
   std::string looked_to;               // where the next look begins; empty: there is no more to look at
   std::vector<std::uint64_t> parents;  // plans and arrays among them: timers erase large ones, which takes a while
+  std::uint64_t bytes = 0;             // about what their purge frees
 };
 
 struct purge_bounds {
@@ -32,11 +34,21 @@ struct purge_bounds {
   std::int64_t retention_ms = 0;                    // of tasks whose queue sets none, as the rules have it
   std::uint64_t bytes = 0;                          // enough is found when it takes about so much
   history_class wanted = history_class::completed;  // and the classes before it
+  bool spares_failed = false;                       // except for that class
 };
 
 /// The next tasks that have ended, in the order in which their retention ends, from `after` on (empty: the first). At
 /// most 1,000; looks at 10,000 timers at most.
 ended_tasks find_ended_tasks(const table_reader& tables, std::string_view after, const purge_bounds& bounds);
+
+struct finished_task {
+  history_class kind = history_class::completed;
+  std::int64_t ended_unix_ms = 0;
+  std::uint64_t bytes = 0;  // about what its purge frees
+};
+
+/// None unless the task exists and can be purged by itself.
+std::optional<finished_task> read_finished_task(const table_reader& tables, std::uint64_t id, std::int64_t now_unix_ms);
 
 /// Whether one of `parents` is still there.
 bool is_being_erased(const table_reader& tables, std::uint64_t parent);
