@@ -18,6 +18,7 @@ inline constexpr std::size_t actors_max = 32;
 inline constexpr const char* other = "other";
 
 namespace label {
+inline constexpr const char* kind = "kind";
 inline constexpr const char* type = "type";          // task type
 inline constexpr const char* state = "state";        // of a task, worker, plan or slot
 inline constexpr const char* actor = "actor";        // task_manager, ledger, ...
@@ -141,6 +142,19 @@ inline constexpr metric storage_disk_free{"hive_storage_disk_free_bytes",
                                           "Free space on the disk of the data directory."};
 inline constexpr metric storage_full{"hive_storage_full",
                                      "1 while new work is refused because the database or disk is full, else 0."};
+inline constexpr metric storage_room{"hive_storage_room_bytes",
+                                     "Size that the database can reach: the map, or less if the disk is smaller."};
+inline constexpr metric storage_pinned{"hive_storage_pinned_bytes",
+                                       "Free pages that an open backup or snapshot keeps from being reused."};
+inline constexpr metric copies_ended{"hive_storage_copies_ended_total",
+                                     "Backups and snapshots that were ended to make room."};
+inline constexpr metric storage_damaged{"hive_storage_damaged", "1 once this node has found a damaged row, else 0."};
+inline constexpr metric last_backup{"hive_storage_last_backup_timestamp_seconds",
+                                    "Unix time at which the last backup of any member ended, or 0 if none is known."};
+inline constexpr metric history_depth{"hive_storage_history_seconds",
+                                      "How far back each kind of history goes: completed, failed, keyed or events."};
+inline constexpr metric history_cut_short{"hive_storage_history_cut_short",
+                                          "1 while history is purged before its retention ends, else 0."};
 // A member of a cluster; read at a scrape. Absent on a node that stands alone.
 inline constexpr metric replication_role{"hive_replication_role",
                                          "1 for this node's current role, 0 for the other roles."};
@@ -159,6 +173,8 @@ inline constexpr metric peer_refused{"hive_replication_peer_refused",
                                      "1 if the peer lost acknowledged data and must be replaced, else 0."};
 inline constexpr metric excluded{"hive_replication_excluded", "1 if this node is excluded from its cluster, else 0."};
 inline constexpr metric states_differ{"hive_replication_states_differ", "1 if the members' data has diverged, else 0."};
+inline constexpr metric lacks_snapshot_room{"hive_replication_lacks_snapshot_room",
+                                            "1 if this node needs a snapshot that does not fit on its disk, else 0."};
 inline constexpr metric peer_lag{"hive_replication_peer_lag_entries",
                                  "Log entries that the peer has not acknowledged. Only the leader reports them."};
 inline constexpr metric peer_clock_skew{"hive_clock_peer_skew_seconds",

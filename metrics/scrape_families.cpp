@@ -159,6 +159,19 @@ prometheus::MetricFamily schedule_family(const v1::StatusResponse& status) {
   return next;
 }
 
+prometheus::MetricFamily history_family(const v1::StatusResponse& status) {
+  auto family = gauge_family(names::history_depth);
+  const auto add = [&](const char* kind, std::int64_t since_unix_ms) {
+    if (since_unix_ms == 0) return;
+    add_seconds(family, {{names::label::kind, kind}}, std::max<std::int64_t>(status.now_unix_ms() - since_unix_ms, 0));
+  };
+  add("completed", status.history().completed_since_unix_ms());
+  add("failed", status.history().failed_since_unix_ms());
+  add("keyed", status.history().keyed_since_unix_ms());
+  add("events", status.history().events_since_unix_ms());
+  return family;
+}
+
 prometheus::MetricFamily plans_family(const v1::StatusResponse& status) {
   auto family = gauge_family(names::plans);
   for (int state = 1; state < status.plans_by_state_size(); ++state) {
@@ -214,6 +227,13 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   families.push_back(single(names::storage_purge, status.storage_purge_bytes()));
   families.push_back(single(names::storage_disk_free, seen.storage.disk_free_bytes));
   families.push_back(single(names::storage_full, seen.storage.is_full ? 1 : 0));
+  families.push_back(single(names::storage_room, seen.storage.room_bytes));
+  families.push_back(single(names::storage_pinned, seen.storage.pinned_bytes));
+  families.push_back(single_counter(names::copies_ended, seen.storage.copies_ended));
+  families.push_back(single(names::storage_damaged, seen.storage.is_damaged ? 1 : 0));
+  families.push_back(single(names::last_backup, static_cast<std::uint64_t>(status.last_backup_unix_ms() / 1000)));
+  families.push_back(history_family(status));
+  families.push_back(single(names::history_cut_short, status.history().is_cut_short() ? 1 : 0));
   if (seen.certificate_expiry_unix_s > 0)
     families.push_back(single(names::certificate_expiry, static_cast<std::uint64_t>(seen.certificate_expiry_unix_s)));
   auto clock = gauge_family(names::clock_ahead_of_log);
@@ -254,6 +274,7 @@ std::vector<prometheus::MetricFamily> to_families(const replication_figures& fig
       std::move(refused),
       single(names::excluded, figures.is_excluded ? 1U : 0U),
       single(names::states_differ, figures.do_states_differ ? 1U : 0U),
+      single(names::lacks_snapshot_room, figures.lacks_snapshot_room ? 1U : 0U),
       std::move(lags),
       std::move(skews),
       single_counter(names::snapshots_offered, figures.snapshots_offered),

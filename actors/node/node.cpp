@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "actors/context/storage_watch.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
+#include "actors/node/notices.hpp"
 #include "core/checker/check.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/restore_hold.hpp"
@@ -71,10 +73,7 @@ std::int64_t log_time_for_clients(const service_context& context) {
   return std::max<std::int64_t>(log_now_unix_ms(context), 1);
 }
 
-}  // namespace
-
-v1::StatusResponse describe_node(const service_context& context, std::chrono::steady_clock::time_point started_at,
-                                 const v1::StatusRequest& request) {
+v1::StatusResponse describe_tables(const service_context& context) {
   const auto snapshot = context.store->read();
   v1::StatusResponse status = core::summarize(*snapshot);
   core::add_limits(*snapshot, context.usage->report(), status);
@@ -85,6 +84,28 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
     *status.mutable_files() = core::read_file_ledger(*snapshot).totals();
     status.mutable_files()->set_bytes_max(context.file_bytes_max);
     status.mutable_files()->set_trouble(context.file_store_trouble.get());
+  }
+  return status;
+}
+
+void add_notices(const service_context& context, const persistence::storage_figures& figures,
+                 v1::StatusResponse& status) {
+  const auto damage = context.store->damage();
+  const notice_facts facts{damage ? damage->message : "", figures.file_bytes, two_databases_bytes(figures),
+                           context.copy_ended_unix_ms};
+  const auto cluster = context.cluster ? context.cluster->status() : v1::ClusterStatusResponse{};
+  for (auto& notice : operator_notices(status, cluster, facts)) *status.add_notices() = std::move(notice);
+}
+
+}  // namespace
+
+v1::StatusResponse describe_node(const service_context& context, std::chrono::steady_clock::time_point started_at,
+                                 const v1::StatusRequest& request) {
+  v1::StatusResponse status;
+  try {
+    status = describe_tables(context);
+  } catch (const core::table_error&) {
+    if (!context.store->damage()) throw;  // a damaged node must still say that it is damaged
   }
   const auto uptime = std::chrono::steady_clock::now() - started_at;
   status.set_version(context.version);
@@ -104,6 +125,10 @@ v1::StatusResponse describe_node(const service_context& context, std::chrono::st
   status.set_data_dir(context.config.node.data_dir);
   status.set_clock_ahead_of_log_ms(context.time->clock_ahead_ms(read_clocks(context)));
   status.set_now_unix_ms(read_clocks(context).wall_unix_ms);
+  *status.mutable_history() = context.history.get();
+  status.set_last_backup_unix_ms(context.last_backup_unix_ms);
+  status.set_certificate_expiry_unix_ms(context.certificate_expiry_unix_s * 1000);
+  add_notices(context, figures, status);
   if (context.probe != nullptr && request.activity_periods() != 0)
     context.probe->recent_activity(request.activity_periods(), log_now_unix_ms(context), *status.mutable_activity(),
                                    activity_period_of(request));

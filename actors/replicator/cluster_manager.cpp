@@ -11,6 +11,9 @@
 namespace hive {
 namespace {
 
+/// Bounds the record of backups that were never closed.
+constexpr std::size_t tracked_backups_max = 1'000;
+
 error stands_alone() {
   return {errc::failed_precondition, "this is a standalone node: set cluster.name and cluster.node_id, then restart it",
           "cluster.name"};
@@ -79,7 +82,9 @@ caf::result<v1::OpenBackupResponse> cluster_manager_state::serve(v1::OpenBackupR
 void cluster_manager_state::copy_state(caf::typed_response_promise<v1::OpenBackupResponse> answer, bool with_files) {
   when_answered(
       self, self->request(copies, caf::infinite, open_copy{with_files}),
-      [answer, with_files](const copy_info& made) mutable {
+      [this, answer, with_files](const copy_info& made) mutable {
+        if (backups.size() == tracked_backups_max) backups.erase(backups.begin());
+        backups[made.id].pieces_left = made.pieces;
         v1::OpenBackupResponse response;
         response.set_backup_id(made.id);
         response.set_bytes(made.bytes);
@@ -92,6 +97,8 @@ void cluster_manager_state::copy_state(caf::typed_response_promise<v1::OpenBacku
 
 caf::result<v1::ReadBackupResponse> cluster_manager_state::serve(v1::ReadBackupRequest& request) {
   if (request.has_piece()) {
+    const auto open = backups.find(request.backup_id());
+    if (open != backups.end() && open->second.pieces_left > 0) --open->second.pieces_left;
     // An empty page of its list keeps it open.
     when_answered(
         self, self->request(copies, caf::infinite, read_copy{request.backup_id(), UINT64_MAX, 0, true}),
@@ -102,7 +109,8 @@ caf::result<v1::ReadBackupResponse> cluster_manager_state::serve(v1::ReadBackupR
   auto answer = self->make_response_promise<v1::ReadBackupResponse>();
   when_answered(
       self, self->request(copies, caf::infinite, wanted),
-      [answer](copy_bytes& piece) mutable {
+      [this, answer, id = wanted.id](copy_bytes& piece) mutable {
+        if (piece.is_last && backups.contains(id)) backups[id].has_database = true;
         v1::ReadBackupResponse response;
         response.set_data(std::move(piece.data));
         response.mutable_pieces()->Add(piece.pieces.begin(), piece.pieces.end());
@@ -113,6 +121,9 @@ caf::result<v1::ReadBackupResponse> cluster_manager_state::serve(v1::ReadBackupR
 }
 
 caf::result<v1::CloseBackupResponse> cluster_manager_state::serve(v1::CloseBackupRequest& request) {
+  const auto closed = backups.extract(request.backup_id());
+  if (closed && closed.mapped().has_database && closed.mapped().pieces_left == 0)
+    note_backup(*context, context->now_unix_ms());
   self->send(copies, drop_copy{request.backup_id()});
   return v1::CloseBackupResponse{};
 }

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <cstdint>
+#include <map>
+
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <caf/typed_response_promise.hpp>
@@ -28,6 +31,12 @@ struct cluster_manager_state {
   replicator_actor member;  // null: the node stands alone
   copy_server_actor copies;
   file_service_inner files;
+  /// How far a client has read. Clients also close a backup that has failed.
+  struct backup_reading {
+    bool has_database = false;
+    std::uint64_t pieces_left = 0;  // of files
+  };
+  std::map<std::uint64_t, backup_reading> backups;  // by id
 };
 
 /// `member`: null for a node that stands alone.

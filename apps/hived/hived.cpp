@@ -32,6 +32,8 @@
 #include "apps/hived/disk_failures.hpp"
 #include "apps/hived/ending.hpp"
 #include "apps/hived/file_store/file_store.hpp"
+#include "apps/hived/history_watch.hpp"
+#include "apps/hived/last_backup_file.hpp"
 #include "apps/hived/listener.hpp"
 #include "apps/hived/membership.hpp"
 #include "apps/hived/notify.hpp"
@@ -221,8 +223,12 @@ void collect_on_scrape(metrics::node_probe& probe, const service_context_ptr& co
     report_mailboxes(*context);
     metrics::node_probe::snapshot snapshot;
     snapshot.status = describe_node(*context, started_at);
-    snapshot.resources = core::read_resource_figures(*context->store->read());
-    snapshot.timers_set_aside = core::count_failed_timers(*context->store->read());
+    try {
+      snapshot.resources = core::read_resource_figures(*context->store->read());
+      snapshot.timers_set_aside = core::count_failed_timers(*context->store->read());
+    } catch (const core::table_error&) {
+      if (!context->store->damage()) throw;  // the alert for damage needs this scrape
+    }
     snapshot.certificate_expiry_unix_s = context->certificate_expiry_unix_s;
     const auto figures = context->store->figures();
     snapshot.storage = {figures.map_bytes,
@@ -232,7 +238,11 @@ void collect_on_scrape(metrics::node_probe& probe, const service_context_ptr& co
                         figures.limit_bytes,
                         figures.disk_free_bytes,
                         !context->storage_trouble.get().empty(),
-                        figures.recent_bytes};
+                        figures.recent_bytes,
+                        figures.room_bytes,
+                        figures.pinned_bytes,
+                        figures.copies_ended,
+                        context->store->damage().has_value()};
     return snapshot;
   });
 }
@@ -278,6 +288,7 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
   const metrics::activity_file charts(probe.history(), std::filesystem::path(settings.node.data_dir) / "activity.txt",
                                       wall_clock_ms());
   const auto context = make_context(settings, store, probe);
+  last_backup_file last_backup(*context);
   auto senders = make_poster(settings, HIVE_VERSION, probe);
   if (!senders) return senders.failure();
   context->poster = std::move(*senders);
@@ -294,6 +305,7 @@ result<void> serve(const config::node_config& settings, persistence::store& stor
   collect_on_scrape(probe, context);
   storage_watch storage(context);
   storage.start();
+  history_watch history(*context);
   const auto health = std::make_shared<node_health>(context);
   health->watch(system, (*runtime)->front());
   const auto pages = open_pages(settings, probe, health);

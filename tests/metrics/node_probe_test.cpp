@@ -118,6 +118,14 @@ TEST_CASE("every metric of names.hpp stands in the text") {
                            names::storage_limit,
                            names::storage_disk_free,
                            names::storage_full,
+                           names::storage_room,
+                           names::storage_pinned,
+                           names::copies_ended,
+                           names::storage_damaged,
+                           names::last_backup,
+                           names::history_depth,
+                           names::history_cut_short,
+                           names::lacks_snapshot_room,
                            names::work_refused_for_room,
                            names::purged_for_room,
                            names::replication_role,
@@ -145,6 +153,7 @@ TEST_CASE("every metric of names.hpp stands in the text") {
     CHECK(text.find(std::string{"# HELP "} + what.name + " " + what.help + "\n") != std::string::npos);
   }
   CHECK(has_line(text, R"(hive_build_info{version="1.2.3"} 1)"));
+  CHECK(has_line(text, R"(hive_storage_history_seconds{kind="failed"} 60)"));
   CHECK(has_line(text, R"(hive_ledger_batch_commands_sum 64)"));
   CHECK(has_line(text, R"(hive_ledger_apply_seconds_sum 0.0005)"));
   CHECK(has_line(text, R"(hive_ledger_commit_seconds_sum 0.002)"));

@@ -65,6 +65,8 @@ inline void fill_every_metric(node_probe& probe) {
     seen.status.add_webhooks()->set_name("chat");
     seen.status.mutable_files()->set_bytes(4);
     seen.status.set_next_schedule_unix_ms(2'000);
+    seen.status.set_now_unix_ms(61'000);
+    seen.status.mutable_history()->set_failed_since_unix_ms(1'000);
     seen.status.set_workers_active(4);
     seen.status.set_workers_lost(1);
     seen.status.set_slots_total(16);

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "apps/hivectl/commands/debug_log.hpp"
 #include "apps/hivectl/session.hpp"
 #include "base/duration.hpp"
@@ -61,6 +63,49 @@ std::string files_text(const v1::StatusResponse& status) {
          (files.bytes() >= files.bytes_max() ? "  FULL" : "");
 }
 
+std::string storage_text(const v1::StatusResponse& status) {
+  // Nodes up to release 1.2.0 report only their map.
+  const std::uint64_t room =
+      status.storage_room_bytes() != 0 ? status.storage_room_bytes() : status.storage_map_bytes();
+  return byte_count(status.storage_used_bytes()) + " of " + byte_count(room) +
+         (status.is_storage_full() ? "  FULL: new work is refused" : "") + "  in " + status.data_dir();
+}
+
+std::string age_at_node(const v1::StatusResponse& status, std::int64_t unix_ms) {
+  return format_duration_ms(std::max<std::int64_t>(status.now_unix_ms() - unix_ms, 0));
+}
+
+/// "completed 2m, failed 3d4h, events 1h"; empty without history.
+std::string history_depth_text(const v1::StatusResponse& status) {
+  std::string text;
+  const auto add = [&](const std::string& kind, std::int64_t since_unix_ms) {
+    if (since_unix_ms != 0) text += (text.empty() ? "" : ", ") + kind + " " + age_at_node(status, since_unix_ms);
+  };
+  add("completed", status.history().completed_since_unix_ms());
+  add("failed", status.history().failed_since_unix_ms());
+  add("keyed", status.history().keyed_since_unix_ms());
+  add("events", status.history().events_since_unix_ms());
+  return text;
+}
+
+std::string last_backup_text(const v1::StatusResponse& status) {
+  return status.last_backup_unix_ms() == 0 ? "" : age_at_node(status, status.last_backup_unix_ms()) + " ago";
+}
+
+std::string certificate_expiry_text(const v1::StatusResponse& status) {
+  if (status.certificate_expiry_unix_ms() == 0) return {};
+  const std::int64_t left_ms = status.certificate_expiry_unix_ms() - status.now_unix_ms();
+  return left_ms > 0 ? "the certificate expires in " + format_duration_ms(left_ms) : "the certificate has expired";
+}
+
+void print_notices(session& context, const v1::StatusResponse& status) {
+  for (const v1::OperatorNotice& notice : status.notices()) {
+    context.out.print_line("");
+    context.out.print_line((notice.is_urgent() ? "URGENT: " : "notice: ") + notice.text());
+    context.out.print_line("  next: " + notice.command());
+  }
+}
+
 int show_status(session& context) {
   const auto connection = context.any_connection();
   if (!connection) return context.failed_status;
@@ -89,8 +134,10 @@ int show_status(session& context) {
        {"plans", counts_text(*status)},
        {"events", events_text(*status) + ", " + plural(status->subscribers(), "subscriber")},
        {"webhooks", webhooks_text(*status)},
-       {"storage", byte_count(status->storage_used_bytes()) + " of " + byte_count(status->storage_map_bytes()) +
-                       (status->is_storage_full() ? "  FULL: new work is refused" : "") + "  in " + status->data_dir()},
+       {"storage", storage_text(*status)},
+       {"history", history_depth_text(*status)},
+       {"backup", last_backup_text(*status)},
+       {"tls", certificate_expiry_text(*status)},
        {"files", files_text(*status)},
        {"warning", status->files().trouble()},
        {"clock", skew_text(status->clock_ahead_of_log_ms(), "the log's time, which drives timers")}});
@@ -104,9 +151,11 @@ int show_status(session& context) {
     }
     rows.rows.push_back(row);
   }
-  if (rows.rows.empty()) return 0;
-  context.out.print_line("");
-  context.out.print(rows);
+  if (!rows.rows.empty()) {
+    context.out.print_line("");
+    context.out.print(rows);
+  }
+  print_notices(context, *status);
   return 0;
 }
 

@@ -1,0 +1,196 @@
+#include "actors/node/notices.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/duration.hpp"
+#include "core/expr/shell/shell_context.hpp"
+
+namespace hive {
+namespace {
+
+class notice_list {
+ public:
+  notice_list(const v1::StatusResponse& status, const v1::ClusterStatusResponse& cluster, const notice_facts& facts)
+      : status_(status), cluster_(cluster), facts_(facts) {}
+
+  std::vector<v1::OperatorNotice> make() && {
+    check_damage();
+    check_room();
+    for (const v1::ClusterMember& member : cluster_.members()) check_member(member);
+    check_certificate();
+    check_copies();
+    check_two_databases();
+    check_history();
+    check_file();
+    check_backup();
+    std::stable_partition(notices_.begin(), notices_.end(),
+                          [](const v1::OperatorNotice& one) { return one.is_urgent(); });
+    return std::move(notices_);
+  }
+
+ private:
+  static constexpr bool urgent = true;
+  static constexpr std::int64_t day_ms = 86'400'000;
+  static constexpr std::uint64_t near_percent = 80;         // as in the alert HiveStorageFillsUp
+  static constexpr std::uint64_t urgent_percent = 95;       // by default, purging holds a database at 91
+  static constexpr std::uint64_t lag_entries_max = 10'000;  // as in the alert HiveMemberBehind
+  static constexpr std::uint64_t unused_bytes_min = 1ULL << 30U;
+  static constexpr const char* backup_command = "hivectl backup hive.backup";
+
+  void add(const char* kind, bool is_urgent, std::string text, std::string command) {
+    v1::OperatorNotice& notice = notices_.emplace_back();
+    notice.set_kind(kind);
+    notice.set_is_urgent(is_urgent);
+    notice.set_text(std::move(text));
+    notice.set_command(std::move(command));
+  }
+
+  void advise_replacement(const char* kind, std::uint64_t node_id, const std::string& problem) {
+    const std::string id = std::to_string(node_id);
+    add(kind, urgent,
+        problem + " If the other members are healthy, stop node " + id +
+            ", empty its data folder, start it, and replace it.",
+        "hivectl cluster replace " + id);
+  }
+
+  [[nodiscard]] bool is_member() const { return cluster_.node_id() != 0; }
+  [[nodiscard]] std::int64_t age_ms(std::int64_t unix_ms) const {
+    return unix_ms == 0 ? 0 : std::max<std::int64_t>(status_.now_unix_ms() - unix_ms, 0);
+  }
+  [[nodiscard]] std::uint64_t used_percent_of(std::uint64_t bytes) const {
+    return bytes == 0 ? 0 : status_.storage_used_bytes() * 100 / bytes;
+  }
+  [[nodiscard]] std::string folder() const {
+    const std::string& path = status_.data_dir();
+    return expr::is_simple_word(path) ? path : expr::as_shell_text(path, expr::shell_context::word_start);
+  }
+  [[nodiscard]] std::string more_room() const {
+    return status_.storage_room_bytes() < status_.storage_map_bytes() ? "Add disk space"
+                                                                      : "Raise storage.map_bytes_max";
+  }
+  [[nodiscard]] std::int64_t oldest_task_age_ms() const {
+    const v1::HistoryDepth& history = status_.history();
+    return std::max({age_ms(history.completed_since_unix_ms()), age_ms(history.failed_since_unix_ms()),
+                     age_ms(history.keyed_since_unix_ms())});
+  }
+  /// Purges the older half of the history. A fixed age would purge nothing on a busy node.
+  [[nodiscard]] std::string purge_command() const {
+    const std::int64_t minutes = std::max<std::int64_t>(oldest_task_age_ms() / 2 / 60'000, 2);
+    const std::string age = minutes < 120 ? std::to_string(minutes) + "m" : std::to_string(minutes / 60) + "h";
+    return "hivectl task purge --finished-before " + (oldest_task_age_ms() == 0 ? "1d" : age);
+  }
+
+  void check_damage() {
+    if (facts_.damage.empty()) return;
+    add("damage", urgent, "This node takes no more writes, and its counts may be incomplete: " + facts_.damage,
+        is_member() ? "hivectl cluster replace " + std::to_string(cluster_.node_id())
+                    : "hivectl storage repair --data-dir " + folder());
+  }
+
+  void check_room() {
+    const std::string remedy = more_room() + ", or purge history.";
+    if (status_.is_storage_full())
+      return add("room", urgent, "The storage is full, so new work is refused. " + remedy, purge_command());
+    const std::uint64_t percent = used_percent_of(status_.storage_limit_bytes());
+    if (percent < (status_.history().is_cut_short() ? urgent_percent : near_percent)) return;
+    add("room", percent >= urgent_percent,
+        "The database has " + std::to_string(percent) + "% of the size at which new work is refused. " + remedy,
+        purge_command());
+  }
+
+  void check_member(const v1::ClusterMember& member) {
+    const std::uint64_t id = member.node_id();
+    const std::string node = "Node " + std::to_string(id);
+    if (member.is_damaged()) return advise_replacement("damage", id, node + " has found damaged data. Check its disk.");
+    if (!member.refusal().empty()) return advise_replacement("member", id, node + " has lost acknowledged data.");
+    if (member.lacks_snapshot_room())
+      return advise_replacement("member", id, node + " needs a snapshot, which does not fit on its disk.");
+    if (!member.is_linked()) {
+      add("member", member.role() == v1::MEMBER_ROLE_VOTER,
+          node + " is unreachable. Start it, or check the network to " + member.endpoint() + ".",
+          "hivectl cluster status");
+    } else if (member.lag() > lag_entries_max) {
+      add("member", !urgent,
+          node + " is " + std::to_string(member.lag()) +
+              " entries behind. If it does not catch up, check its disk and network.",
+          "hivectl cluster status");
+    }
+  }
+
+  void check_certificate() {
+    const std::int64_t left_ms = status_.certificate_expiry_unix_ms() - status_.now_unix_ms();
+    if (status_.certificate_expiry_unix_ms() == 0 || left_ms >= certificate_notice_days * day_ms) return;
+    const std::string when = left_ms > 0 ? "expires in " + format_duration_ms(left_ms) : "has expired";
+    add("certificate", left_ms < 7 * day_ms,
+        "This node's certificate or its CA " + when + ". Renew it, and copy the new files over the old ones.",
+        "hivectl tls rotate");
+  }
+
+  void check_copies() {
+    const std::int64_t ended = facts_.copy_ended_unix_ms;
+    if (ended <= status_.last_backup_unix_ms() || age_ms(ended) > day_ms) return;
+    add("room", urgent,
+        "A backup or snapshot was ended " + format_duration_ms(age_ms(ended)) + " ago to make room. " + more_room() +
+            ", or back up when the node is less busy.",
+        backup_command);
+  }
+
+  void check_two_databases() {
+    const std::uint64_t fitting = facts_.two_databases_bytes;
+    const std::uint64_t largest =
+        status_.storage_purge_bytes() != 0 ? status_.storage_purge_bytes() : status_.storage_limit_bytes();
+    // The threshold follows the free disk space with a delay, and `fitting` has a margin.
+    if (!is_member() || largest <= fitting + fitting / 10 || used_percent_of(fitting) < near_percent) return;
+    const std::uint64_t room = std::max<std::uint64_t>(status_.storage_room_bytes(), 1);
+    add("room", !urgent,
+        "The database can outgrow half of its disk, and a member that needs a snapshot must then be replaced by hand. "
+        "Add disk space, or keep less history: set storage.keep_percent_max = " +
+            std::to_string((fitting * 100 + room / 2) / room) + " on every member.",
+        "df -h " + folder());
+  }
+
+  void check_history() {
+    if (!status_.history().is_cut_short()) return;
+    add("history", !urgent,
+        "History is purged before its retention ends, to make room. Give the database more room, or shorten the "
+        "retention of the queues that matter least.",
+        "hivectl queue list");
+  }
+
+  void check_file() {
+    const std::uint64_t used = status_.storage_used_bytes();
+    if (facts_.file_bytes < used + std::max(2 * used, unused_bytes_min)) return;
+    add("room", !urgent,
+        "Only " + std::to_string(used_percent_of(facts_.file_bytes)) +
+            "% of the database file is in use. To give the rest back to the disk, stop this node and compact it.",
+        "hivectl storage compact --data-dir " + folder());
+  }
+
+  /// A daily backup may be late without a notice, and a node's first days need none.
+  void check_backup() {
+    const std::int64_t last = status_.last_backup_unix_ms();
+    const std::int64_t unsaved_ms =
+        last != 0
+            ? age_ms(last)
+            : std::max({status_.uptime_ms(), oldest_task_age_ms(), age_ms(status_.history().events_since_unix_ms())});
+    if (unsaved_ms <= 2 * day_ms) return;
+    add("backup", !urgent,
+        last == 0 ? "This node knows of no backup." : "The last backup is " + format_duration_ms(unsaved_ms) + " old.",
+        backup_command);
+  }
+
+  const v1::StatusResponse& status_;
+  const v1::ClusterStatusResponse& cluster_;
+  const notice_facts& facts_;
+  std::vector<v1::OperatorNotice> notices_;
+};
+
+}  // namespace
+
+std::vector<v1::OperatorNotice> operator_notices(const v1::StatusResponse& status,
+                                                 const v1::ClusterStatusResponse& cluster, const notice_facts& facts) {
+  return notice_list{status, cluster, facts}.make();
+}
+
+}  // namespace hive
