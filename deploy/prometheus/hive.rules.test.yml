@@ -572,3 +572,39 @@ tests:
       - {series: 'hive_storage_disk_free_bytes{instance="n1"}', values: '1000-10x20 stale'}
     alert_rule_test:
       - {eval_time: 25m, alertname: HiveDiskFillsUp}
+  - interval: 1m
+    input_series:
+      - {series: 'hive_storage_damaged{instance="n1"}', values: '0 0 1x3'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HiveStorageDamaged}
+      - eval_time: 3m
+        alertname: HiveStorageDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: n1}
+            exp_annotations:
+              summary: "n1 has damaged data: use hivectl cluster replace, or hivectl storage repair on a standalone node"
+              runbook: docs/operate/monitoring.md#hivestoragedamaged
+  - interval: 1m
+    input_series:
+      - {series: 'hive_storage_copies_ended_total{instance="n1"}', values: '0 0 1x3'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HiveCopyEnded}
+      - eval_time: 3m
+        alertname: HiveCopyEnded
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n1}
+            exp_annotations:
+              summary: "n1 ended a backup or snapshot to make room"
+              runbook: docs/operate/monitoring.md#hivecopyended
+  - interval: 1m
+    input_series:
+      - {series: 'hive_replication_lacks_snapshot_room{instance="n1"}', values: '0 0 1x3'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HiveMemberLacksRoom}
+      - eval_time: 3m
+        alertname: HiveMemberLacksRoom
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: n1}
+            exp_annotations:
+              summary: "n1 has no room for a snapshot: add disk space, or use hivectl cluster replace"
+              runbook: docs/operate/monitoring.md#hivememberlacksroom

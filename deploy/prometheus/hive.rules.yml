@@ -43,6 +43,20 @@ groups:
         annotations:
           summary: "the disk of {{ $labels.instance }} will be full in less than four hours"
           runbook: docs/operate/monitoring.md#hivediskfillsup
+      - alert: HiveStorageDamaged
+        expr: hive_storage_damaged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged data: use hivectl cluster replace, or hivectl storage repair on a standalone node"
+          runbook: docs/operate/monitoring.md#hivestoragedamaged
+      - alert: HiveCopyEnded
+        expr: >-
+          increase(hive_storage_copies_ended_total[1h]) > 0
+          or (hive_storage_copies_ended_total > 0 and time() - hive_process_start_time_seconds < 3600)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} ended a backup or snapshot to make room"
+          runbook: docs/operate/monitoring.md#hivecopyended
       - alert: HiveWritesFail
         expr: >-
           increase(hive_ledger_batches_failed_total[5m]) > 0
@@ -122,6 +136,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is excluded from its cluster"
           runbook: docs/operate/monitoring.md#hivememberout
+      - alert: HiveMemberLacksRoom
+        expr: max_over_time(hive_replication_lacks_snapshot_room[5m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no room for a snapshot: add disk space, or use hivectl cluster replace"
+          runbook: docs/operate/monitoring.md#hivememberlacksroom
       - alert: HiveStatesDiffer
         expr: max by (job, cluster, namespace, service) (hive_replication_states_differ) == 1
         for: 2m
