@@ -6,6 +6,7 @@
 #include "actors/entries/slot_accounts.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/writer/assignment_push.hpp"
+#include "core/machine/commands.hpp"
 #include "wire/messages/message_types.hpp"
 #include "wire/messages/network_loop.hpp"
 

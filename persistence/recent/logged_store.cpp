@@ -31,6 +31,8 @@ constexpr std::uint64_t recent_bytes_max = 256ULL << 20;
 /// Commits of so much, in rows of such a size, go straight to the data file.
 constexpr std::uint64_t bulky_bytes_min = 128ULL << 10;
 constexpr std::uint64_t bulky_row_bytes = 4ULL << 10;
+/// They take the earlier rows along, and wait for at most so many.
+constexpr std::uint64_t carried_bytes_max = 8ULL << 20;
 /// So much may wait in memory for the next write to the log, whose files have this room from the start.
 constexpr std::size_t later_bytes_max = 512ULL << 10;
 
@@ -304,11 +306,11 @@ result<void> logged_store::write_later(transaction& changes) {
   return {};
 }
 
-/// Large rows would be written twice, to the log and to the data file. But the commit must not wait for many others.
+/// Large rows would be written twice, to the log and to the data file.
 bool logged_store::is_bulky(const transaction& changes) {
   const std::uint64_t bytes = changes.growth_bytes();
   return bytes >= bulky_bytes_min && bytes >= bulky_row_bytes * changes.change_count() &&
-         changes.newest().rows.growth_bytes <= 2 * bytes;
+         changes.newest().rows.growth_bytes <= bytes + carried_bytes_max;
 }
 
 /// A commit that is a checkpoint of its own. `newest`: its rows and those that were committed before it.
