@@ -185,6 +185,42 @@ export interface components {
             /** @description Why the store does not work, if it does not. */
             trouble?: string;
         };
+        /** @description How far back each kind of history goes. A time is not set if there is no history of that kind. */
+        HistoryDepth: {
+            /**
+             * Format: date-time
+             * @description When the oldest completed or canceled task ended.
+             */
+            completed_since_at?: string;
+            /**
+             * Format: date-time
+             * @description When the oldest failed task ended.
+             */
+            failed_since_at?: string;
+            /**
+             * Format: date-time
+             * @description When the oldest finished task that holds a unique or idempotency key ended.
+             */
+            keyed_since_at?: string;
+            /**
+             * Format: date-time
+             * @description The time of the oldest event.
+             */
+            events_since_at?: string;
+            /** @description True if history is being purged before its retention ends, to make room. */
+            is_cut_short: boolean;
+        };
+        /** @description Something that needs an operator. */
+        OperatorNotice: {
+            /** @description The subject: room, history, certificate, member, damage or backup. More may be added. */
+            kind?: string;
+            /** @description True if work or data is affected now, or will be soon. */
+            is_urgent: boolean;
+            /** @description What is wrong, and what to do about it. */
+            text?: string;
+            /** @description The next command to run. */
+            command?: string;
+        };
         /** @description A node's counts and health. */
         StatusResponse: {
             /** @description The node's program version. */
@@ -293,6 +329,30 @@ export interface components {
              * @description The number of durable functions that a bug has parked.
              */
             parked_tasks: number;
+            /**
+             * Format: uint64
+             * @description The size that the database can reach: the map, or less if the disk is smaller.
+             */
+            storage_room_bytes: number;
+            /**
+             * Format: uint64
+             * @description New work is refused above this size, which is the room without its reserve.
+             */
+            storage_limit_bytes: number;
+            /** @description How far back history goes. */
+            history?: components["schemas"]["HistoryDepth"];
+            /**
+             * Format: date-time
+             * @description When the last complete backup ended. Not set if none is known.
+             */
+            last_backup_at?: string;
+            /**
+             * Format: date-time
+             * @description When the node's certificate or its CA expires. Not set without TLS.
+             */
+            certificate_expiry_at?: string;
+            /** @description What needs an operator, the most urgent first. */
+            notices: components["schemas"]["OperatorNotice"][];
         };
         /** @description Checks a node's database for inconsistencies. */
         CheckRequest: Record<string, never>;
@@ -6152,6 +6212,20 @@ export interface components {
              * @description The highest rules level that it last reported to support. 0 until it has.
              */
             rules_level_max: number;
+            /** @description True if it has found a damaged row on its disk, and has stopped replicating. */
+            is_damaged: boolean;
+            /** @description True if it needs a snapshot, and its disk has no room for one. */
+            lacks_snapshot_room: boolean;
+            /**
+             * Format: uint64
+             * @description Only from the leader: the size of the snapshot that it is fetching, if any.
+             */
+            snapshot_bytes: number;
+            /**
+             * Format: uint64
+             * @description Only from the leader: how much of that snapshot has been sent.
+             */
+            snapshot_bytes_sent: number;
         };
         /** @description The state of the cluster, as the responding node sees it. */
         ClusterStatusResponse: {
@@ -7238,6 +7312,8 @@ export type LimitCounts = components['schemas']['LimitCounts'];
 export type ActivityPeriod = components['schemas']['ActivityPeriod'];
 export type WebhookSummary = components['schemas']['WebhookSummary'];
 export type FileStoreStatus = components['schemas']['FileStoreStatus'];
+export type HistoryDepth = components['schemas']['HistoryDepth'];
+export type OperatorNotice = components['schemas']['OperatorNotice'];
 export type StatusResponse = components['schemas']['StatusResponse'];
 export type CheckRequest = components['schemas']['CheckRequest'];
 export type CheckResponse = components['schemas']['CheckResponse'];
