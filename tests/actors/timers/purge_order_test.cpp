@@ -3,6 +3,7 @@
 
 #include "actors/context/storage_watch.hpp"
 #include "core/queries/history.hpp"
+#include "core/queries/history_census.hpp"
 #include "core/tables/keys.hpp"
 #include "tests/actors/fixture.hpp"
 
@@ -119,6 +120,44 @@ TEST_CASE_METHOD(purge_order_fixture, "completed tasks are purged first, then fa
   check_tables();
 }
 
+TEST_CASE_METHOD(purge_order_fixture, "failures and events keep a share that shrinks with the tasks that hold keys") {
+  for (int i = 0; i < 3; ++i) create(500);
+  std::vector<std::uint64_t> oldest_first{finished(v1::TASK_STATE_FAILED), finished(v1::TASK_STATE_FAILED)};
+  for (int i = 0; i < 10; ++i) {
+    v1::TaskSpec keyed;
+    keyed.set_idempotency_key("invoice-" + std::to_string(i));
+    oldest_first.push_back(finished(v1::TASK_STATE_COMPLETED, keyed));
+  }
+  advance(std::chrono::seconds{121});
+  auto left = oldest_first;
+  // One failure fits into an eighth of ten tasks, and two do not.
+  for (const std::size_t next : {0U, 2U})
+    CHECK(purged_for(50'000, left) == std::vector<std::uint64_t>{oldest_first[next]});
+  CHECK(first_event() == 1);
+  CHECK(purged_for(250'000, left).size() == 3);
+  CHECK(purged_for(90'000, left) == std::vector<std::uint64_t>{oldest_first[1]});
+  check_tables();
+}
+
+TEST_CASE_METHOD(purge_order_fixture, "the census estimates many tasks from a sample, and finds a single failure") {
+  std::vector<std::uint64_t> canceled;
+  for (int i = 0; i < 5; ++i) {
+    v1::CancelTasksRequest request;
+    const auto made = create(500);
+    for (const auto& item : made.items()) request.add_task_ids(canceled.emplace_back(item.task_id()));
+    REQUIRE(ask<v1::CancelTasksResponse>(tasks(), request));
+    advance(std::chrono::seconds{1});
+  }
+  const std::uint64_t failed = finished(v1::TASK_STATE_FAILED);
+  const auto found = core::history_census{}.step(store.tables(), 0).value();
+  const auto oldest = core::read_finished_task(store.tables(), canceled.front(), 0).value();
+  const core::history_part& completed = found.of(core::history_class::completed);
+  CHECK(completed.since_unix_ms == oldest.ended_unix_ms);
+  CHECK(completed.bytes == Approx(canceled.size() * oldest.bytes).epsilon(0.05));
+  CHECK(found.of(core::history_class::failed).since_unix_ms == get(failed).status().finished_unix_ms());
+  CHECK(found.of(core::history_class::with_live_key).since_unix_ms == 0);
+}
+
 TEST_CASE_METHOD(purge_order_fixture, "events that a webhook has not received are purged after everything else") {
   for (int i = 0; i < 2; ++i) create(500);
   v1::SetWebhookRequest request;
@@ -127,7 +166,7 @@ TEST_CASE_METHOD(purge_order_fixture, "events that a webhook has not received ar
   const auto made = ask<v1::SetWebhookResponse>(of<event_bus_actor>(runtime->directory().event_bus), request);
   REQUIRE(made);
   const std::uint64_t undelivered = made->webhook().cursor() + 1;
-  for (int i = 0; i < 2; ++i) create(500);
+  for (int i = 0; i < 4; ++i) create(500);  // more than the events' share
   std::vector<std::uint64_t> left{finished(v1::TASK_STATE_FAILED), finished(v1::TASK_STATE_COMPLETED)};
   advance(std::chrono::seconds{121});
   CHECK(purged_for(150'000, left).size() == 2);  // more than one task and the delivered events take

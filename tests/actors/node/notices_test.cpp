@@ -1,0 +1,121 @@
+#include "actors/node/notices.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace hive {
+namespace {
+
+/// A healthy node on a disk of 100 GiB.
+struct notices_fixture {
+  using lines = std::vector<std::string>;
+  static constexpr std::uint64_t one_gib = 1ULL << 30U;
+  static constexpr std::int64_t one_day = 86'400'000;
+  static constexpr std::int64_t today = 1'000 * one_day;
+
+  notices_fixture() {
+    status.set_now_unix_ms(today);
+    status.set_data_dir("/data");
+    status.set_storage_map_bytes(200 * one_gib);
+    status.set_storage_room_bytes(100 * one_gib);
+    status.set_storage_limit_bytes(99 * one_gib);
+    status.set_storage_purge_bytes(85 * one_gib);
+    status.set_storage_used_bytes(one_gib);
+    facts.two_databases_bytes = 42 * one_gib;
+  }
+
+  /// The kind and the command of each notice, with "!" if it is urgent.
+  [[nodiscard]] lines shown() const {
+    lines all;
+    for (const auto& one : operator_notices(status, cluster, facts))
+      all.push_back(one.kind() + (one.is_urgent() ? "! " : ": ") + one.command());
+    return all;
+  }
+  [[nodiscard]] std::string first_text() const { return operator_notices(status, cluster, facts).at(0).text(); }
+
+  v1::StatusResponse status;
+  v1::ClusterStatusResponse cluster;
+  notice_facts facts;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(notices_fixture, "the notice about room grows urgent, and names what limits the room") {
+  CHECK(shown().empty());
+  status.mutable_history()->set_keyed_since_unix_ms(today - one_day);
+  status.set_storage_used_bytes(85 * one_gib);
+  CHECK(shown() == lines{"room: hivectl task purge --finished-before 12h"});
+  CHECK_THAT(first_text(), Catch::Contains("85%") && Catch::Contains("Add disk space"));
+  status.mutable_history()->set_is_cut_short(true);
+  CHECK(shown() == lines{"history: hivectl queue list"});
+  status.set_storage_used_bytes(96 * one_gib);
+  CHECK(shown().at(0) == "room! hivectl task purge --finished-before 12h");
+  status.set_is_storage_full(true);
+  status.set_storage_map_bytes(100 * one_gib);
+  CHECK_THAT(first_text(), Catch::Contains("is full") && Catch::Contains("storage.map_bytes_max"));
+}
+
+TEST_CASE_METHOD(notices_fixture, "a mostly empty file gets a notice whose command quotes the folder") {
+  status.set_data_dir("/my data");
+  facts.file_bytes = 2 * one_gib;
+  CHECK(shown().empty());
+  facts.file_bytes = 4 * one_gib;
+  CHECK(shown() == lines{"room: hivectl storage compact --data-dir '/my data'"});
+}
+
+TEST_CASE_METHOD(notices_fixture, "a backup ends the notices about a missing backup and an ended copy") {
+  status.mutable_history()->set_events_since_unix_ms(today - 3 * one_day);
+  CHECK(first_text() == "This node knows of no backup.");
+  status.set_last_backup_unix_ms(today - 3 * one_day);
+  CHECK(first_text() == "The last backup is 3d old.");
+  facts.copy_ended_unix_ms = today - 1'000;
+  CHECK(shown() == lines{"room! hivectl backup hive.backup", "backup: hivectl backup hive.backup"});
+  status.set_last_backup_unix_ms(today);
+  CHECK(shown().empty());
+}
+
+TEST_CASE_METHOD(notices_fixture, "a certificate gets a notice for three weeks, which comes first once it is urgent") {
+  status.set_certificate_expiry_unix_ms(today + 22 * one_day);
+  CHECK(shown().empty());
+  status.set_storage_used_bytes(85 * one_gib);
+  status.set_certificate_expiry_unix_ms(today + 20 * one_day);
+  CHECK(shown().at(1) == "certificate: hivectl tls rotate");
+  status.set_certificate_expiry_unix_ms(today - 1);
+  CHECK(shown().at(0) == "certificate! hivectl tls rotate");
+  CHECK_THAT(first_text(), Catch::Contains("has expired"));
+}
+
+TEST_CASE_METHOD(notices_fixture, "a member gets one notice, for its worst trouble") {
+  cluster.set_node_id(1);
+  v1::ClusterMember& member = *cluster.add_members();
+  member.set_node_id(2);
+  member.set_role(v1::MEMBER_ROLE_VOTER);
+  member.set_is_linked(true);
+  CHECK(shown().empty());
+  member.set_lag(20'000);
+  CHECK(shown() == lines{"member: hivectl cluster status"});
+  member.set_is_linked(false);
+  CHECK(shown() == lines{"member! hivectl cluster status"});
+  member.set_lacks_snapshot_room(true);
+  CHECK(shown() == lines{"member! hivectl cluster replace 2"});
+  member.set_is_damaged(true);
+  CHECK(shown() == lines{"damage! hivectl cluster replace 2"});
+}
+
+TEST_CASE_METHOD(notices_fixture, "the notice about a node's own damage needs no list of members") {
+  facts.damage = "row 01 of table event";
+  CHECK(shown() == lines{"damage! hivectl storage repair --data-dir /data"});
+  cluster.set_node_id(3);
+  CHECK(shown() == lines{"damage! hivectl cluster replace 3"});
+  CHECK_THAT(first_text(), Catch::Contains(facts.damage));
+}
+
+TEST_CASE_METHOD(notices_fixture, "only a cluster that will outgrow half of its disk gets a notice to purge earlier") {
+  status.set_storage_used_bytes(35 * one_gib);
+  CHECK(shown().empty());
+  cluster.set_node_id(1);
+  CHECK_THAT(first_text(), Catch::Contains("storage.keep_percent_max = 42 "));
+  status.set_storage_purge_bytes(42 * one_gib);
+  CHECK(shown().empty());
+}
+
+}  // namespace hive
