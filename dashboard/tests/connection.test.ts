@@ -144,3 +144,21 @@ test("a page at a follower goes on when the node that leads is killed", async ()
     await system.stop();
   }
 });
+
+test("the overview and the cluster page end with the node's notices and their commands", async () => {
+  const system = await System.start(3);
+  try {
+    const leader = await system.leader();
+    const lost = (leader + 1) % 3;
+    await system.nodes[lost].stop("SIGKILL");
+    const { page } = await open(browser, system.nodes[leader].http);
+    const notice = page.getByRole("region", { name: "Needs an operator" }).getByText(`Node ${lost + 1} is unreachable`);
+    await notice.waitFor();
+    await page.getByRole("link", { name: "1 notice for an operator" }).click();
+    await page.getByText("Data directory").waitFor();
+    expect(await notice.locator("code").textContent()).toBe("hivectl cluster status");
+    await page.close();
+  } finally {
+    await system.stop();
+  }
+});

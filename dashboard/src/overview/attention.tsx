@@ -45,6 +45,15 @@ function nodeItems(status: Status): Item[] {
   return items.flatMap(([applies, kind, text], at) => (applies ? { key: `node ${at}`, kind, tone: "failed", text } : []));
 }
 
+/** Points to the node's notices, of which the first is the most urgent. */
+const noticeItems = ({ notices = [] }: Status): Item[] =>
+  notices.slice(0, 1).map((first) => ({
+    key: "notices",
+    kind: "Node",
+    tone: first.is_urgent ? "failed" : "waiting",
+    text: <a href="cluster">{plural(notices.length, "notice")} for an operator</a>,
+  }));
+
 const webhookItems = (status: Status): Item[] =>
   (status.webhooks ?? [])
     .filter((one) => one.state === "failing" || one.events_given_up > 0)
@@ -176,6 +185,7 @@ export function Attention({ status }: { status: Status }) {
   const hasMorePlans = failures.data?.hasMore ?? false;
   const items = [
     ...nodeItems(status),
+    ...noticeItems(status),
     ...limited(parkedItems(parked.data?.items ?? [], hasMoreParked), "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
     ...limited(asking.map((task) => approvalItem(task, active?.plans.find((one) => one.id === task.status.plan_id))), `tasks${queryOf(approvalFilter)}`, "All approvals"),
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),

@@ -1,9 +1,11 @@
 import { cluster, status } from "../api/live";
 import type { Member } from "../api/types";
+import { Notices } from "../overview/notices";
 import { Facts, Missing, Page } from "../parts/page";
 import { State } from "../parts/state";
 import { type Column, Table } from "../parts/table";
 import { bytes, count, duration, words } from "../parts/text";
+import { Ago } from "../parts/time";
 
 const columns: Column<Member>[] = [
   { name: "Node", width: "2.5rem", cell: (one) => one.node_id },
@@ -14,6 +16,8 @@ const columns: Column<Member>[] = [
   { name: "Version", width: "5rem", cell: (one) => one.version ?? "", isExtra: true },
   { name: "Connection", width: "minmax(9rem, 2fr)", cell: (one) => (one.refusal || one.trouble ? <span class="bad">{one.refusal ?? one.trouble}</span> : one.is_linked ? "reachable" : <span class="bad">unreachable</span>) },
 ];
+
+const ago = (at?: string) => at && <Ago at={at} />;
 
 export function ClusterPage() {
   const node = cluster.value;
@@ -52,7 +56,13 @@ export function ClusterPage() {
           ["Version", told.version],
           ["Uptime", duration(told.uptime_ms)],
           ["Data directory", <code>{told.data_dir}</code>],
-          ["Storage", `${bytes(told.storage_used_bytes)} of ${bytes(told.storage_map_bytes)}${told.is_storage_full ? " (full: new work is rejected)" : ""}`],
+          ["Storage", `${bytes(told.storage_used_bytes)} of ${bytes(told.storage_room_bytes || told.storage_map_bytes)}${told.is_storage_full ? " (full: new work is rejected)" : ""}`],
+          ["Oldest completed task", ago(told.history?.completed_since_at)],
+          ["Oldest failed task", ago(told.history?.failed_since_at)],
+          ["Oldest task with a key", ago(told.history?.keyed_since_at)],
+          ["Oldest event", ago(told.history?.events_since_at)],
+          ["Last backup", ago(told.last_backup_at)],
+          ["Certificate expiry", ago(told.certificate_expiry_at)],
           ["Last event number", count(told.event_seq_last)],
           ["Raft log", !isAlone && `${count(node.applied_index)} of ${count(node.log_last)} entries applied, term ${node.term}`],
         ]}
@@ -66,6 +76,7 @@ export function ClusterPage() {
           Prometheus metrics
         </a>
       </p>
+      <Notices status={told} />
     </Page>
   );
 }

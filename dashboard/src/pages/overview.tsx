@@ -3,6 +3,7 @@ import { useQuery } from "../api/query";
 import type { TaskList } from "../api/types";
 import { Attention } from "../overview/attention";
 import { Charts } from "../overview/charts";
+import { Notices } from "../overview/notices";
 import { Missing, Page } from "../parts/page";
 import { taskPath } from "../parts/links";
 import { Meter, State, StateBar } from "../parts/state";
@@ -110,6 +111,7 @@ export function OverviewPage() {
           )}
         </div>
       </div>
+      <Notices status={told} />
     </Page>
   );
 }
