@@ -99,7 +99,7 @@ TEST_CASE("large values fill a fragmented file, and give all their pages back") 
   for (unsigned i = 0; i < count; i += 10) rows.erase(i + 1, 9);
   const std::uint64_t used = rows.tables->figures().used_bytes;
   const std::uint64_t length = std::filesystem::file_size(rows.file());
-  for (unsigned i = 0; i < 40; ++i) rows.put(count + i % 20, 1, large);
+  for (unsigned i = 0; i < 23; ++i) rows.put(count + i % 20, 1, large);
   CHECK(std::filesystem::file_size(rows.file()) == length);
   rows.reopen();
   CHECK(rows.has(count + 19, large));

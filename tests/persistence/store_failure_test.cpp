@@ -212,14 +212,14 @@ TEST_CASE("a disk stays full while checkpoints are tried, of which small parts s
     return;
   }
   {
-    auto opened = store::open(options_for(disk / "store", 256ULL << 20));
+    auto options = options_for(disk / "store", 256ULL << 20);
+    options.checkpoint_interval = std::chrono::hours{1};
+    auto opened = store::open(options);
     REQUIRE(opened);
     store& target = **opened;
-    CHECK(fill(target, 0).second.code == errc::resource_exhausted);
-    // A small change still fits into the log.
-    const auto writer = target.write();
-    writer->put(table::task_status, key{}.u64(1), "s");
-    CHECK(writer->commit());
+    CHECK(fill(target, 0, 28).first == 28);
+    // The disk is too small for an allocated reserve, so another file can take the room that these rows need.
+    std::ofstream{disk / "ballast"} << std::string(std::filesystem::space(disk).free - 400'000, 'b');
     REQUIRE_FALSE(target.checkpoint());
     std::atomic<bool> is_tried = false;
     std::thread tries([&] {

@@ -342,21 +342,50 @@ TEST_CASE("a commit of large rows goes straight to the data file, unless the wri
   CHECK(batches == (options.writes_through ? 0 : 1));
 }
 
-TEST_CASE("a commit waits for the data file while memory holds more than 160 MiB") {
+TEST_CASE("a checkpoint comes early once 1/256 of the room has been written or erased") {
+  const temporary_folder folder;
+  auto options = options_for(folder.path(), 512ULL << 20);
+  options.writes_through = false;
+  options.checkpoint_interval = std::chrono::hours{1};
+  const auto opened = store::open(options).value();
+  const auto change = [&](const auto& body) {
+    const auto writer = opened->write();
+    body(*writer);
+    REQUIRE(writer->commit());
+  };
+  const auto reaches_file = [&] {
+    for (int i = 0; i < 3'000 && opened->figures().recent_bytes != 0; ++i)
+      std::this_thread::sleep_for(std::chrono::milliseconds{10});
+    return opened->figures().recent_bytes == 0;
+  };
+  change([](write_transaction& tables) { tables.put(table::event, "a", std::string(1'500'000, 'x')); });
+  std::this_thread::sleep_for(std::chrono::milliseconds{300});
+  CHECK(opened->figures().recent_bytes > 1'500'000);
+  change([](write_transaction& tables) { tables.put(table::event, "b", std::string(1'500'000, 'x')); });
+  CHECK(reaches_file());
+  change([](write_transaction& tables) {
+    tables.erase(table::event, "a");
+    tables.erase(table::event, "b");
+    tables.put(table::event, "c", "");
+  });
+  CHECK(reaches_file());
+}
+
+TEST_CASE("a commit waits for the data file while memory holds more than 256 MiB") {
   const temporary_folder folder;
   auto options = options_for(folder.path());
   options.map_bytes_max = 1ULL << 30;
   options.writes_through = false;
   const auto opened = store::open(options);
   REQUIRE(opened);
-  for (const int rows : {161, 1}) {
+  for (const int rows : {257, 1}) {
     const auto writer = (*opened)->write();
     for (int i = 0; i < rows; ++i)
       writer->put(table::task_payload, std::to_string(rows + i), std::string(1 << 20, '1'));
     REQUIRE(writer->commit());
   }
   CHECK((*opened)->figures().recent_bytes < 2 << 20);
-  CHECK((*opened)->read()->size(table::task_payload) == 162);
+  CHECK((*opened)->read()->size(table::task_payload) == 258);
 }
 
 }  // namespace hive::persistence

@@ -442,6 +442,23 @@ TEST_CASE("a purge ends a full disk, although the data file does not shrink") {
   CHECK(connection->create_task(large_task()));
 }
 
+TEST_CASE("when other files fill the disk, the node still starts, finishes its tasks and is backed up") {
+  const last_will will;
+  small_disk disk;
+  node server;
+  if (!restart_on(disk, server, will)) return;
+  const auto made = server.connect()->create_tasks(std::vector<v1::TaskSpec>(12, large_task()));
+  REQUIRE(made);
+  REQUIRE(server.stop() == 0);
+  disk.fill(0);
+  server.start();
+  const auto worker = server.start_worker("w1", 2);
+  const auto connection = server.connect();
+  for (const auto& one : *made)
+    CHECK(connection->wait_task(one.value().id, 30s).value().status().state() == v1::TASK_STATE_COMPLETED);
+  CHECK(connection->backup(server.folder() / "hive.backup"));
+}
+
 TEST_CASE("a nearly full disk refuses new work at once or takes it at once, as the status says") {
   const last_will will;
   small_disk disk;

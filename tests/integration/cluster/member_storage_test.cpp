@@ -1,0 +1,137 @@
+// Members whose disks are small, full or damaged.
+#include <array>
+#include <catch2/catch.hpp>
+
+#include "tests/flipped_bits.hpp"
+#include "tests/http_connection.hpp"
+#include "tests/integration/cluster/cluster_fixture.hpp"
+#include "tests/integration/support/small_disk.hpp"
+#include "tests/skip.hpp"
+
+namespace hive::test {
+namespace {
+
+constexpr std::chrono::seconds member_patience{60};
+
+v1::ClusterMember member_seen_by(cluster& members, std::size_t asked, std::size_t wanted) {
+  const auto status = members.status(asked).value_or(v1::ClusterStatusResponse{});
+  for (const v1::ClusterMember& one : status.members()) {
+    if (one.node_id() == members.node_id(wanted)) return one;
+  }
+  return {};
+}
+
+v1::TaskSpec task_of_size(const std::string& type, std::size_t bytes) {
+  v1::TaskSpec spec = task_of(type);
+  spec.set_payload(std::string(bytes, 'x'));
+  return spec;
+}
+
+/// Three members on disks of 48 MiB.
+struct small_cluster {
+  small_cluster() { will.add("rm -rf --one-file-system " + members.folder().string()); }
+
+  [[nodiscard]] bool is_usable() const {
+    if (!disks.front().is_mounted()) report_skipped("mounting a file system is not permitted here");
+    return disks.front().is_mounted();
+  }
+  void add_mebibytes(int count) const {
+    const auto connection = members.connect();
+    for (int i = 0; i < 4 * count; ++i) REQUIRE(connection->create_task(task_of_size("filler", 255UL << 10U)));
+  }
+  void purge_all() const {
+    REQUIRE(members.ctl({"task", "cancel", "--type", "filler"}).status == 0);
+    REQUIRE(members.ctl({"task", "purge", "--type", "filler"}).status == 0);
+  }
+
+  last_will will;
+  std::array<small_disk, 3> disks;
+  cluster members{
+      3, {}, [this](std::size_t i, const std::filesystem::path& folder) { disks.at(i).mount(folder, "48m", will); }};
+};
+
+}  // namespace
+
+TEST_CASE("a leader that meets a flipped bit gives way, and the task runs with the right payload") {
+  cluster members(3);
+  const auto connection = members.connect();
+  v1::TaskSpec spec = task_of("noop");
+  spec.set_payload(R"({"cents":1000})" + std::string(600, ' '));
+  const auto made = connection->create_task(spec);
+  REQUIRE(made);
+  const std::size_t damaged = members.wait_leader();
+  const auto file = members.data_folder(damaged) / "data.mdb";
+  REQUIRE(members.connect_to(damaged)->backup(members.folder() / "checkpoint.backup"));
+  REQUIRE(flip_bit_at(file, R"("cents":1000)", 8 * 8 + 3) > 0);
+
+  const auto worker = members.start_worker("w1", 1);
+  REQUIRE(connection->wait_task(made->id, member_patience));
+  const auto task = connection->get_task(made->id, {true, true});
+  REQUIRE(task);
+  CHECK(task->status().state() == v1::TASK_STATE_COMPLETED);
+  CHECK_THAT(task->result().SerializeAsString(), Catch::Contains(spec.payload()));  // the worker returns what it got
+  const std::size_t leader = members.wait_leader();
+  REQUIRE(leader != damaged);
+  CHECK(eventually([&] { return member_seen_by(members, leader, damaged).is_damaged(); }));
+  const auto ready = http_get(members.metrics_port(damaged), "/ready");
+  CHECK(ready.status == 503);
+  CHECK_THAT(ready.body, Catch::Contains("hivectl cluster replace " + std::to_string(members.node_id(damaged))));
+}
+
+TEST_CASE_METHOD(small_cluster, "a member whose file once filled its disk returns by a snapshot") {
+  if (!is_usable()) return;
+  add_mebibytes(32);
+  purge_all();
+  members.wait_caught_up({0, 1, 2});
+  const std::size_t away = (members.wait_leader() + 1) % 3;
+  REQUIRE(members.stop(away) == 0);
+  add_mebibytes(15);
+  members.start(away);
+  members.wait_caught_up({0, 1, 2}, member_patience);
+  CHECK_THAT(members.hived(away).output(), Catch::Contains("state is in place"));
+}
+
+TEST_CASE_METHOD(small_cluster, "a member without room for a snapshot keeps its data, says so, and can be replaced") {
+  if (!is_usable()) return;
+  add_mebibytes(24);
+  members.wait_caught_up({0, 1, 2});
+  const std::size_t away = (members.wait_leader() + 1) % 3;
+  const std::string id = std::to_string(members.node_id(away));
+  REQUIRE(members.stop(away) == 0);
+  add_mebibytes(8);
+  members.start(away);
+  REQUIRE(eventually([&] { return member_seen_by(members, members.wait_leader(), away).lacks_snapshot_room(); },
+                     member_patience));
+  CHECK_THAT(members.hived(away).output(), Catch::Contains("hivectl cluster replace " + id));
+  REQUIRE(members.stop(away) == 0);
+  CHECK(std::filesystem::file_size(members.data_folder(away) / "data.mdb") > 24U << 20U);
+  for (const auto& entry : std::filesystem::directory_iterator{members.data_folder(away)})
+    std::filesystem::remove_all(entry);
+  members.start(away);
+  const auto replaced = members.ctl({"cluster", "replace", id});
+  INFO(replaced.output);
+  CHECK(replaced.status == 0);
+  CHECK_FALSE(member_seen_by(members, members.wait_leader(), away).lacks_snapshot_room());
+}
+
+TEST_CASE_METHOD(small_cluster,
+                 "a cluster whose results have used up the reserve can still purge, and finishes its backlog") {
+  if (!is_usable()) return;
+  const auto connection = members.connect();
+  std::vector<task_id> ids;
+  while (ids.size() < 330) ids.push_back(connection->create_task(task_of_size("noop", 100'000)).value().id);
+  const auto worker = members.start_worker("w1", 2);  // each result is as large as its payload
+  REQUIRE(eventually(
+      [&] {
+        const auto status = connection->status();
+        return status && status->storage_used_bytes() > status->storage_limit_bytes() + (2U << 20U);
+      },
+      member_patience));
+  CHECK(members.ctl({"backup", (members.folder() / "full.backup").string()}).status == 0);
+  for (const task_id id : ids) {
+    REQUIRE(connection->wait_task(id, member_patience).value().status().state() == v1::TASK_STATE_COMPLETED);
+    REQUIRE(connection->purge_task(id));
+  }
+}
+
+}  // namespace hive::test
