@@ -107,7 +107,8 @@ int fail(const error& failure) {
 /// What the storage advises is meant for a node that stands alone.
 int fail_with_data(const config::node_config& settings, const error& failure) {
   const int status = fail(failure);
-  if (settings.cluster.is_on() && failure.code == errc::data_loss)
+  if (settings.cluster.is_on() && failure.code == errc::data_loss &&
+      !failure.message.ends_with(replacement_advice(settings)))
     std::cerr << "hived: if the other members are healthy, do not restore a backup: empty this node's data folder, "
                  "start it and run hivectl cluster replace "
               << settings.cluster.node_id << '\n';
