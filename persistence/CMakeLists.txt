@@ -8,5 +8,6 @@ hive_library(persistence PRECOMPILED rules
                      lmdb/run_filters.cpp lmdb/run_upkeep.cpp lmdb/run_writer.cpp lmdb/sorted_runs.cpp
                      recent/memtable.cpp recent/gap_memory.cpp recent/layered_view.cpp recent/redo_log.cpp recent/checkpoint.cpp recent/logged_store.cpp
                      recent/logged_store_checkpoints.cpp recent/overlay.cpp recent/commit_mark.cpp
+                     offline/file_rewrite.cpp offline/row_repair.cpp
              LINKS hive::base hive::core PRIVATE_LINKS LMDB::LMDB ZLIB::ZLIB xxHash::xxHash Threads::Threads)
 target_compile_definitions(hive_persistence PRIVATE HIVE_VERSION="${PROJECT_VERSION}")

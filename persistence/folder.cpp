@@ -73,6 +73,12 @@ result<unique_fd> lock_folder(const std::filesystem::path& folder) {
   return opened;
 }
 
+void give_to_owner_of(const std::filesystem::path& model, const std::filesystem::path& file) {
+  struct stat owner {};
+  if (::geteuid() != 0 || ::stat(model.c_str(), &owner) != 0) return;
+  [[maybe_unused]] const int done = ::lchown(file.c_str(), owner.st_uid, owner.st_gid);
+}
+
 int write_all(int file, std::array<iovec, 2> parts, std::uint64_t offset) {
   std::size_t first = 0;
   while (first < parts.size()) {

@@ -89,7 +89,7 @@ class file_walker {
   file_walker(const std::filesystem::path& file, int descriptor, std::uint64_t file_bytes)
       : file_(file), descriptor_(descriptor), file_bytes_(file_bytes) {}
 
-  result<void> check(std::uint64_t leaf_pages_max);
+  result<void> check(std::uint64_t leaf_pages_max, row_order order);
   result<std::uint64_t> end_of_pages();
 
  private:
@@ -122,6 +122,7 @@ class file_walker {
   std::uint64_t pages_left_ = 0;       // of the tree that is being walked: ends every cycle
   std::uint64_t free_beyond_end_ = 0;  // pages of the free list that the file does not reach
   bool is_free_list_ = false;
+  row_order order_ = row_order::checked;
   tree_list* found_trees_ = nullptr;
 };
 
@@ -224,12 +225,13 @@ result<void> file_walker::check_nodes(const std::string& name, std::uint64_t num
   const std::string what = "page " + std::to_string(number) + " of " + name;
   const std::size_t count = (read_at<std::uint16_t>(page.data() + 12) - page_header_bytes) / 2;
   if (count == 0) return damage(what + " is empty");
+  const bool is_sorted = !is_free_list_ && (levels_below > 0 || order_ == row_order::checked);
   std::string_view previous;
   for (std::size_t i = 0; i < count; ++i) {
     auto entry = read_node(name, number, page, i, levels_below == 0);
     if (!entry) return entry.failure();
     // The first key of a branch page is not used; keys of the free list are integers.
-    if (!is_free_list_ && i > (levels_below > 0 ? 1U : 0U) && entry->key <= previous) {
+    if (is_sorted && i > (levels_below > 0 ? 1U : 0U) && entry->key <= previous) {
       return damage(what + " has keys out of order");
     }
     previous = entry->key;
@@ -273,7 +275,7 @@ result<node> file_walker::read_node(const std::string& name, std::uint64_t numbe
   found.is_tree = (flags & node_is_tree) != 0;
   const bool is_overflow = (flags & node_is_overflow) != 0;
   const std::uint64_t inside = is_overflow ? sizeof(std::uint64_t) : found.value_bytes;
-  if (key_bytes == 0 || inside > room - key_bytes) return bad();
+  if (key_bytes == 0 || flags > (node_is_overflow | node_is_tree) || inside > room - key_bytes) return bad();
   found.value = {bytes + node_header_bytes + key_bytes, static_cast<std::size_t>(inside)};
   if (found.is_tree && (is_overflow || inside != tree_record_bytes)) return bad();
   if (is_overflow) {
@@ -318,7 +320,8 @@ result<void> file_walker::count_free(const node& entry) {
   return {};
 }
 
-result<void> file_walker::check(std::uint64_t leaf_pages_max) {
+result<void> file_walker::check(std::uint64_t leaf_pages_max, row_order order) {
+  order_ = order;
   if (auto good = read_metas(); !good) return good;
   is_free_list_ = true;
   if (auto good = check_tree("the free list", newest_.free_list, extent::everything); !good) return good;
@@ -364,8 +367,8 @@ result<Value> walk_file(const std::filesystem::path& file, const Walk& walk) {
 
 }  // namespace
 
-result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pages_max) {
-  return walk_file<void>(file, [leaf_pages_max](file_walker walker) { return walker.check(leaf_pages_max); });
+result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pages_max, row_order order) {
+  return walk_file<void>(file, [=](file_walker walker) { return walker.check(leaf_pages_max, order); });
 }
 
 result<std::uint64_t> end_of_pages(const std::filesystem::path& file) {

@@ -7,6 +7,9 @@
 
 namespace hive::persistence {
 
+/// A flipped bit in a key can put its row out of order, which is no danger to a walk through all rows.
+enum class row_order : std::uint8_t { checked, ignored };
+
 /// Looks at an LMDB data file with bounded reads, before LMDB maps it: LMDB trusts its file, and what is
 /// damaged or cut off would end the process (SIGBUS, SIGSEGV or its own assertion).
 ///
@@ -15,7 +18,8 @@ namespace hive::persistence {
 /// `leaf_pages_max`; in a larger file a damaged leaf is found only when it is read. LMDB has no checksums: bytes that
 /// change inside a value are not found here at all. Nobody may write meanwhile.
 /// data_loss names the page; failed_precondition: not an LMDB file of a kind that this program reads.
-result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pages_max);
+result<void> check_file(const std::filesystem::path& file, std::uint64_t leaf_pages_max,
+                        row_order order = row_order::checked);
 
 /// The offset at which the last page ends, according to the meta pages. Reads nothing else, and fails like
 /// check_file(). A backup is longer than this. A sound file can be shorter, if its last pages are free.

@@ -13,6 +13,7 @@
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/file_check.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
+#include "persistence/offline/file_rewrite.hpp"
 
 namespace hive::persistence {
 
@@ -54,7 +55,8 @@ struct env_closer {
 using env_handle = std::unique_ptr<MDB_env, env_closer>;
 
 /// MDB_NOTLS: a snapshot may be used and ended by any thread. Nothing that weakens durability.
-env_handle open_env(const std::filesystem::path& place, std::uint64_t map_bytes, std::uint32_t readers) {
+env_handle open_env(const std::filesystem::path& place, std::uint64_t map_bytes, std::uint32_t readers,
+                    unsigned flags = 0) {
   MDB_env* raw = nullptr;
   lmdb::env_create(&raw);
   env_handle env{raw};
@@ -62,7 +64,7 @@ env_handle open_env(const std::filesystem::path& place, std::uint64_t map_bytes,
   lmdb::env_set_mapsize(raw, map_bytes);
   lmdb::env_set_max_readers(raw, readers + own_readers);
   lmdb::env_set_max_dbs(raw, static_cast<MDB_dbi>(2 * tree_count + 3));
-  lmdb::env_open(raw, place.c_str(), MDB_NOTLS, 0600);
+  lmdb::env_open(raw, place.c_str(), MDB_NOTLS | flags, 0600);
   return env;
 }
 
@@ -164,6 +166,20 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
                {}};
 }
 
+result<void> check_before_start(const std::filesystem::path& file, const store_options& options) {
+  // Nobody expects a node to depend on the work folder, which may be removed at any time.
+  if (is_in_work_folder(options.folder))
+    return error{errc::failed_precondition,
+                 "a compaction or repair was interrupted, and " + file.string() +
+                     " is a link into its work folder. Keep that folder, and run: hivectl storage compact --data-dir " +
+                     options.folder.string(),
+                 {}};
+  auto good = check_file(file, checked_leaf_pages_max);
+  if (good || options.damage_advice.empty() || !check_file(file, checked_leaf_pages_max, row_order::ignored))
+    return good;
+  return error{errc::data_loss, file.string() + " is damaged: a row is out of order. " + options.damage_advice, {}};
+}
+
 result<void> check_conversion_room(const std::filesystem::path& file) {
   if (disk_bytes_available(file) >= conversion_bytes_min) return {};
   return to_failure(ENOSPC, "cannot convert the storage without 4 MiB of free space", file);
@@ -208,7 +224,7 @@ result<std::unique_ptr<lmdb_file>> lmdb_file::open(const store_options& options)
   if (is_new) {
     if (auto made = create_file(options); !made) return made.failure();
   }
-  if (auto good = check_file(file, checked_leaf_pages_max); !good) return good.failure();
+  if (auto good = check_before_start(file, options); !good) return good.failure();
   struct stat lock {};
   const bool has_lock = ::stat((options.folder / lmdb_lock_file_name).c_str(), &lock) == 0 && lock.st_blocks > 0;
   if (!has_lock && disk_bytes_available(file) < creation_bytes_min)
@@ -221,6 +237,25 @@ result<std::unique_ptr<lmdb_file>> lmdb_file::open(const store_options& options)
   } catch (const lmdb::error& problem) {
     return to_failure(problem.code(), "cannot open the storage", file);
   }
+}
+
+result<std::unique_ptr<lmdb_file>> lmdb_file::open_stopped(const std::filesystem::path& file, unsigned flags) {
+  env_handle env = open_env(file, 0, 0, flags | MDB_NOSUBDIR | MDB_NOLOCK);
+  std::unique_ptr<lmdb_file> opened{new lmdb_file(env.release(), file)};
+  lmdb_context& context = opened->context_;
+  context.damage.configure(file, {});
+  scoped_transaction transaction{context.env, MDB_RDONLY};
+  const auto format = check_version(transaction.get(), context.version_table, file);
+  if (!format) return format.failure();
+  if (*format >= format_version_with_checksums) {
+    if (const std::string missing = open_trees(context, transaction.get(), 0); !missing.empty())
+      return error{errc::data_loss, file.string() + " is missing the table " + missing, {}};
+  }
+  transaction.commit();  // keeps the handles
+  MDB_stat figures{};
+  lmdb::env_stat(context.env, &figures);
+  opened->page_bytes_ = figures.ms_psize;
+  return opened;
 }
 
 void lmdb_file::add_tables() {

@@ -17,6 +17,10 @@ class lmdb_file {
  public:
   /// Makes the file if the folder is new. failed_precondition: another format. data_loss: damaged or missing.
   static result<std::unique_ptr<lmdb_file>> open(const store_options& options);
+  /// Opens a file that has passed check_file() and that nobody else uses, without writing to it or beside it. Only
+  /// context() and page_bytes() work, and the trees are open only if the format has checksums. `flags` is MDB_RDONLY or
+  /// 0. Throws lmdb::error.
+  static result<std::unique_ptr<lmdb_file>> open_stopped(const std::filesystem::path& file, unsigned flags);
   ~lmdb_file();
   lmdb_file(const lmdb_file&) = delete;
   lmdb_file& operator=(const lmdb_file&) = delete;

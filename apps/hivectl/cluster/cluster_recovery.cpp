@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "apps/hivectl/commands/rewind.hpp"
+#include "apps/hivectl/storage/stopped_folder.hpp"
 #include "base/random.hpp"
 #include "config/config.hpp"
 #include "core/machine/logged_entry.hpp"
@@ -15,22 +16,6 @@
 
 namespace hive::hivectl {
 namespace {
-
-using persistence::store;
-
-/// store::open would make a new store in a folder that was misspelt.
-result<std::unique_ptr<store>> open_stopped(const std::filesystem::path& data_dir) {
-  std::error_code failure;
-  const auto file = data_dir / "data.mdb";
-  const auto bytes = std::filesystem::file_size(file, failure);
-  if (failure) return error{errc::not_found, "there is no hive data at " + data_dir.string(), "--data-dir"};
-  persistence::store_options options;
-  options.folder = data_dir;
-  options.maintains_runs = false;
-  constexpr std::uint64_t room = 1ULL << 30U;
-  options.map_bytes_max = std::max<std::uint64_t>(options.map_bytes_max, bytes + room);
-  return store::open(options);
-}
 
 result<stored_cluster> read_cluster(core::table_transaction& tables) {
   const replication::table_log_store log{tables};

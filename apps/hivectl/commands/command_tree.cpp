@@ -4,6 +4,7 @@
 #include "apps/hivectl/commands/examples.hpp"
 #include "apps/hivectl/definitions/definition_commands.hpp"
 #include "apps/hivectl/scale/scale_command.hpp"
+#include "apps/hivectl/storage/storage_commands.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -28,7 +29,7 @@ constexpr const char* leaf_footer =
 /// Ends each command's help with its examples, its own notes and, if it contacts a node, the global options.
 void set_footers(CLI::App& command, bool uses_node) {
   const std::string& name = command.get_name();
-  if (name == "tls" || name == "restore" || name == "recover") uses_node = false;
+  if (name == "tls" || name == "restore" || name == "recover" || name == "storage") uses_node = false;
   const auto subcommands = command.get_subcommands({});
   for (CLI::App* inner : subcommands) set_footers(*inner, uses_node);
 
@@ -72,6 +73,7 @@ void add_command_tree(CLI::App& app, session& context, const std::string& versio
   add_view_commands(app, context);
   add_cluster_commands(app, context);
   add_backup_commands(app, context);
+  add_storage_commands(app, context);
   add_tls_commands(app, context);
   add_token_commands(app, context);
   add_completion_command(app, context);

@@ -54,8 +54,9 @@ void collect(const CLI::App& app, const std::string& path, std::map<std::string,
 std::string value_case(const std::string& path_pattern, const std::map<std::string, std::string>& values) {
   std::string lines;
   for (const auto& [option, choices] : values) {
-    lines += "    " + path_pattern + "\":" + option + "\") COMPREPLY=($(compgen -W \"" + choices +
-             "\" -- \"$current\")); return ;;\n";
+    const std::string source = option.ends_with("-dir") ? "-d" : "-W \"" + choices + "\"";
+    lines += "    " + path_pattern + "\":" + option + "\") COMPREPLY=($(compgen " + source +
+             " -- \"$current\")); return ;;\n";
   }
   return lines;
 }

@@ -16,6 +16,7 @@
 
 #include "apps/hivectl/commands/restore_files.hpp"
 #include "apps/hivectl/commands/rewind.hpp"
+#include "apps/hivectl/storage/stopped_folder.hpp"
 #include "base/store_mark.hpp"
 #include "client/calls/backup_seal.hpp"
 #include "core/checker/check.hpp"
@@ -82,8 +83,8 @@ class staging_area {
   result<void> publish() {
     const auto from = path() / data_name;
     const auto to = folder_ / data_name;
-    give_to_owner_of(folder_, from);
-    give_to_owner_of(folder_, folder_ / "LOCK");
+    persistence::give_to_owner_of(folder_, from);
+    persistence::give_to_owner_of(folder_, folder_ / "LOCK");
     if (::rename(from.c_str(), to.c_str()) != 0) return restore_failure("create", to);
     is_kept_ = true;
     return persistence::sync_folder(folder_);
@@ -233,12 +234,8 @@ result<restored_store> check_tables(const core::table_reader& tables) {
 }
 
 /// `mark`: that of the file store, if the store is this copy's own.
-result<restored_store> prepare(const fs::path& folder, std::uint64_t bytes, const std::string& mark, bool is_paused) {
-  persistence::store_options options;
-  options.folder = folder;
-  options.maintains_runs = false;
-  options.map_bytes_max = std::max(options.map_bytes_max, 4 * bytes);
-  const auto store = persistence::store::open(options);
+result<restored_store> prepare(const fs::path& folder, const std::string& mark, bool is_paused) {
+  const auto store = open_stopped(folder);
   if (!store) return store.failure();
   persistence::verification all;
   if (auto intact = (*store)->verify(all, UINT64_MAX); !intact) return intact.failure();
@@ -291,7 +288,7 @@ result<restored_store> restore_store(const fs::path& file, const restore_options
   store_restorer files(files_folder, options.folder);
   const bool is_own_store = has_files && !files.is_marked();
   const std::string mark = is_own_store ? new_store_mark() : "";
-  auto facts = prepare(staging.path(), copied->bytes, mark, options.is_paused);
+  auto facts = prepare(staging.path(), mark, options.is_paused);
   if (!facts) return about_backup(facts.failure(), staging.path() / data_name, file);
   facts->bytes = copied->bytes;
   facts->has_checksum = copied->seal.has_value();

@@ -25,12 +25,6 @@ bool has_content(const std::filesystem::path& file, const std::string& bytes) {
 
 }  // namespace
 
-void give_to_owner_of(const std::filesystem::path& folder, const std::filesystem::path& file) {
-  struct stat owner {};
-  if (::geteuid() != 0 || ::stat(folder.c_str(), &owner) != 0) return;
-  [[maybe_unused]] const int done = ::lchown(file.c_str(), owner.st_uid, owner.st_gid);
-}
-
 error restore_failure(const std::string& what, const std::filesystem::path& path) {
   const int reason = errno;
   errc code = reason == ENOENT ? errc::not_found : errc::invalid_argument;
@@ -82,7 +76,7 @@ result<std::uint64_t> store_restorer::restore(const std::filesystem::path& backu
 result<void> store_restorer::add_folder(const std::filesystem::path& folder) {
   if (::mkdir(folder.c_str(), 0777) != 0) return errno == EEXIST ? result<void>{} : restore_failure("create", folder);
   added_.push_back(folder);
-  give_to_owner_of(data_dir_, folder);
+  persistence::give_to_owner_of(data_dir_, folder);
   inherit_store_access(folder, store_);
   return {};
 }
@@ -99,7 +93,7 @@ result<void> store_restorer::add_object(const std::string& name, std::string byt
   added_.push_back(part);
   errno = persistence::write_all(file.get(), {{{bytes.data(), bytes.size()}, {}}}, 0);
   if (errno != 0) return restore_failure("write", part);
-  give_to_owner_of(data_dir_, part);
+  persistence::give_to_owner_of(data_dir_, part);
   inherit_store_access(file.get(), store_);
   if (::rename(part.c_str(), path.c_str()) != 0) return restore_failure("create", path);
   added_.back() = path;

@@ -42,9 +42,6 @@ class store_restorer {
   std::vector<std::filesystem::path> added_;  // a folder comes before its content
 };
 
-/// As root, gives `file` to the owner of `folder`, so that the node's own user can open it.
-void give_to_owner_of(const std::filesystem::path& folder, const std::filesystem::path& file);
-
 /// The error for a failed system call, from errno: "cannot WHAT PATH: reason".
 error restore_failure(const std::string& what, const std::filesystem::path& path);
 

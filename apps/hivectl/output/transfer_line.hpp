@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <iostream>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "apps/hivectl/output/progress.hpp"
@@ -25,7 +26,7 @@ class transfer_line {
   void show(const std::string& text) const {
     if (is_terminal_) std::cerr << "\r\x1b[K" << text << std::flush;
   }
-  void draw(std::uint64_t done_bytes, std::uint64_t total_bytes) {
+  void draw(std::uint64_t done_bytes, std::uint64_t total_bytes, std::string_view stage = {}) {
     constexpr std::chrono::milliseconds interval{100};
     constexpr std::chrono::seconds log_interval{10};
     constexpr std::size_t width = 30;
@@ -33,7 +34,8 @@ class transfer_line {
     if (total_bytes == 0 || (done_bytes < total_bytes && now - drawn_at_ < interval)) return;
     drawn_at_ = now;
     const double share = static_cast<double>(done_bytes) / static_cast<double>(total_bytes);
-    const std::string amount = byte_count(done_bytes) + " of " + byte_count(total_bytes);
+    const std::string amount =
+        byte_count(done_bytes) + " of " + byte_count(total_bytes) + (stage.empty() ? "" : ", ") + std::string{stage};
     show(progress_bar(share, width) + " " + amount);
     if (is_terminal_ || log_label_.empty() || now - logged_at_ < log_interval) return;
     logged_at_ = now;

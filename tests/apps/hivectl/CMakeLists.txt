@@ -3,3 +3,4 @@ hive_test(hivectl_tests PRECOMPILED actor_tests SOURCES cluster_commands_test.cp
 add_dependencies(hivectl_tests hivectl hive-worker hived hive-bench)
 target_compile_definitions(hivectl_tests PRIVATE HIVE_PROGRAM_FOLDER="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 add_subdirectory(arguments)
+add_subdirectory(storage)
