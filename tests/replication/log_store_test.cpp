@@ -278,7 +278,7 @@ TEST_CASE("a copied storage is installed in place of an empty one, with the rece
   }
   source.start(options_of(1));
   source.cycle([](driver& one) { REQUIRE(one.submit(ticket{1}, {"x", "y"})); });
-  REQUIRE(persistence::testing::copy_to(*source.opened, folder.path() / "staged"));
+  REQUIRE(hive::persistence::testing::copy_to(*source.opened, folder.path() / "staged"));
 
   stored_node target{folder.path() / "b"};
   target.start(options_of(2));
