@@ -10,6 +10,7 @@ pytest.register_assert_rewrite("release_scene")
 
 # Files that take long for their number of tests. The summary of scripts/test lists the slowest files.
 LONG_FILES = {
+    "test_ageing.py",
     "test_conformance.py",
     "test_durable_conformance.py",
     "test_durable_programs.py",
