@@ -164,9 +164,11 @@ class file_rewrite {
   [[nodiscard]] fs::path name_work_copy() const {
     fs::path copy =
         fs::canonical(options_.work_folder) / (std::string{work_prefix} + std::to_string(system_random())) / "data.mdb";
-    if (::symlink(copy.c_str(), work_record().c_str()) == 0) return copy;
-    // A long link needs a block. LMDB fills its table of readers anew at each start.
-    if (errno == ENOSPC || errno == EDQUOT) fs::resize_file(options_.folder / "lock.mdb", 0);
+    // A long link needs a block. On a full disk it comes from a file that a node fills anew at each start.
+    for (const char* spare : {"LOCK", "lock.mdb"}) {
+      if (::symlink(copy.c_str(), work_record().c_str()) == 0) return copy;
+      if (errno == ENOSPC || errno == EDQUOT) fs::resize_file(options_.folder / spare, 0);
+    }
     fs::create_symlink(copy, work_record());
     return copy;
   }

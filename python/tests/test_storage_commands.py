@@ -51,6 +51,10 @@ def read_tasks(node: Server, ids: Dict[str, str]) -> Dict[str, Any]:
     return {name: (task.status, task.payload, task.result) for name, task in tasks.items() if task is not None}
 
 
+def content(folder: Path) -> object:
+    return {name: [(row.key, row.stored) for row in rows] for name, rows in checked_rows(folder).items()}
+
+
 def damage(folder: Path, table: str, mark: str, bits: int = TWO_BITS) -> None:
     row = next(row for row in checked_rows(folder)[table] if mark.encode() in row.stored)
     flip(folder, row.stored_offset + row.stored.index(mark.encode()), bits)
@@ -70,6 +74,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Original]:
         }
         end = {"state": "completed", "force": True, "result": "MARK-result", "message": "MARK-status"}
         api(node, "PATCH", f"/tasks/{ids['done']}", end)
+        node.client.signal_task(ids["queued"], "paid", "MARK-signal")
         worker = {"name": "w", "slots": 5, "task_types": ["busy"], "grace_ms": 60_000}
         session = api(node, "POST", "/sessions", worker)["session_id"]
         assert api(node, "POST", f"/sessions/{session}/claim?wait=10s", {})["tasks"]
@@ -103,6 +108,25 @@ def test_compact_refuses_a_running_node_and_shrinks_the_file_of_a_killed_one(tmp
         report, _ = storage("compact", data)
         assert report["bytes_after"] * 10 < report["bytes_before"]
         assert read_tasks(node.start(), ids) == {"newest": ("queued", "only in the redo log", None)}
+
+
+def test_compact_on_a_full_disk_asks_for_a_work_folder_and_succeeds_with_one(folder: Path, tmp_path: Path) -> None:
+    apart = ["unshare", "--map-root-user", "--mount", "sh", "-ec"]
+    mount = "mkdir -p disk; mount -t tmpfs -o size=8m none disk"
+    if subprocess.run([*apart, mount], cwd=tmp_path, capture_output=True, check=False).returncode != 0:
+        pytest.skip("needs a mount namespace")
+    with (folder / "data.mdb").open("ab") as file:
+        file.write(b"unused" * 100_000)
+    work = "w" * 200  # a link to it needs a block
+    script = f"""{mount}; mkdir {work}; cp data/* disk; cat /dev/zero > disk/filler || true
+        "$0" storage compact --data-dir disk || echo "refused with $?"
+        "$0" storage compact --data-dir disk --work-dir {work}
+        cp disk/data.mdb ."""
+    ended = subprocess.run([*apart, script, program("hivectl")], cwd=tmp_path, capture_output=True, check=False)
+    assert ended.returncode == 0, ended.stderr
+    assert b"refused with 15" in ended.stdout
+    assert b"add --work-dir" in ended.stderr
+    assert content(tmp_path) == content(folder)
 
 
 def test_compact_keeps_the_link_to_a_data_file_on_another_disk(folder: Path, tmp_path: Path) -> None:
@@ -153,6 +177,8 @@ def test_a_node_that_finds_a_flipped_key_at_its_start_names_the_repair(folder: P
         ("task_payload", "MARK-step", "plan"),
         ("plan_step", "second", "plan"),
         ("task_spec", "MARK-keyed", "keyed"),
+        ("task_spec", "order-1", "keyed"),
+        ("journal", "MARK-signal", "queued"),
         ("task_result", "MARK-result", "done"),
         ("task_status", "MARK-status", "done"),
         ("array_value", "MARK-array", "array"),
@@ -200,19 +226,16 @@ def test_repair_changes_nothing_if_a_row_has_no_safe_treatment(folder: Path, tab
 
 
 def test_a_member_keeps_its_log_and_vote_and_gets_only_exact_corrections() -> None:
-    def content() -> object:
-        return {name: [(row.key, row.stored) for row in rows] for name, rows in checked_rows(data).items()}
-
     with Cluster() as cluster:
         member = cluster.leader()
         create(member, "mail", f"MARK{PADDING}")
         member.stop()
         data = member.folder / "data"
-        before = content()
+        before = content(data)
         damage(data, "task_payload", "MARK")
         assert "replace this member" in storage("repair", data, status=DATA_LOSS)[1]
         damage(data, "task_payload", "NARK", bits=1)  # leaves one wrong bit
         assert len(storage("repair", data)[0]["corrected_rows"]) == 1
         storage("compact", data)
-        assert content() == before
+        assert content(data) == before
         member.start()

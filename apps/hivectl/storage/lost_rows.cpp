@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
 #include <set>
 #include <string_view>
 
@@ -70,6 +69,25 @@ std::uint64_t purge_events_through(core::table_transaction& tables, const std::s
   return first_kept;
 }
 
+/// The rules find these index rows by names in the lost rows, so only a search by id can remove them.
+void erase_named_indexes(core::table_transaction& tables, const damaged_rows& rows) {
+  const auto erase = [&](core::table source, core::table index, const auto& id_of) {
+    std::set<std::uint64_t> ids;
+    for (const auto& row : rows) {
+      if (table_of_row(row) == source) ids.insert(core::read_u64(row.key, 0));
+    }
+    if (ids.empty()) return;
+    std::vector<std::string> found;
+    core::scan_prefix(tables, index, {}, [&](std::string_view at, std::string_view value) {
+      if (ids.contains(id_of(at, value))) found.emplace_back(at);
+    });
+    for (const std::string& at : found) tables.erase(index, at);
+  };
+  erase(core::table::task_spec, core::table::idempotency, [](auto, auto value) { return core::read_u64(value, 0); });
+  erase(core::table::task_spec, core::table::task_label, [](auto at, auto) { return core::read_u64(at, 8); });
+  erase(core::table::plan_step, core::table::plan_step_name, [](auto at, auto) { return core::read_u64(at, 0); });
+}
+
 /// One try, in memory. Its commands have no time, so the node's clock stands still.
 class owner_removal {
  public:
@@ -107,6 +125,7 @@ class owner_removal {
         return error{errc::data_loss, "what the damaged rows belong to cannot be removed", {}};
     }
     rules_.flush(tables_);
+    erase_named_indexes(tables_, rows_);
     if (kind != stand_in::nothing) {
       // New tasks and events could repeat the bytes of a stand-in.
       if (stored_number(tables_, "next_task") != stored_number(original_, "next_task"))
@@ -234,16 +253,16 @@ result<repair_losses> remove_owners(core::table_transaction& tables, damaged_row
     if (table_of_row(row) == core::table::event) events_before_seq = purge_events_through(tables, row.key);
   }
   std::erase_if(rows, [](const auto& row) { return table_of_row(row) == core::table::event; });
-  std::optional<error> first_failure;
+  std::string first_failure;
   for (const stand_in kind : {stand_in::nothing, stand_in::empty_value, stand_in::damaged_value}) {
     auto losses = owner_removal{tables, rows}.run(kind);
     if (losses) {
       losses->events_before_seq = events_before_seq;
       return losses;
     }
-    if (!first_failure) first_failure = losses.failure();
+    if (first_failure.empty()) first_failure = losses.failure().message;
   }
-  return error{errc::data_loss, "the damaged rows cannot be removed safely: " + first_failure->message, {}};
+  return error{errc::data_loss, "the damaged rows cannot be removed safely: " + first_failure, {}};
 }
 
 result<void> require_consistent(const core::table_reader& tables) {
