@@ -100,6 +100,7 @@ struct replicator_state : ordering, replication::state_machine {
   void release() override;
   void fail(const error& why, std::vector<pending_write>&& writes) override;
   [[nodiscard]] bool may_find_room() const override;
+  [[nodiscard]] bool waits_for_snapshot() const override { return is_log_crowding; }
   [[nodiscard]] bool have_peers_index_room() const override;
   [[nodiscard]] bool serves() const override { return is_serving() && driver && driver->is_leader(); }
   /// An entry that is committed.
@@ -233,6 +234,7 @@ struct replicator_state : ordering, replication::state_machine {
     std::uint64_t bytes = 0;
   };
   std::map<replication::snapshot_id, offered_copy> offered;
+  bool is_log_crowding = false;  // the log that is kept for one of them has nearly reached the reserve
 
   // a snapshot that this node pulls
   std::optional<std::uint64_t> unverified_bytes;       // its size, once it is complete and until it is verified

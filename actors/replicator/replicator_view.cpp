@@ -60,11 +60,15 @@ void replicator_state::refresh_view() {
   // A lone voter leads again in the term that it had, so that its last entries may be still to be applied.
   set_serving(driver && driver->is_leader() && driver->applied().term == seen.term &&
               (is_serving() || !driver->is_behind()));
-  if (is_serving()) hand_over_if_unfit();
   const persistence::storage_figures storage = context->store->figures();
   has_index_room = has_room_for_old_labels(context->config, storage);
   // New work stops at the limit, so the log grows only slowly beyond it.
   if (driver) driver->set_room_for_log(storage.used_bytes <= std::midpoint(storage.limit_bytes, storage.room_bytes));
+  const std::uint64_t reserve = storage.room_bytes - storage.limit_bytes;
+  is_log_crowding = driver && driver->keeps_log_for_snapshot() && storage.log_bytes > reserve &&
+                    storage.used_bytes + reserve / 4 > storage.limit_bytes;
+  // Another leader would not have that log, so the snapshot would begin anew.
+  if (is_serving() && (!is_log_crowding || context->store->is_stalled())) hand_over_if_unfit();
   if (driver) introduce();
   if (driver) reach_peers(seen);  // without one nothing is known, and the connections may stay
   compare_states();

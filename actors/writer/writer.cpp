@@ -184,7 +184,7 @@ void writer::try_again(std::vector<pending_write>&& writes, const std::string& r
 
 /// With a field clients do not ask again and again for what lasts until somebody makes room.
 std::optional<error> writer::no_room(const std::string& why) const {
-  const bool will_last = context_->store->is_nearly_full() && !order_.may_find_room();
+  const bool will_last = context_->store->is_nearly_full() && !order_.may_find_room() && !order_.waits_for_snapshot();
   return error{errc::resource_exhausted, why, will_last ? "storage" : ""};
 }
 
@@ -193,7 +193,7 @@ void writer::make_entry(const std::string& refusal, core::table_transaction& tab
   using persistence::shortage;
   const shortage lacking = refusal.empty() && !pending_.empty() ? context_->store->lacks() : shortage::none;
   std::string why = refusal;
-  if (lacking == shortage::copy) {
+  if (lacking == shortage::copy || order_.waits_for_snapshot()) {
     why = "the node has little room and is slowing new work until a backup or snapshot has advanced; try again";
   } else if (lacking != shortage::none) {
     why = context_->store->why_full();

@@ -214,6 +214,7 @@ void driver::open_link(node_id peer, std::uint64_t inbound_session, std::uint64_
 }
 
 void driver::close_link(node_id peer) {
+  offers_.note_unlinked(peer);
   const auto heard = heard_.find(peer);
   const auto known = memories_.find(peer);
   // What was linked was taken for the newest start; if another one is by now, it has gone for that.
@@ -332,8 +333,7 @@ log_index driver::compaction_limit() const {
   const log_index floor = sizes_.last_beyond(reached, options_.pinned_entries_max, options_.pinned_bytes_max);
   log_index pinned = limit;
   // One less than is needed: the receiver continues after the entry whose term it checks.
-  const auto offered = offers_.pinned();
-  if (offered) pinned = std::min(pinned, *offered - 1);
+  if (const auto offered = offers_.pinned()) pinned = std::min(pinned, *offered - 1);
   if (is_leader()) {
     for (const member& one : members_.members) {
       raft_index match = 0;
@@ -343,7 +343,8 @@ log_index driver::compaction_limit() const {
     }
   }
   const log_index bounded = std::max(std::min(limit, floor), pinned);
-  return offered && has_room_for_log_ ? std::min(bounded, *offered - 1) : bounded;
+  const auto pulled = offers_.pinned(/*only_pulled=*/true);
+  return pulled && has_room_for_log_ ? std::min(bounded, *pulled - 1) : bounded;
 }
 
 void driver::compact() {

@@ -42,6 +42,10 @@ void snapshot_offers::close(snapshot_id id) {
   if (const auto found = offers_.find(id); found != offers_.end()) erase(found);
 }
 
+void snapshot_offers::note_unlinked(node_id peer) {
+  for (auto& [id, one] : offers_) one.is_sent = one.is_sent && one.peer != peer;
+}
+
 void snapshot_offers::note_match(node_id peer, log_index match, bool is_near, time_ms now) {
   for (auto one = offers_.begin(); one != offers_.end();) {
     const auto next = std::next(one);
@@ -68,9 +72,11 @@ void snapshot_offers::expire(time_ms now) {
   }
 }
 
-std::optional<log_index> snapshot_offers::pinned() const {
+std::optional<log_index> snapshot_offers::pinned(bool only_pulled) const {
   std::optional<log_index> smallest;
-  for (const auto& [id, one] : offers_) smallest = std::min(smallest.value_or(one.index), one.index);
+  for (const auto& [id, one] : offers_) {
+    if (one.is_pulled || !only_pulled) smallest = std::min(smallest.value_or(one.index), one.index);
+  }
   return smallest;
 }
 

@@ -34,6 +34,8 @@ class snapshot_offers {
   [[nodiscard]] const offer* find(snapshot_id id) const;
   void close(snapshot_id id);
   void note_sent(snapshot_id id) { offers_.at(id).is_sent = true; }
+  /// The peer may have died, so its offers expire as if it were not installing.
+  void note_unlinked(node_id peer);
   /// The peer's log has come to `match`: a copy that it does not need any more is closed. Unless the peer is near the
   /// log's end, the offer goes on pinning the log for as long as the peer advances.
   void note_match(node_id peer, log_index match, bool is_near, time_ms now);
@@ -42,7 +44,7 @@ class snapshot_offers {
   /// What was closed since the last call.
   std::vector<snapshot_id> take_closed() { return std::exchange(closed_, {}); }
   /// The smallest index that an open offer needs the log from; nothing if there is none.
-  [[nodiscard]] std::optional<log_index> pinned() const;
+  [[nodiscard]] std::optional<log_index> pinned(bool only_pulled = false) const;
 
  private:
   void erase(std::map<snapshot_id, offer>::iterator where);
