@@ -10,6 +10,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/random.hpp"
 #include "persistence/lmdb/row_cursor.hpp"
 #include "persistence/lmdb/run_filters.hpp"
 #include "persistence/lmdb/sorted_runs.hpp"
@@ -67,6 +68,7 @@ struct lmdb_context {
   database log_parts;  // apart from the others, so that the size of the log is known
   MDB_dbi version_table = 0;
   damage_record damage;
+  std::uint64_t opening = system_random();  // differs each time that a file is opened
   run_filters filters;
   std::filesystem::path file;
   page_figures pages;

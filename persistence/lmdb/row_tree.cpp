@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/tables/keys.hpp"
+#include "persistence/lmdb/lmdb_failure.hpp"
 
 namespace hive::persistence {
 namespace {
@@ -29,10 +30,17 @@ bool delete_row(MDB_txn* transaction, const database& target, std::string_view k
 }
 
 /// Returns the number of the first part.
-std::uint64_t write_parts(MDB_txn* transaction, database& parts, std::string_view value) {
-  MDB_val last{};
-  const bool has_parts = lmdb::cursor::open(transaction, parts.handle).get(&last, nullptr, MDB_LAST);
-  const std::uint64_t first = has_parts ? core::read_u64(to_view(last), 0) + 1 : 1;
+std::uint64_t write_parts(MDB_txn* transaction, const row_tree& tree, std::string_view value) {
+  database& parts = *tree.parts;
+  std::uint64_t first = 1;
+  MDB_val key{};
+  if (auto cursor = lmdb::cursor::open(transaction, parts.handle); cursor.get(&key, nullptr, MDB_LAST)) {
+    const std::uint64_t last = core::read_u64(to_view(key), 0);
+    // These keys have no checksum, and a number that damage has lowered would be used twice.
+    if (cursor.get(&key, nullptr, MDB_PREV) && core::read_u64(to_view(key), 0) >= last)
+      tree.damage->raise("the parts of large values are out of order");
+    first = last + 1;
+  }
   for (std::uint64_t number = first; !value.empty(); ++number) {
     const std::size_t bytes = std::min(value.size(), page_value_bytes);
     value.copy(reserve_row(transaction, parts, core::key{}.u64(number), bytes, true), bytes);
@@ -80,7 +88,7 @@ void row_tree::put(MDB_txn* transaction, row_layout layout, std::string_view key
   const std::size_t header_bytes = header_bytes_of(value.size());
   const bool is_split =
       layout == row_layout::split && parts != nullptr && header_bytes + value.size() > page_value_bytes;
-  const std::uint64_t first_part = is_split ? write_parts(transaction, *parts, value) : 0;
+  const std::uint64_t first_part = is_split ? write_parts(transaction, *this, value) : 0;
   const std::size_t inline_bytes = is_split ? 0 : value.size();
   char* const row = reserve_row(transaction, checked, key, header_bytes + inline_bytes, may_be_last);
   write_row_header(row, key, value, first_part);
@@ -100,8 +108,10 @@ std::string row_tree::join_parts(MDB_txn* transaction, const checked_row& row) c
     const core::key number = core::key{}.u64(row.first_part + i);
     MDB_val key = to_val(number);
     MDB_val part{};
-    if (!cursor.get(&key, &part, MDB_SET) || part.mv_size != std::min(page_value_bytes, row.value_bytes - whole.size()))
-      break;
+    const int code = ::mdb_cursor_get(cursor, &key, &part, MDB_SET);
+    if (code == MDB_NOTFOUND || is_damage_code(code)) break;
+    if (code != MDB_SUCCESS) lmdb::error::raise("mdb_cursor_get", code);
+    if (part.mv_size != std::min(page_value_bytes, row.value_bytes - whole.size())) break;
     whole += to_view(part);
   }
   return whole;

@@ -21,10 +21,11 @@ auto trees_by_name(const lmdb_context& file) {
 }
 
 /// Returns true at the end of the tree.
-bool verify_tree(MDB_txn* transaction, const row_tree& tree, verification& position, std::uint64_t& bytes_left) {
+bool verify_tree(MDB_txn* transaction, const row_tree& tree, std::uint64_t state, verification& position,
+                 std::uint64_t& bytes_left) {
   if (position.next_key.empty()) {
     position.rows = 0;
-    position.began_in = ::mdb_txn_id(transaction);
+    position.began_in = state;
   }
   row_cursor cursor{transaction, tree};
   cursor.skip_plain_rows();
@@ -38,7 +39,7 @@ bool verify_tree(MDB_txn* transaction, const row_tree& tree, verification& posit
     ++position.rows;
   }
   // A damaged page header can hide intact rows.
-  if (position.began_in == ::mdb_txn_id(transaction) && position.rows != tree.checked.rows(transaction))
+  if (position.began_in == state && position.rows != tree.checked.rows(transaction))
     tree.damage->raise("table " + std::string{tree.name} + " has " + std::to_string(position.rows) + " of its " +
                        std::to_string(tree.checked.rows(transaction)) + " rows");
   position.next_key.clear();
@@ -50,7 +51,10 @@ bool verify_tree(MDB_txn* transaction, const row_tree& tree, verification& posit
 result<void> verify_rows(lmdb_context& file, const lmdb_snapshot& rows, verification& position,
                          std::uint64_t bytes) try {
   const auto trees = trees_by_name(file);
-  while (position.tree < trees.size() && verify_tree(rows.transaction(), *trees.at(position.tree), position, bytes))
+  // A snapshot can replace the file during a pass, and counts its transactions from 1.
+  const std::uint64_t state = file.opening + ::mdb_txn_id(rows.transaction());
+  while (position.tree < trees.size() &&
+         verify_tree(rows.transaction(), *trees.at(position.tree), state, position, bytes))
     ++position.tree;
   position.is_done = position.tree == trees.size();
   return {};
