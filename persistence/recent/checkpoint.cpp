@@ -81,10 +81,8 @@ class checkpoint_writer {
   result<void> write_table(core::table where, kind which) {
     if (rows_.root(where) == nullptr) return {};
     std::string last_key;
-    transaction_->scan_back(where, {}, [&](std::string_view key, std::string_view) {
-      last_key = key;
-      return false;
-    });
+    if (row_cursor last{transaction_->open_transaction(), file_.tree(where)}; last.seek_before({}))
+      last_key = last.key();
     std::optional<run_writer> runs;  // of the current transaction
     for (auto cursor = recent_cursor::from(rows_.root(where), std::string_view{}); cursor.row() != nullptr;
          cursor.next()) {

@@ -167,7 +167,7 @@ std::uint64_t layered_view::size(core::table where) const {
   pair_cursor recent{recent_cursor::from(recent_.newer.rows.root(where), std::string_view{}),
                      recent_cursor::from(recent_.older.rows.root(where), std::string_view{}), true};
   for (; recent.row() != nullptr; recent.next()) {
-    const bool is_in_file = file_->get(where, recent.row()->key()).has_value();
+    const bool is_in_file = file_->value_bytes(where, recent.row()->key()).has_value();
     if (recent.row()->is_erased && is_in_file) --count;
     if (!recent.row()->is_erased && !is_in_file) ++count;
   }
