@@ -4,6 +4,7 @@
 
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/lmdb_file.hpp"
+#include "persistence/offline/file_rewrite.hpp"
 #include "persistence/recent/logged_store.hpp"
 
 namespace hive::persistence {
@@ -60,6 +61,13 @@ result<std::unique_ptr<store>> store::open(const store_options& options) {
   if (auto made = create_folder(options.folder); !made) return made.failure();
   auto lock = lock_folder(options.folder);
   if (!lock) return lock.failure();
+  // Nobody expects a node to depend on the work folder, which may be removed at any time.
+  if (is_in_work_folder(options.folder))
+    return error{errc::failed_precondition,
+                 "a compaction or repair was interrupted, and " + (options.folder / "data.mdb").string() +
+                     " is a link into its work folder. Keep that folder, and run: hivectl storage compact --data-dir " +
+                     options.folder.string(),
+                 {}};
   auto file = lmdb_file::open(options);
   if (!file) return file.failure();
   auto opened = std::make_unique<logged_store>(std::move(*lock), std::move(*file), options);

@@ -13,7 +13,6 @@
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/file_check.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
-#include "persistence/offline/file_rewrite.hpp"
 
 namespace hive::persistence {
 
@@ -167,13 +166,6 @@ result<std::uint32_t> check_version(MDB_txn* transaction, MDB_dbi& handle, const
 }
 
 result<void> check_before_start(const std::filesystem::path& file, const store_options& options) {
-  // Nobody expects a node to depend on the work folder, which may be removed at any time.
-  if (is_in_work_folder(options.folder))
-    return error{errc::failed_precondition,
-                 "a compaction or repair was interrupted, and " + file.string() +
-                     " is a link into its work folder. Keep that folder, and run: hivectl storage compact --data-dir " +
-                     options.folder.string(),
-                 {}};
   auto good = check_file(file, checked_leaf_pages_max);
   if (good || options.damage_advice.empty() || !check_file(file, checked_leaf_pages_max, row_order::ignored))
     return good;
