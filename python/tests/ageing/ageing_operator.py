@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
 from acknowledged import Model, Task, has_payload
-from aged_nodes import PATIENCE_SECONDS, Nodes, NotNowError, cluster_status, data_dir, hivectl, patiently
+from aged_nodes import PATIENCE_SECONDS, Nodes, NotNowError, cluster_status, data_dir, hivectl, metrics, patiently
 from ageing_load import MIB, Load
 from raw_http import ask
 from waiting_for import eventually
@@ -83,12 +83,14 @@ class Operator:
         self._under_load(lambda: hivectl(leader, "cluster", "replace", self._nodes.id_of(node)))
 
     def compact(self, node: Server) -> None:
+        used = metrics(node)["storage_used_bytes"]
         _stop(node)
         file = data_dir(node) / "data.mdb"
         before = file.stat().st_size
         _rewrite_storage(node, "compact")
         after = file.stat().st_size
-        assert after < before, f"compacting took the file from {before} to {after} bytes"
+        # A file that was just replaced or repaired has no space to give back.
+        assert after < max(before, used + MIB), f"compacting took the file from {before} to {after} bytes"
         node.start()
 
     def flip_bit(self, node: Server) -> None:
