@@ -237,8 +237,7 @@ struct replicator_state : ordering, replication::state_machine {
   bool is_log_crowding = false;  // the log that is kept for one of them has nearly reached the reserve
 
   // a snapshot that this node pulls
-  std::optional<std::uint64_t> unverified_bytes;       // its size, once it is complete and until it is verified
-  std::optional<replication::time_ms> refusal_due_ms;  // it has failed, and the driver is told so then
+  std::optional<std::uint64_t> unverified_bytes;  // its size, once it is complete and until it is verified
   bool lacks_snapshot_room = false;
 
   // who leads, as told

@@ -13,8 +13,6 @@ namespace {
 
 /// Behind a piece of a copy no heartbeat should wait for long.
 constexpr std::size_t piece_bytes_max = 256ULL << 10;
-/// Each new try costs the leader a checkpoint.
-constexpr replication::time_ms refusal_pause_ms = 2'000;
 
 }  // namespace
 
@@ -168,12 +166,6 @@ void replicator_state::write_snapshot(const replication::snapshot_write& piece) 
 
 /// The driver waits for an answer to its last write, which comes from here.
 void replicator_state::continue_snapshot() {
-  if (refusal_due_ms) {
-    failed_at_ms = now_ms();
-    if (failed_at_ms < *refusal_due_ms) return;
-    refusal_due_ms.reset();
-    return in_next_cycle([this] { driver->snapshot_refused(); });
-  }
   if (!unverified_bytes) return;
   const auto is_done = stage->verify_more();
   if (!is_done) return refuse_snapshot(is_done.failure());
@@ -190,13 +182,12 @@ void replicator_state::refuse_snapshot(error why) {
     config::logger(name)->error("cannot take the state of the leader: {}", to_string(why));
   discard_snapshot();
   failed_at_ms = now_ms();
-  refusal_due_ms = failed_at_ms + refusal_pause_ms;
+  in_next_cycle([this] { driver->snapshot_refused(); });
 }
 
 void replicator_state::discard_snapshot() {
   if (stage) stage->discard();
   unverified_bytes.reset();
-  refusal_due_ms.reset();
 }
 
 void replicator_state::swap_snapshot(const replication::snapshot_swap& swap) {

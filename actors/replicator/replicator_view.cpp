@@ -15,6 +15,8 @@ namespace {
 constexpr std::uint64_t view_interval_ms = 250;
 /// Without a failure for so long, replication goes on: on a full disk some writes fail and others do not.
 constexpr std::uint64_t calm_ms_min = 500;
+/// A member that still needs a snapshot is offered one again within this time.
+constexpr std::uint64_t next_offer_ms_max = 10'000;
 /// A new leader first hears whose disk is full.
 constexpr std::uint64_t hand_over_after_ms = 1'000;
 constexpr std::uint64_t hand_over_pause_ms = 10'000;
@@ -52,7 +54,8 @@ void replicator_state::refresh_view() {
     if (seen.leader != before.leader && seen.leader.is_set()) ++leader_changes;
   }
   log_now_unix_ms(*context);  // also a node that follows says that its clock is wrong
-  if (driver && !seen.members.members.empty() && !trouble.empty() && now_ms() - failed_at_ms >= calm_ms_min) {
+  if (driver && !seen.members.members.empty() && !trouble.empty() &&
+      now_ms() - failed_at_ms >= (lacks_snapshot_room ? next_offer_ms_max : calm_ms_min)) {
     config::logger(name)->info("replication goes on");
     trouble.clear();
     lacks_snapshot_room = false;

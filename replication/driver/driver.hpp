@@ -330,6 +330,7 @@ class driver {
 
   // driver_snapshots.cpp
   void offer_snapshot(node_id to, const raft_message& message);
+  void correct_rejection(node_id from, append_result& message);
   void begin_install(raft_snapshot_metadata& metadata);
   void ask_chunk();
   void watch_install();
@@ -425,6 +426,7 @@ class driver {
   std::optional<transfer_operation> transfer_;
   std::optional<install_operation> install_;
   snapshot_offers offers_;
+  std::map<node_id, log_index> awaited_snapshots_;  // the index that the library last offered to each peer
   bool has_room_for_log_ = false;
   driver_status counters_;  // only its counters
   role_mark told_;          // as of the last cycle

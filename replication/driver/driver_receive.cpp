@@ -164,6 +164,7 @@ int driver::step_message(node_id from, raft_message& message) {
 }
 
 result<void> driver::on(node_id from, append_result& message) {
+  correct_rejection(from, message);
   raft_message raw{};
   raw.type = RAFT_APPEND_ENTRIES_RESULT;
   raw.append_entries_result = {append_result_version, message.term, message.rejected_index, message.last_index, 0, 0};

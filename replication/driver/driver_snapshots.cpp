@@ -16,14 +16,32 @@ constexpr std::uint32_t stalled_retries = 4;
 // ---- sender
 
 void driver::offer_snapshot(node_id to, const raft_message& message) {
-  if (!links_.is_open(to)) return;
   const auto& request = message.install_snapshot;
+  awaited_snapshots_[to] = request.last_index;
+  if (!links_.is_open(to)) return;
   if (request.last_index != snapshot_.index || request.last_term != snapshot_.term) {
     failure_ = error{errc::internal, "the library offers a snapshot that is not the stored one", {}};
     return;
   }
   ++counters_.snapshots_offered;
   send(to, install_snapshot{request.term, snapshot_, offers_.add(to, snapshot_.index, now_)});
+}
+
+/// The library takes a snapshot for failed when its own index is rejected. But it sends heartbeats with the index of
+/// the newest snapshot, so it gives up on a peer that is still fetching, or waits install_ms_max for one that has
+/// stopped.
+void driver::correct_rejection(node_id from, append_result& message) {
+  if (message.rejected_index == 0 || !is_leader() || message.term != raft_current_term(raft_.get())) return;
+  const auto awaited = awaited_snapshots_.find(from);
+  raft_index match = 0;
+  if (awaited == awaited_snapshots_.end() || raft_match_index(raft_.get(), from.value, &match) != 0) return;
+  const log_index index = awaited->second;
+  const time_ms since = now_ - std::min<time_ms>(now_, 2ULL * options_.chunk_retry_ms);
+  const bool is_fetching = offers_.is_fetching(from, message.last_index, since);
+  if (!is_fetching) awaited_snapshots_.erase(awaited);
+  if (match >= index) return;
+  message.rejected_index = is_fetching ? index + 1 : index;
+  message.last_index = std::clamp<log_index>(message.last_index, match, index - 1);
 }
 
 result<void> driver::on(node_id from, snapshot_pull& message) {

@@ -62,6 +62,13 @@ void snapshot_offers::note_match(node_id peer, log_index match, bool is_near, ti
   }
 }
 
+bool snapshot_offers::is_fetching(node_id peer, log_index last, time_ms since) const {
+  return std::any_of(offers_.begin(), offers_.end(), [&](const auto& entry) {
+    const offer& one = entry.second;
+    return one.peer == peer && !one.is_installed && last < one.index && (one.is_sent || one.active_ms >= since);
+  });
+}
+
 void snapshot_offers::expire(time_ms now) {
   for (auto one = offers_.begin(); one != offers_.end();) {
     const auto next = std::next(one);

@@ -40,6 +40,9 @@ class snapshot_offers {
   /// log's end, the offer goes on pinning the log for as long as the peer advances.
   void note_match(node_id peer, log_index match, bool is_near, time_ms now);
   [[nodiscard]] bool is_empty() const { return offers_.empty(); }
+  /// Whether the peer, whose log ends at `last`, is installing a copy, or has been offered or has pulled one since
+  /// then.
+  [[nodiscard]] bool is_fetching(node_id peer, log_index last, time_ms since) const;
   void expire(time_ms now);
   /// What was closed since the last call.
   std::vector<snapshot_id> take_closed() { return std::exchange(closed_, {}); }

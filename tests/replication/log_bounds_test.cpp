@@ -37,6 +37,20 @@ void commit_entry_of(lone_node& leader, std::size_t bytes) {
   leader.hear(2, append_result{leader.engine->status().term, 0, leader.engine->status().last});
 }
 
+/// Member 3 returns from a long absence, and pulls the first chunk.
+install_snapshot begin_snapshot(lone_node& node) {
+  const term_number term = node.engine->status().term;
+  node.cycle([](driver& one) { one.close_link(node_id{3}); });
+  for (int i = 0; i < 50; ++i) commit_entry_of(node, large_bytes);
+  node.connect(3);
+  auto offers = messages_of<install_snapshot>(node.hear(3, append_result{term, 3, 2}));
+  for (int i = 0; i < 5 && offers.empty(); ++i)
+    offers = messages_of<install_snapshot>(node.hear(3, append_result{term, 2, 1}));
+  install_snapshot offer = offers.at(0);
+  node.hear(3, snapshot_pull{offer.snapshot, 0});
+  return offer;
+}
+
 }  // namespace
 
 TEST_CASE("a follower's log stays at its bound in bytes, through replaced entries and restarts") {
@@ -90,14 +104,7 @@ TEST_CASE("while it has room, a leader keeps the log until a snapshot's receiver
     for (int i = 0; i < 50; ++i) commit_entry_of(node, large_bytes);
     return node.engine->status().first;
   };
-  node.cycle([](driver& one) { one.close_link(node_id{3}); });
-  exceed_bounds();
-  node.connect(3);
-  auto offers = messages_of<install_snapshot>(node.hear(3, append_result{term, 3, 2}));
-  for (int i = 0; i < 5 && offers.empty(); ++i)
-    offers = messages_of<install_snapshot>(node.hear(3, append_result{term, 2, 1}));
-  const install_snapshot offer = offers.at(0);
-  node.hear(3, snapshot_pull{offer.snapshot, 0});
+  const install_snapshot offer = begin_snapshot(node);
   CHECK(exceed_bounds() <= offer.point.index);
   node.cycle([&](driver& one) { one.snapshot_bytes(offer.snapshot, 0, "state", true); });
   CHECK(node.hear(3, append_result{term, 0, offer.point.index}).snapshots_closed == std::vector{offer.snapshot});
@@ -113,6 +120,26 @@ TEST_CASE("while it has room, a leader keeps the log until a snapshot's receiver
   }
   exceed_bounds();
   CHECK(stored_log_bytes(node) <= pinned_bytes + trailing_bytes / 32);
+}
+
+TEST_CASE("a busy leader offers a new snapshot soon after its receiver stops pulling, and not before") {
+  driver_options options = bounded_by_bytes();
+  options.install_ms_max = 600'000;
+  lone_node node{1, 3, options};
+  node.lead();
+  const term_number term = node.engine->status().term;
+  const install_snapshot offer = begin_snapshot(node);
+  const auto count_offers = [&](bool is_pulling) {
+    for (time_ms passed = 0; passed < 3ULL * options.chunk_retry_ms; passed += options.heartbeat_ms) {
+      if (is_pulling) node.hear(3, snapshot_pull{offer.snapshot, 0});
+      node.pass(options.heartbeat_ms);
+      for (int i = 0; i < 2; ++i) node.hear(3, append_result{term, node.engine->status().snapshot, 1});
+      commit_entry_of(node, large_bytes);
+    }
+    return node.engine->status().snapshots_offered;
+  };
+  CHECK(count_offers(true) == 1);
+  CHECK(count_offers(false) == 2);
 }
 
 TEST_CASE("an entry above the log's bound stays until the next one is applied") {
