@@ -70,6 +70,8 @@ std::optional<error> replicator_state::complaint_about(const v1::PeerHelloReques
 
 caf::result<v1::PeerHelloResponse, caf::strong_actor_ptr> replicator_state::on_hello(
     const v1::PeerHelloRequest& request) {
+  if (const auto damage = context->store->damage())
+    return refuse(*context, name, {errc::unavailable, damage->message, {}});
   const auto told = replication::from_wire(request.standing());
   const auto& cluster = context->config.cluster;
   if (told && told->has_log() && !standing.is_founded && request.cluster() == cluster.name &&
