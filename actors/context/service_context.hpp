@@ -111,7 +111,7 @@ struct service_context {
   std::atomic<std::int64_t> last_backup_unix_ms{0};
   /// When a backup or snapshot was last ended to make room; 0: not since the start. Kept by storage_watch.
   std::atomic<std::int64_t> copy_ended_unix_ms{0};
-  /// How far back history goes. Kept by the purger, on every member.
+  /// How far back history goes. Kept by hived's history_watch.
   shared_value<v1::HistoryDepth> history;
   /// Events that are on their way to their readers: the writer adds, event_bus takes off.
   std::atomic<std::size_t> unread_events{0};

@@ -37,7 +37,7 @@ class removal_pause {
 
 /// One copy. It waits for the disk, so each has an actor of its own.
 struct copier_state {
-  static inline const char* const name = "copier";
+  static inline const char* const name = "copy_server";
 
   result<copy_info> open(const service_context_ptr& context, bool with_files) {
     // The pause begins first, so that every piece that the copy names is still in the store.
@@ -177,7 +177,7 @@ void copy_server_state::on_tick() {
   const auto oldest = self->clock().now() - copy_idle_max;
   for (auto one = holders.begin(); one != holders.end();) {
     const auto& [id, held] = *one++;
-    if (held.read_at <= oldest) drop(id);
+    if (held.read_at && *held.read_at <= oldest) drop(id);
   }
   is_ticking = !holders.empty();
   if (is_ticking) self->delayed_send(self, tick_interval, caf::tick_atom::value);

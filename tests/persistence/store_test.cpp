@@ -354,12 +354,11 @@ TEST_CASE("a checkpoint comes early once 1/256 of the room has been written or e
     REQUIRE(writer->commit());
   };
   const auto reaches_file = [&] {
-    for (int i = 0; i < 3'000 && opened->figures().recent_bytes != 0; ++i)
-      std::this_thread::sleep_for(std::chrono::milliseconds{10});
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds{30};
+    while (opened->figures().recent_bytes != 0 && std::chrono::steady_clock::now() < end) std::this_thread::yield();
     return opened->figures().recent_bytes == 0;
   };
   change([](write_transaction& tables) { tables.put(table::event, "a", std::string(1'500'000, 'x')); });
-  std::this_thread::sleep_for(std::chrono::milliseconds{300});
   CHECK(opened->figures().recent_bytes > 1'500'000);
   change([](write_transaction& tables) { tables.put(table::event, "b", std::string(1'500'000, 'x')); });
   CHECK(reaches_file());
