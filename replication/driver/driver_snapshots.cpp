@@ -151,7 +151,12 @@ void driver::snapshot_refused() {
 }
 
 void driver::watch_install() {
-  if (!install_ || install_->is_writing || install_->is_staged) return;
+  if (!install_ || install_->is_staged) return;
+  if (install_->is_writing) {
+    // The owner verifies the copy before it confirms the last chunk. A repeated pull tells the sender to wait.
+    if (install_->is_last && now_ - install_->asked_ms >= options_.chunk_retry_ms) ask_chunk();
+    return;
+  }
   // Up to release 1.2.0, the first chunk comes when the leader has copied its whole database, which can take any time.
   // Giving up would only start another copy. A leader that cannot serve the copy says so.
   const bool is_sender_leading = current_role().leader == install_->from;

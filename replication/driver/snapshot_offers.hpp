@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <vector>
@@ -13,13 +14,17 @@ namespace hive::replication {
 /// receiver will need afterwards.
 class snapshot_offers {
  public:
+  enum class phase : std::uint8_t {
+    offered,
+    pulled,
+    sent,       // to its end; the receiver falls silent while it puts the copy in place
+    installed,  // the receiver is catching up, and the offer's index follows it
+  };
   struct offer {
     node_id peer;
     log_index index = 0;  // the copy must have reached it
     time_ms active_ms = 0;
-    bool is_pulled = false;
-    bool is_sent = false;       // to its end: the receiver is verifying and installing it
-    bool is_installed = false;  // the receiver is catching up, and `index` follows it
+    phase at = phase::offered;
   };
 
   snapshot_offers(std::uint64_t random_seed, std::uint32_t offers_max, std::uint32_t idle_ms_max,
@@ -33,14 +38,14 @@ class snapshot_offers {
   const offer* touch(snapshot_id id, node_id peer, time_ms now);
   [[nodiscard]] const offer* find(snapshot_id id) const;
   void close(snapshot_id id);
-  void note_sent(snapshot_id id) { offers_.at(id).is_sent = true; }
+  void note_sent(snapshot_id id) { offers_.at(id).at = std::max(offers_.at(id).at, phase::sent); }
   /// The peer may have died, so its offers expire as if it were not installing.
   void note_unlinked(node_id peer);
   /// The peer's log has come to `match`: a copy that it does not need any more is closed. Unless the peer is near the
   /// log's end, the offer goes on pinning the log for as long as the peer advances.
   void note_match(node_id peer, log_index match, bool is_near, time_ms now);
   [[nodiscard]] bool is_empty() const { return offers_.empty(); }
-  /// Whether the peer, whose log ends at `last`, is installing a copy, or has been offered or has pulled one since
+  /// Whether the peer, whose log ends at `last`, has been offered a copy or has pulled one since
   /// then.
   [[nodiscard]] bool is_fetching(node_id peer, log_index last, time_ms since) const;
   void expire(time_ms now);

@@ -65,6 +65,17 @@ TEST_CASE("chunks are taken in order, once, and from whom they were asked") {
   CHECK(staged.swap->term == 2);
 }
 
+TEST_CASE("a receiver keeps pulling for as long as it verifies the copy") {
+  lone_node node = installing(7);
+  const snapshot_chunk whole{snapshot_id{7}, 0, "state", true, false};
+  REQUIRE(node.hear(1, whole).write);
+  for (int i = 0; i < 20; ++i) {
+    CHECK(messages_of<snapshot_pull>(node.pass(node.options.chunk_retry_ms)).size() == 1);
+    CHECK_FALSE(node.hear(1, whole).write);
+  }
+  CHECK(node.cycle([](driver& one) { one.snapshot_written(5); }).swap);
+}
+
 TEST_CASE("a lost chunk is asked for again") {
   lone_node node = installing(7);
   CHECK(messages_of<snapshot_pull>(node.pass(node.options.chunk_retry_ms)).size() == 1);
