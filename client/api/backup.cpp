@@ -22,7 +22,9 @@ namespace hive {
 namespace {
 
 /// Up to release 1.2.0, a node copies its whole store before it answers, and tells nothing of its progress.
-constexpr milliseconds open_timeout = std::chrono::hours{24};
+constexpr milliseconds older_open_timeout = std::chrono::hours{24};
+/// Later releases only write a checkpoint first.
+constexpr milliseconds checkpoint_patience = std::chrono::minutes{10};
 constexpr milliseconds connection_check_interval{250};
 constexpr milliseconds close_patience{1'000};
 constexpr std::uint32_t chunk_bytes = 512U << 10U;
@@ -219,14 +221,23 @@ class backup_download {
   backup_summary summary_;
 };
 
+bool copies_before_answering(const v1::HelloResponse& hello) {
+  return is_release_1_1_or_older(hello) || hello.version().starts_with("1.2.");
+}
+
 /// The node may take long to answer, but a node that is gone gets only as long as for any other call.
 result<v1::OpenBackupResponse> open_backup(channel& owner, bool with_files) {
   v1::OpenBackupRequest opening;
   opening.set_with_files(with_files);
-  auto opened = ask(owner, std::move(opening), repeat::always, open_timeout);
+  const milliseconds patience{owner.settings().total_timeout_ms};
+  const auto deadline = std::chrono::steady_clock::now() + std::max(patience, checkpoint_patience);
+  auto opened = ask(owner, std::move(opening), repeat::always, older_open_timeout);
   while (opened.wait_for(connection_check_interval) != std::future_status::ready) {
-    if (owner.connection().current()) continue;
-    const milliseconds patience{owner.settings().total_timeout_ms};
+    if (const auto session = owner.connection().current()) {
+      if (std::chrono::steady_clock::now() < deadline || copies_before_answering(session->hello)) continue;
+      return error{
+          errc::deadline_exceeded, "the node has not begun the backup: check its disk with hivectl status", {}};
+    }
     if (const auto back = client{owner.shared_from_this()}.wait_connected(patience); !back) return back.failure();
   }
   return opened.get();
