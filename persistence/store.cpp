@@ -70,6 +70,7 @@ result<std::unique_ptr<store>> store::open(const store_options& options) {
                  {}};
   auto file = lmdb_file::open(options);
   if (!file) return file.failure();
+  remove_unfinished_copy(options.folder);
   auto opened = std::make_unique<logged_store>(std::move(*lock), std::move(*file), options);
   if (auto good = opened->start(); !good) return good.failure();
   return result<std::unique_ptr<store>>{std::move(opened)};

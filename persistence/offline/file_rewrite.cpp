@@ -47,6 +47,8 @@ fs::path home_of_data(const fs::path& folder) {
   return file;
 }
 
+fs::path copy_folder_of(const fs::path& home) { return home.string() + ".compacting"; }
+
 bool is_in_memory(const fs::path& folder) {
   struct statfs disk {};
   return ::statfs(folder.c_str(), &disk) == 0 && (disk.f_type == TMPFS_MAGIC || disk.f_type == RAMFS_MAGIC);
@@ -125,7 +127,7 @@ class file_rewrite {
   }
 
  private:
-  [[nodiscard]] fs::path local_copy() const { return home_.string() + ".compacting/data.mdb"; }
+  [[nodiscard]] fs::path local_copy() const { return copy_folder_of(home_) / "data.mdb"; }
   /// A link that exists for as long as the work copy may, so that a later run finds it.
   [[nodiscard]] fs::path work_record() const { return home_.string() + ".work"; }
   [[nodiscard]] fs::path new_link() const { return home_.string() + ".link"; }
@@ -245,6 +247,11 @@ result<void> run_step(const rewrite_options& options, result<void> (file_rewrite
 }
 
 }  // namespace
+
+void remove_unfinished_copy(const fs::path& folder) {
+  std::error_code ignored;
+  fs::remove_all(copy_folder_of(home_of_data(folder)), ignored);
+}
 
 bool is_in_work_folder(const fs::path& folder) { return leads_to_work_copy(home_of_data(folder)); }
 

@@ -34,4 +34,7 @@ result<void> rewrite_data_file(const rewrite_options& options);
 /// The disk space that a file takes, or 0 if it is missing.
 std::uint64_t allocated_bytes(const std::filesystem::path& file);
 
+/// Removes the copy that a killed rewrite has left beside the data file, where it takes the room of history.
+void remove_unfinished_copy(const std::filesystem::path& folder);
+
 }  // namespace hive::persistence

@@ -307,6 +307,16 @@ TEST_CASE("a creation that was cut off is started anew") {
   CHECK_FALSE(std::filesystem::exists(folder.path() / "creating"));
 }
 
+TEST_CASE("the copy of a killed compaction is removed") {
+  const temporary_folder folder;
+  const auto copy = folder.path() / "data.mdb.compacting";
+  const auto file = make_store(folder.path(), 1);
+  std::filesystem::create_directory(copy);
+  std::filesystem::copy_file(file, copy / "data.mdb");
+  CHECK(failure_of_open(folder.path()).code == errc::none);
+  CHECK_FALSE(std::filesystem::exists(copy));
+}
+
 TEST_CASE("another format version is refused with both versions") {
   const auto version = GENERATE(0U, 5U, 77U);
   const temporary_folder folder;
