@@ -37,6 +37,15 @@ std::optional<std::size_t> flip_until(std::string& bytes, std::size_t searched_b
   return std::nullopt;
 }
 
+/// Leaves the cursor where it was.
+bool is_before_next(lmdb::cursor& cursor, std::string_view key) {
+  MDB_val next{};
+  if (!cursor.get(&next, nullptr, MDB_NEXT)) return true;
+  const bool is_before = key < to_view(next);
+  cursor.get(&next, nullptr, MDB_PREV);
+  return is_before;
+}
+
 /// Works on views into LMDB's map, which show each correction at once.
 class row_corrector {
  public:
@@ -57,7 +66,8 @@ class row_corrector {
     const row_tree& tree = file_.context().trees.at(index);
     auto cursor = lmdb::cursor::open(rows_.transaction(), tree.checked.handle);
     std::uint64_t position = 0;
-    for (MDB_val at{}, data{}; cursor.get(&at, &data, MDB_NEXT); ++position) {
+    std::string_view previous;
+    for (MDB_val at{}, data{}; cursor.get(&at, &data, MDB_NEXT); ++position, previous = to_view(at)) {
       on_progress_("verifying", done_bytes_ += at.mv_size + data.mv_size, total_bytes_);
       ++found_.checked_rows;
       const std::string_view stored = to_view(data);
@@ -70,6 +80,9 @@ class row_corrector {
         found_.corrected.push_back(describe_row(tree.name, key));
         continue;
       }
+      // Its owner will be removed, so a key that may be damaged must at least be in its place.
+      if (!checked_row::parse(key, stored) && (key <= previous || !is_before_next(cursor, key)))
+        tree.damage->raise("the key of " + describe_row(tree.name, key) + " is lost, so its owner is unknown");
       if (found_.damaged.size() == damaged_rows_max)
         tree.damage->raise("more than " + std::to_string(damaged_rows_max) + " rows cannot be corrected");
       const std::size_t header_bytes = std::min(stored.size(), header_bytes_of(stored.size() - small_header_bytes));

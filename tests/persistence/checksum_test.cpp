@@ -2,6 +2,7 @@
 #include <random>
 
 #include "persistence/lmdb/checked_row.hpp"
+#include "persistence/offline/row_repair.hpp"
 #include "tests/flipped_bits.hpp"
 #include "tests/persistence/numbered_rows.hpp"
 
@@ -74,6 +75,21 @@ TEST_CASE("a damaged key never makes a row look absent") {
   }
   CHECK(refused > 0);
   CHECK_FALSE(rows.verify());
+}
+
+TEST_CASE("a repair does not take a row with a lost key for another row") {
+  numbered_rows rows;
+  rows.put(0, 10, 30);
+  rows.tables.reset();
+  // Two bits make it the key of row 9.
+  REQUIRE(test::flip_bit_at(rows.file(), "100003>", 5 * 8 + 3) > 0);
+  REQUIRE(test::flip_bit_at(rows.file(), "10000;>", 5 * 8 + 1) > 0);
+  row_findings found;
+  CHECK_THAT(correct_rows(
+                 rows.file(), [](auto, auto, auto) {}, found)
+                 .failure()
+                 .message,
+             Catch::Contains("its owner is unknown"));
 }
 
 TEST_CASE("a damaged block of a sorted run is noticed") {

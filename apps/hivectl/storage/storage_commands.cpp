@@ -126,9 +126,10 @@ void add_storage_commands(CLI::App& app, session& context) {
       "Keeps all data, task ids and the storage format, and a member's log, vote and identity. In a cluster, compact\n"
       "one member at a time.");
   add("repair", "Correct or remove the damaged rows of a stopped node.", repair_storage,
-      "Corrects a flipped bit in a row of up to 64 KiB. Any other damaged row is saved to a file, and removed with "
+      "Corrects a flipped bit in a row of up to 64 KiB. Other damaged rows are saved and, if that is safe, removed "
+      "with "
       "the\n"
-      "task or plan that it belongs to. Nothing is removed from a cluster member: use hivectl cluster replace.");
+      "task or plan that they belong to. Nothing is removed from a cluster member: use hivectl cluster replace.");
 }
 
 }  // namespace hive::hivectl
