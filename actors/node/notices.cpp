@@ -89,7 +89,7 @@ class notice_list {
   }
 
   void check_room() {
-    const std::string remedy = more_room() + ", or purge history.";
+    const std::string remedy = more_room() + ", or purge history, which also frees the keys of those tasks.";
     if (status_.is_storage_full())
       return add("room", urgent, "The storage is full, so new work is refused. " + remedy, purge_command());
     const std::uint64_t percent = used_percent_of(status_.storage_limit_bytes());
@@ -123,7 +123,8 @@ class notice_list {
     if (status_.certificate_expiry_unix_ms() == 0 || left_ms >= certificate_notice_days * day_ms) return;
     const std::string when = left_ms > 0 ? "expires in " + format_duration_ms(left_ms) : "has expired";
     add("certificate", left_ms < 7 * day_ms,
-        "This node's certificate or its CA " + when + ". Renew it, and copy the new files over the old ones.",
+        "This node's certificate or its CA " + when +
+            ". Renew it (a CA needs --authority), and copy the new files over the old ones.",
         "hivectl tls rotate");
   }
 

@@ -23,7 +23,8 @@ void history_watch::look() {
     // Purging holds the tables just below the threshold. Followers see that too, although only the leader decides it.
     const std::uint64_t threshold = context_.purge_above_bytes;
     const std::uint64_t margin = threshold / (depth_.is_cut_short() ? 10 : 100);
-    depth_.set_is_cut_short(threshold != 0 && context_.store->state_bytes() >= threshold - margin);
+    const bool is_fetching = context_.cluster && context_.cluster->status().is_installing();  // lowers it for a while
+    depth_.set_is_cut_short(threshold != 0 && !is_fetching && context_.store->state_bytes() >= threshold - margin);
     if (looks_to_rest_ > 0) --looks_to_rest_;
     if (looks_to_rest_ == 0) measure();
   } catch (const std::exception& problem) {
