@@ -331,7 +331,8 @@ std::vector<setting> storage_sections(node_config& config) {
                16 * mib, 16'384 * gib}),
       or_zero({"storage", "keep_percent_max", &storage.keep_percent_max,
                "Purge history early once the database takes this share of its room: map_bytes_max, or the disk space "
-               "that it can use if that is less. 0 disables it.",
+               "that it can use if that is less. 0 disables it. Unless a limit is set, a new cluster also purges at "
+               "42% of that disk space.",
                10, 90}),
       {"storage", "readers_max", &storage.readers_max, "Maximum number of concurrent read transactions.", 16, 8'192},
       {"ledger", "batch_commands_max", &ledger.batch_commands_max, "Maximum number of commands in one commit.", 1,
