@@ -220,6 +220,10 @@ TEST_CASE("a disk stays full while checkpoints are tried, of which small parts s
     CHECK(fill(target, 0, 28).first == 28);
     // The disk is too small for an allocated reserve, so another file can take the room that these rows need.
     std::ofstream{disk / "ballast"} << std::string(std::filesystem::space(disk).free - 400'000, 'b');
+    // A small change still fits into the log.
+    const auto writer = target.write();
+    writer->put(table::task_status, key{}.u64(1), "s");
+    CHECK(writer->commit());
     REQUIRE_FALSE(target.checkpoint());
     std::atomic<bool> is_tried = false;
     std::thread tries([&] {

@@ -89,8 +89,8 @@ class Operator:
         before = file.stat().st_size
         _rewrite_storage(node, "compact")
         after = file.stat().st_size
-        # A file that was just replaced or repaired has no space to give back.
-        assert after < max(before, used + MIB), f"compacting took the file from {before} to {after} bytes"
+        # The rows may have grown a little between the measurement and the stop.
+        assert after < used * 1.1 + 2 * MIB, f"compacting took the file from {before} to {after} bytes"
         node.start()
 
     def flip_bit(self, node: Server) -> None:
