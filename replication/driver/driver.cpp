@@ -344,7 +344,7 @@ log_index driver::compaction_limit() const {
   }
   const log_index bounded = std::max(std::min(limit, floor), pinned);
   const auto pulled = offers_.pinned(/*only_pulled=*/true);
-  return pulled && has_room_for_log_ ? std::min(bounded, *pulled - 1) : bounded;
+  return pulled && has_room_for_log_ ? std::min(bounded, std::max(*pulled, first_) - 1) : bounded;
 }
 
 void driver::compact() {
