@@ -64,6 +64,8 @@ struct storage_figures {
   std::uint64_t disk_room_bytes = std::numeric_limits<std::uint64_t>::max();  // the file's blocks and the free ones
   std::uint64_t pinned_bytes = 0;  // free pages that an open copy keeps from being reused
   std::uint64_t copies_ended = 0;  // since open: copies that were ended to make room
+
+  [[nodiscard]] std::uint64_t reserve_bytes() const { return room_bytes - limit_bytes; }
 };
 
 /// What there is too little of, so that new work is to be refused. copy: only until a copy has advanced.

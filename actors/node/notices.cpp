@@ -104,6 +104,9 @@ class notice_list {
     const std::string node = "Node " + std::to_string(id);
     if (member.is_damaged()) return advise_replacement("damage", id, node + " has found damaged data. Check its disk.");
     if (!member.refusal().empty()) return advise_replacement("member", id, node + " has lost acknowledged data.");
+    if (member.is_storage_full() && member.is_linked() && !status_.is_storage_full())
+      return add("room", urgent, node + " is full. Give it room, or purge history.",
+                 "hivectl --endpoint " + member.endpoint() + " status");
     if (member.lacks_snapshot_room())
       return advise_replacement("member", id, node + " needs a snapshot, which does not fit on its disk.");
     if (!member.is_linked()) {

@@ -41,9 +41,6 @@ replication::driver_options options_of(const replicator_state& state) {
   options.heartbeat_ms = cluster.heartbeat_ms;
   options.message_bytes_max = 1ULL << 20;
   options.trailing_entries = 100'000;
-  const std::uint64_t room = state.context->store->figures().room_bytes;
-  options.trailing_bytes_max = std::clamp<std::uint64_t>(room / 32, 2ULL << 20, 128ULL << 20);
-  options.pinned_bytes_max = std::clamp<std::uint64_t>(room / 12, 4ULL << 20, 1ULL << 30);
   return options;
 }
 
@@ -294,6 +291,7 @@ void replicator_state::open_driver() {
   }
   ++drivers_opened;
   driver = std::make_unique<replication::driver>(options_of(*this));
+  fit_log_to_room(context->store->figures());
   is_started = false;
   events.clear();
   for (const auto& [peer, up] : outbound) link(peer);

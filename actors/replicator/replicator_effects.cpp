@@ -20,6 +20,7 @@ void replicator_state::send() { send_messages(leaving.early_messages, leaving.me
 
 void replicator_state::send_messages(std::size_t begin, std::size_t end) {
   const bool is_unfit = begin < end && (is_disk_full() || context->store->is_behind());
+  const bool is_full = begin < end && !seen.is_installing && context->store->is_nearly_full();
   for (std::size_t i = begin; i < end; ++i) {
     const auto& message = leaving.messages[i];
     auto wire = replication::to_wire(message.message);
@@ -27,6 +28,7 @@ void replicator_state::send_messages(std::size_t begin, std::size_t end) {
     wire.set_is_disk_full(is_unfit);  // every release reads it as "do not hand over to me"
     wire.set_lacks_snapshot_room(lacks_snapshot_room);
     wire.set_last_backup_unix_ms(context->last_backup_unix_ms);
+    wire.set_is_storage_full(is_full);
     wire.set_has_index_room(has_index_room);
     if (is_serving()) wire.set_log_unix_ms(log_now_unix_ms(*context));
     wire.set_digest_index(own_digest.index);

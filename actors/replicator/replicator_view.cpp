@@ -65,11 +65,8 @@ void replicator_state::refresh_view() {
               (is_serving() || !driver->is_behind()));
   const persistence::storage_figures storage = context->store->figures();
   has_index_room = has_room_for_old_labels(context->config, storage);
-  // New work stops at the limit, so the log grows only slowly beyond it.
-  if (driver) driver->set_room_for_log(storage.used_bytes <= std::midpoint(storage.limit_bytes, storage.room_bytes));
-  const std::uint64_t reserve = storage.room_bytes - storage.limit_bytes;
-  is_log_crowding = driver && driver->keeps_log_for_snapshot() && storage.log_bytes > reserve &&
-                    storage.used_bytes + reserve / 4 > storage.limit_bytes;
+  is_log_crowding = false;
+  if (driver) fit_log_to_room(storage);
   // Another leader would not have that log, so the snapshot would begin anew.
   if (is_serving() && (!is_log_crowding || context->store->is_stalled())) hand_over_if_unfit();
   if (driver) introduce();
@@ -136,6 +133,35 @@ bool replicator_state::may_find_room() const {
   return is_disk_full() && std::any_of(seen.peers.begin(), seen.peers.end(), [this](const auto& one) {
            return one.who.role == replication::member_role::voter && one.is_linked && !storage_of(one.who.id).is_unfit;
          });
+}
+
+bool replicator_state::lacks_quorum_room() const {
+  std::size_t voters = 1;
+  std::size_t with_room = 1;
+  bool is_any_full = false;
+  for (const replication::peer_status& one : seen.peers) {
+    if (one.who.role != replication::member_role::voter) continue;
+    ++voters;
+    const peer_storage its = storage_of(one.who.id);
+    if (!one.is_linked || its.is_damaged || its.lacks_snapshot_room) continue;
+    is_any_full = is_any_full || its.is_full;
+    if (!its.is_full) ++with_room;
+  }
+  return is_any_full && 2 * with_room <= voters;
+}
+
+void replicator_state::fit_log_to_room(const persistence::storage_figures& storage) {
+  // Older members keep a log of the full size and do not warn in time, so their leader must fill up as fast as they do.
+  const bool may_shrink = has_feature(requests->machine().state().rules_level, core::feature::room_reports);
+  const std::uint64_t room = may_shrink ? storage.room_bytes : UINT64_MAX;
+  // New work stops at the limit, so the log grows only slowly beyond it.
+  driver->set_room_for_log(storage.used_bytes <= std::midpoint(storage.limit_bytes, storage.room_bytes));
+  driver->set_log_bounds(std::clamp<std::uint64_t>(room / 32, 2ULL << 20, 128ULL << 20),
+                         std::clamp<std::uint64_t>(room / 12, 4ULL << 20, 1ULL << 30));
+  const auto cannot_fetch = [this](const auto& one) { return storage_of(one.who.id).lacks_snapshot_room; };
+  is_log_crowding = driver->keeps_log_for_snapshot() && storage.log_bytes > storage.reserve_bytes() &&
+                    storage.used_bytes + storage.reserve_bytes() / 4 > storage.limit_bytes &&
+                    std::none_of(seen.peers.begin(), seen.peers.end(), cannot_fetch);
 }
 
 /// What a member has said counts only while it keeps up, because it cannot refuse the rows that it gets later.
@@ -284,6 +310,7 @@ void replicator_state::describe(const replication::driver_status& status) {
     const program its = one.id == own            ? program{context->version, core::rules_level_max}
                         : told != programs.end() ? told->second
                                                  : program{};
+    member.set_is_storage_full(storage_of(one.id).is_full);
     member.set_is_damaged(storage_of(one.id).is_damaged);
     member.set_lacks_snapshot_room(one.id == own ? lacks_snapshot_room : storage_of(one.id).lacks_snapshot_room);
     for (const auto& [id, copy] : offered) {

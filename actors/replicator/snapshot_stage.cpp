@@ -40,7 +40,7 @@ result<std::unique_ptr<persistence::store>> open_staged(const std::filesystem::p
 result<void> snapshot_stage::make_room(std::uint64_t bytes) {
   const persistence::storage_figures own = own_.figures();
   // Both stores must still commit, for which they need an eighth of their reserve.
-  const std::uint64_t needed = bytes + install_bytes + (own.room_bytes - own.limit_bytes) / 8;
+  const std::uint64_t needed = bytes + install_bytes + own.reserve_bytes() / 8;
   if (own.disk_free_bytes < needed && own.used_bytes + needed <= own.disk_room_bytes) own_.release_disk_space();
   if (own_.figures().disk_free_bytes < needed) return failed("cannot write", folder_ / "data.mdb", ENOSPC);
   // Where the file system can, so that nobody else takes the space meanwhile.

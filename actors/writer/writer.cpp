@@ -40,7 +40,7 @@ bool is_quick_to_send(const std::vector<entry_result>& entries) {
 /// refused before they would reach the last quarter of the reserve.
 void refuse_what_cannot_fit(const persistence::storage_figures& storage, std::vector<pending_write>& batch) {
   constexpr std::uint64_t copies = 3;  // its entry, and rows on pages that may be half empty
-  const std::uint64_t bytes_max = storage.room_bytes - (storage.room_bytes - storage.limit_bytes) / 4;
+  const std::uint64_t bytes_max = storage.room_bytes - storage.reserve_bytes() / 4;
   const bool is_full = storage.used_bytes > storage.limit_bytes;  // then the entry maker refuses new work
   const auto adds_data = [is_full](const v1::Command& one) {
     return one.has_report() || (!is_full && core::needs_room(one));
@@ -56,7 +56,7 @@ void refuse_what_cannot_fit(const persistence::storage_figures& storage, std::ve
     write.promise.deliver(make_error(error{
         errc::resource_exhausted,
         "the storage is too full for a request of " + std::to_string(write.bytes) + " bytes: purge tasks, or add room",
-        {}}));
+        commands.front().has_report() ? "" : "storage"}));
     return true;
   });
 }
@@ -198,7 +198,12 @@ void writer::make_entry(const std::string& refusal, core::table_transaction& tab
   } else if (lacking != shortage::none) {
     why = context_->store->why_full();
   }
-  const auto lack = why.empty() ? std::nullopt : no_room(why);
+  auto lack = why.empty() ? std::nullopt : no_room(why);
+  if (!lack && order_.lacks_quorum_room())
+    lack = error{errc::resource_exhausted,
+                 "the storage of too many members is full: hivectl status names them. New work is rejected until you "
+                 "purge tasks or give them room",
+                 "storage"};
   const std::uint32_t known_rules = order_.known_rules();
   maker_->note_peers_index_room(order_.have_peers_index_room());
   std::vector<pending_write> batch = take_batch();

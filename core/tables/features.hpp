@@ -61,6 +61,7 @@ enum class feature : std::uint32_t {
   restart_drops_files = 21,   // a restarted function drops the files that its new payload does not name
   restore_holds = 21,         // one hold pauses a whole restored cluster
   restored_generations = 21,  // a current piece may have a higher generation than a restored cluster's count
+  room_reports = 22,          // every member reports when it reaches its reserve; no command depends on this
   row_checksums = 22,         // the store adds a checksum to each row that it writes; no command depends on this
   row_file_holds = 21,        // a row holds the files that it names, without the help of a rule
   scopes = 21,                // a caller, worker, plan or schedule can be limited to some types and queues

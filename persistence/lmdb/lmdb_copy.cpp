@@ -44,6 +44,8 @@ result<bool> lmdb_copy::start() try {
   return to_failure(problem.code(), "cannot copy the storage", file_.file);
 }
 
+bool lmdb_copy::has_begun() const { return taken_ > copy_block_bytes; }
+
 /// The copy must say that it needs no redo log. LMDB leaves each row at its place on its page, and no other row can
 /// have this value, which consists of the log's random id and its newest generation.
 void lmdb_copy::clear_redo_point(std::string& block) {

@@ -34,6 +34,8 @@ class lmdb_copy final : public store_copy {
   // These never wait.
   /// Whether it still keeps the file from reusing pages.
   [[nodiscard]] bool is_pinning() const { return is_pinning_; }
+  /// Whether more than its first block was read. A member learns from that block that it has no room.
+  [[nodiscard]] bool has_begun() const;
   /// From 0 to 1.
   [[nodiscard]] double progress() const { return static_cast<double>(taken_) / static_cast<double>(bytes_); }
   [[nodiscard]] clock::time_point advanced_at() const { return advanced_at_; }

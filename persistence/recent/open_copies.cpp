@@ -44,7 +44,7 @@ bool open_copies::is_outpaced(std::uint64_t taken_bytes, std::uint64_t limit_byt
   return std::any_of(copies.begin(), copies.end(), [&](const entry& one) {
     const auto left = static_cast<double>(limit_bytes - std::min(limit_bytes, one.taken_bytes));
     const auto withheld = static_cast<std::uint64_t>(left / 2 * (1 - one.copy->progress()));
-    return taken_bytes + withheld > limit_bytes && !has_stalled(*one.copy);
+    return taken_bytes + withheld > limit_bytes && one.copy->has_begun() && !has_stalled(*one.copy);
   });
 }
 

@@ -186,6 +186,11 @@ class driver {
   /// leads, or fails.
   result<void> transfer(ticket request, node_id to);
 
+  /// Changes driver_options::trailing_bytes_max and pinned_bytes_max.
+  void set_log_bounds(std::uint64_t trailing_bytes, std::uint64_t pinned_bytes) {
+    options_.trailing_bytes_max = trailing_bytes;
+    options_.pinned_bytes_max = pinned_bytes;
+  }
   /// Sender: while the disk has room, the log is kept for a snapshot's receiver even beyond the options' bounds.
   void set_room_for_log(bool has_room) { has_room_for_log_ = has_room; }
   [[nodiscard]] bool keeps_log_for_snapshot() const {

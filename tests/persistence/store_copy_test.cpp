@@ -44,6 +44,7 @@ TEST_CASE("new work keeps step with a copy, which is ended only for work that ca
   const numbered_rows rows;
   rows.put(0, 200, 100'000);
   const auto copy = rows.tables->open_copy().value();
+  REQUIRE(copy->read(0, 500'000));
   const auto work_while_admitted = [&rows] {
     int writes = 0;
     for (; rows.tables->lacks() == shortage::none; ++writes) rows.put(0, 1, 100'000);

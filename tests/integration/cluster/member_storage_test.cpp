@@ -39,6 +39,12 @@ struct small_cluster {
     const auto connection = members.connect();
     for (int i = 0; i < 4 * count; ++i) REQUIRE(connection->create_task(task_of_size("filler", 255UL << 10U)));
   }
+  /// Returns the refusal.
+  [[nodiscard]] error fill() const {
+    for (const auto connection = members.connect();;) {
+      if (const auto made = connection->create_task(task_of_size("filler", 100'000)); !made) return made.failure();
+    }
+  }
   void purge_all() const {
     REQUIRE(members.ctl({"task", "cancel", "--type", "filler"}).status == 0);
     REQUIRE(members.ctl({"task", "purge", "--type", "filler"}).status == 0);
@@ -82,8 +88,8 @@ TEST_CASE_METHOD(small_cluster, "a member whose file once filled its disk return
   if (!is_usable()) return;
   add_mebibytes(32);
   purge_all();
-  members.wait_caught_up({0, 1, 2});
   const std::size_t away = (members.wait_leader() + 1) % 3;
+  REQUIRE(eventually([&] { return members.connect_to(away)->status().value().storage_used_bytes() < 5U << 20U; }));
   REQUIRE(members.stop(away) == 0);
   add_mebibytes(15);
   members.start(away);
@@ -103,6 +109,7 @@ TEST_CASE_METHOD(small_cluster, "a member without room for a snapshot keeps its 
   REQUIRE(eventually([&] { return member_seen_by(members, members.wait_leader(), away).lacks_snapshot_room(); },
                      member_patience));
   CHECK_THAT(members.hived(away).output(), Catch::Contains("hivectl cluster replace " + id));
+  CHECK(fill().field == "storage");  // nothing waits for that snapshot
   REQUIRE(members.stop(away) == 0);
   CHECK(std::filesystem::file_size(members.data_folder(away) / "data.mdb") > 24U << 20U);
   for (const auto& entry : std::filesystem::directory_iterator{members.data_folder(away)})
@@ -132,6 +139,18 @@ TEST_CASE_METHOD(small_cluster,
     REQUIRE(connection->wait_task(id, member_patience).value().status().state() == v1::TASK_STATE_COMPLETED);
     REQUIRE(connection->purge_task(id));
   }
+}
+
+TEST_CASE_METHOD(small_cluster, "a leader with room refuses new work while its followers are full, and names them") {
+  if (!is_usable()) return;
+  add_mebibytes(8);
+  const std::size_t leader = members.wait_leader();
+  for (const std::size_t step : {1U, 2U}) disks.at((leader + step) % 3).fill(0);
+  CHECK(fill().field == "storage");
+  const std::string notice = "Node " + std::to_string(members.node_id((leader + 1) % 3)) + " is full";
+  CHECK(eventually([&] { return members.ctl_at(leader, {"status"}).output.find(notice) != std::string::npos; }));
+  purge_all();
+  CHECK(eventually([&] { return members.connect()->create_task(task_of("filler")).has_value(); }));
 }
 
 }  // namespace hive::test
