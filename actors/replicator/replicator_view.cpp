@@ -297,6 +297,11 @@ void replicator_state::describe(const replication::driver_status& status) {
   const char* const command = status.exclusion.empty() ? "hivectl cluster init or add" : "hivectl cluster replace";
   if (view.role() == "waiting") view.set_waits_for(waits_for.empty() ? command : waits_for);
   for (const auto& one : status.members.members) leadership.add_endpoints(one.address);
+  if (!driver) {  // its clients must find the others
+    for (const auto& one : reached) {
+      if (one.is_member) leadership.add_endpoints(one.endpoint);
+    }
+  }
   // A node without a log tells whom to ask.
   for (const auto& one : (status.members.members.empty() && driver ? told_members : status.members).members) {
     auto& member = *view.add_members();

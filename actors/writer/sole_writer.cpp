@@ -32,7 +32,9 @@ void sole_writer_state::fail(const error& why, std::vector<pending_write>&& writ
   if (failure_line.allows(to_string(why), std::chrono::steady_clock::now()))
     config::logger(name)->error("a batch could not be written requests={}: {}", writes.size(), to_string(why));
   // Damage is no fault of a request, which can succeed once the node is repaired.
-  writer::refuse(std::move(writes), context->store->damage() ? error{errc::unavailable, why.message, {}} : why);
+  const error told = context->store->damage() ? error{errc::unavailable, why.message, {}} : why;
+  writer::refuse(std::move(writes), told);
+  if (context->store->damage()) requests->refuse_pending(told);  // no cycle gets far enough to take them
   if (requests->has_pending()) return requests->request_cycle();
   // What was left over is tried once in a while, not in a hot loop. Requests that come meanwhile do not wait for it,
   // and add no timer of their own.

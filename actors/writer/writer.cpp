@@ -92,6 +92,12 @@ writer::writer(const char* actor, service_context_ptr context, std::shared_ptr<e
 // ---- requests
 
 void writer::take(ledger_request_ptr request, caf::response_promise promise) {
+  // No other node can take new work, so its sender is told at once. Workers keep their reports for after the repair.
+  if (const auto damage = context_->cluster ? std::nullopt : context_->store->damage();
+      damage && std::any_of(request->commands.begin(), request->commands.end(), core::needs_room)) {
+    promise.deliver(make_error(*damage));
+    return;
+  }
   std::uint64_t bytes = 0;
   for (const auto& command : request->commands) bytes += command.ByteSizeLong();
   if (bytes > order_.request_bytes_max()) {

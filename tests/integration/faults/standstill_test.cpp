@@ -7,6 +7,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "tests/flipped_bits.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 #include "tests/integration/support/fault_folder.hpp"
@@ -457,6 +458,20 @@ TEST_CASE("when other files fill the disk, the node still starts, finishes its t
   for (const auto& one : *made)
     CHECK(connection->wait_task(one.value().id, 30s).value().status().state() == v1::TASK_STATE_COMPLETED);
   CHECK(connection->backup(server.folder() / "hive.backup"));
+}
+
+TEST_CASE("a damaged node answers every write, and names the repair") {
+  node server;
+  auto spec = task_of("noop");
+  spec.set_payload("a payload that can be found" + std::string(600, ' '));
+  const task_id id = server.connect()->create_task(spec).value().id;
+  REQUIRE(server.stop() == 0);
+  REQUIRE(flip_bit_at(server.data_folder() / "data.mdb", spec.payload(), 0) > 0);
+  server.start();
+  REQUIRE(eventually([&] { return http_get(server.metrics_port(), "/ready").status == 503; }));
+  const auto connection = connect_impatiently(server);
+  CHECK(connection->create_task(spec).failure().code == errc::data_loss);
+  CHECK_THAT(connection->cancel_task(id).failure().message, Catch::Contains("hivectl storage repair"));
 }
 
 TEST_CASE("a nearly full disk refuses new work at once or takes it at once, as the status says") {
