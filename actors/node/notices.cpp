@@ -78,7 +78,7 @@ class notice_list {
   [[nodiscard]] std::string purge_command() const {
     const std::int64_t minutes = std::max<std::int64_t>(oldest_task_age_ms() / 2 / 60'000, 2);
     const std::string age = minutes < 120 ? std::to_string(minutes) + "m" : std::to_string(minutes / 60) + "h";
-    return "hivectl task purge --finished-before " + (oldest_task_age_ms() == 0 ? "1d" : age);
+    return oldest_task_age_ms() == 0 ? "hivectl task list" : "hivectl task purge --finished-before " + age;
   }
 
   void check_damage() {
@@ -89,7 +89,11 @@ class notice_list {
   }
 
   void check_room() {
-    const std::string remedy = more_room() + ", or purge history, which also frees the keys of those tasks.";
+    const std::string remedy =
+        more_room() + (oldest_task_age_ms() != 0
+                           ? ", or purge history, which also frees the keys of those tasks."
+                           : ". No finished tasks are left to purge, but you can cancel and then purge others. A "
+                             "workflow that has no room for its cleanup needs --grace 1ms.");
     if (status_.is_storage_full())
       return add("room", urgent, "The storage is full, so new work is refused. " + remedy, purge_command());
     const std::uint64_t percent = used_percent_of(status_.storage_limit_bytes());
@@ -144,6 +148,11 @@ class notice_list {
     const std::uint64_t fitting = facts_.two_databases_bytes;
     const std::uint64_t largest =
         status_.storage_purge_bytes() != 0 ? status_.storage_purge_bytes() : status_.storage_limit_bytes();
+    if (is_member() && largest <= fitting + fitting / 10 && used_percent_of(fitting) > 110)
+      return add("room", !urgent,
+                 "Unfinished and recent work has nearly filled half of the disk, or more. A member that is away for "
+                 "long may have to be replaced by hand. Add disk space or workers.",
+                 "df -h " + folder());
     // The threshold follows the free disk space with a delay, and `fitting` has a margin.
     if (!is_member() || largest <= fitting + fitting / 10 || used_percent_of(fitting) < near_percent) return;
     const std::uint64_t room = std::max<std::uint64_t>(status_.storage_room_bytes(), 1);
