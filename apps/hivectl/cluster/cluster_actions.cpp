@@ -332,7 +332,13 @@ int replace_member(session& context, const cluster_arguments& told) {
   request.mutable_replace()->set_node_id(told.node_id);
   request.mutable_replace()->set_is_forced(told.is_forced);
   request.mutable_replace()->set_endpoint(told.endpoint);
-  const auto done = change(context, request, catch_up_deadline{*limit, steady_clock::now()}.at());
+  auto done = change(context, request, catch_up_deadline{*limit, steady_clock::now()}.at());
+  // A node that was started a moment ago has not yet told the leader of its empty folder.
+  const auto greeted_by = steady_clock::now() + std::chrono::seconds{5};
+  while (!done && done.failure().field == "node_id" && steady_clock::now() < greeted_by) {
+    std::this_thread::sleep_for(look_again_after);
+    done = change(context, request, catch_up_deadline{*limit, steady_clock::now()}.at());
+  }
   const std::string who = id_text(told.node_id);
   const std::string promotion = "hivectl cluster promote " + std::to_string(told.node_id);
   if (!done && done.failure().field == "node_id" && member->is_linked() && !member->is_leader()) {
