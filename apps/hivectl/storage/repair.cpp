@@ -79,8 +79,8 @@ result<void> repair_folder(persistence::rewrite_options options, repair_report& 
   // The corrections come first, because a damaged work copy could not be brought back.
   auto done = persistence::correct_rows(options.folder / "data.mdb", options.on_progress, report.rows);
   if (done) done = persistence::finish_rewrite(options);
-  // A file without checksums is not opened, because that could convert it.
-  if (!done || report.rows.checked_rows == 0) return done;
+  // A folder of format 1 has no redo log. It is not opened, because that would convert it.
+  if (!done || (report.rows.checked_rows == 0 && !std::filesystem::exists(options.folder / "redo.0"))) return done;
   if (!report.rows.damaged.empty()) return remove_damaged_rows(options, report);
   lock->reset();
   options.on_progress("checking tables", 0, 0);
