@@ -25,7 +25,9 @@ class failing_store final : public persistence::store {
   }
   [[nodiscard]] persistence::storage_figures figures() const override {
     persistence::storage_figures found = inner_.figures();
-    found.disk_free_bytes = disk_free_bytes.value_or(found.disk_free_bytes);
+    if (!disk_free_bytes) return found;
+    found.disk_free_bytes = *disk_free_bytes;
+    found.limit_bytes = found.room_bytes = found.disk_room_bytes = found.used_bytes + *disk_free_bytes;
     return found;
   }
   [[nodiscard]] persistence::shortage lacks() const override {

@@ -28,7 +28,7 @@ class scattered_store {
   static constexpr core::table where = core::table::idempotency;
   static constexpr unsigned key_count = 40'000;
 
-  explicit scattered_store(std::uint32_t level, unsigned seed = 1, std::uint64_t map_bytes = 256ULL << 20U)
+  explicit scattered_store(std::uint32_t level, unsigned seed = 1, std::uint64_t map_bytes = 2ULL << 30U)
       : random_(seed), options_(testing::options_for(folder.path() / "data", map_bytes)) {
     options_.checkpoint_interval = std::chrono::hours{1};
     reopen();

@@ -53,7 +53,7 @@ TEST_CASE("data of the former format are copied once, and are not of that format
   REQUIRE(server.stop() == 0);
   server.start();
   REQUIRE(server.stop() == 0);
-  CHECK(format_of(server.data_folder()) == 2);
+  CHECK(format_of(server.data_folder()) == 4);
   CHECK(format_of(copy) == 1);
 
   fs::rename(copy / "data.mdb", server.data_folder() / "data.mdb");
@@ -67,7 +67,7 @@ TEST_CASE("restore converts what it makes, and leaves its source in the former f
   leave_former_data(server);
   const auto made = server.folder() / "restored";
   REQUIRE(run({program("hivectl"), "restore", server.data_folder() / "data.mdb", "--data-dir", made}).status == 0);
-  CHECK(format_of(made) == 2);
+  CHECK(format_of(made) == 4);
   CHECK(format_of(server.data_folder()) == 1);
 }
 
@@ -97,7 +97,7 @@ TEST_CASE("a conversion that loses its power at any write is finished by the nex
     CHECK(server.connect()->get_task(before));
     CHECK(server.ctl({"debug", "check"}).status == 0);
     REQUIRE(server.stop() == 0);
-    CHECK(format_of(server.data_folder()) == 2);
+    CHECK(format_of(server.data_folder()) == 4);
     CHECK(format_of(server.data_folder() / "format-1") == 1);
   }
   CHECK(ends_at > 3);

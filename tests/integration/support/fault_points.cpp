@@ -168,7 +168,8 @@ int fsync(int file) {
 
 int mdb_cursor_get(MDB_cursor* cursor, MDB_val* key, MDB_val* value, MDB_cursor_op operation) {
   static auto* const next = next_of<int(MDB_cursor*, MDB_val*, MDB_val*, MDB_cursor_op)>("mdb_cursor_get");
-  if (operation == MDB_SET && names("hang_row", {static_cast<const char*>(key->mv_data), key->mv_size})) {
+  if ((operation == MDB_SET_KEY || operation == MDB_SET_RANGE) &&
+      names("hang_row", {static_cast<const char*>(key->mv_data), key->mv_size})) {
     std::ofstream(fault("hang_row_met")) << '\n';
     wait_while("hang_row");
   }
