@@ -6226,6 +6226,8 @@ export interface components {
              * @description Only from the leader: how much of that snapshot has been sent.
              */
             snapshot_bytes_sent: number;
+            /** @description True if another member has reported that its storage is full. */
+            is_storage_full: boolean;
         };
         /** @description The state of the cluster, as the responding node sees it. */
         ClusterStatusResponse: {
