@@ -36,31 +36,6 @@ bool is_quick_to_send(const std::vector<entry_result>& entries) {
   return entry.commands + entry.effects.assignments.size() + entry.effects.revocations.size() <= items_max;
 }
 
-/// A member must apply what it has committed, and needs an entry even for a purge. So requests that add data are
-/// refused before they would reach the last quarter of the reserve.
-void refuse_what_cannot_fit(const persistence::storage_figures& storage, std::vector<pending_write>& batch) {
-  constexpr std::uint64_t copies = 3;  // its entry, and rows on pages that may be half empty
-  const std::uint64_t bytes_max = storage.room_bytes - storage.reserve_bytes() / 4;
-  const bool is_full = storage.used_bytes > storage.limit_bytes;  // then the entry maker refuses new work
-  const auto adds_data = [is_full](const v1::Command& one) {
-    return one.has_report() || (!is_full && core::needs_room(one));
-  };
-  std::uint64_t needed = storage.used_bytes;
-  std::erase_if(batch, [&](pending_write& write) {
-    const auto& commands = write.request->commands;
-    if (std::none_of(commands.begin(), commands.end(), adds_data)) return false;
-    if (needed + copies * write.bytes <= bytes_max) {
-      needed += copies * write.bytes;
-      return false;
-    }
-    write.promise.deliver(make_error(error{
-        errc::resource_exhausted,
-        "the storage is too full for a request of " + std::to_string(write.bytes) + " bytes: purge tasks, or add room",
-        commands.front().has_report() ? "" : "storage"}));
-    return true;
-  });
-}
-
 /// Throws nothing: the neighbours wait for their answers.
 void answer(pending_write& write) {
   auto& promise = write.promise;
@@ -215,8 +190,8 @@ void writer::make_entry(const std::string& refusal, core::table_transaction& tab
   std::vector<pending_write> batch = take_batch();
   // A batch of several requests is small enough for the reserve.
   const bool is_large = batch.size() == 1 && batch.front().bytes > order_.entry_bytes_max();
-  if (context_->cluster && (is_large || lacking != shortage::none))
-    refuse_what_cannot_fit(context_->store->figures(), batch);
+  if (context_->cluster && (is_large || lacking == shortage::map || lacking == shortage::disk))
+    reserve_.refuse_what_cannot_fit(context_->store->figures(), batch);
   if (maker_->make(std::move(batch), lack, known_rules, tables)) order_.submit(tables);
 }
 

@@ -16,6 +16,7 @@
 #include "actors/entries/entry_maker.hpp"
 #include "actors/writer/effects_sender.hpp"
 #include "actors/writer/ordering.hpp"
+#include "actors/writer/reserve_guard.hpp"
 
 namespace hive {
 
@@ -85,6 +86,7 @@ class writer {
   const std::shared_ptr<entry_machine> machine_;
   std::optional<entry_maker> maker_;
   effects_sender sender_;
+  reserve_guard reserve_;
   std::vector<pending_write> pending_;
   bool is_cycle_requested_ = false;
 };

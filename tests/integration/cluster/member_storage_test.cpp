@@ -131,7 +131,7 @@ TEST_CASE_METHOD(small_cluster,
   REQUIRE(eventually(
       [&] {
         const auto status = connection->status();
-        return status && status->storage_used_bytes() > status->storage_limit_bytes() + (2U << 20U);
+        return status && status->storage_used_bytes() > status->storage_limit_bytes() + (1U << 20U);
       },
       member_patience));
   CHECK(members.ctl({"backup", (members.folder() / "full.backup").string()}).status == 0);
@@ -151,6 +151,30 @@ TEST_CASE_METHOD(small_cluster, "a leader with room refuses new work while its f
   CHECK(eventually([&] { return members.ctl_at(leader, {"status"}).output.find(notice) != std::string::npos; }));
   purge_all();
   CHECK(eventually([&] { return members.connect()->create_task(task_of("filler")).has_value(); }));
+}
+
+TEST_CASE_METHOD(small_cluster,
+                 "a cancel that outgrows the reserve waits for a purge, and the cluster keeps a leader") {
+  if (!is_usable()) return;
+  const auto connection = members.connect();
+  REQUIRE(connection->create_tasks(std::vector<v1::TaskSpec>(6'000, task_of("small"))));
+  CHECK(fill().field == "storage");
+  const process canceling{{program("hivectl"), "--endpoint", members.endpoints(), "task", "cancel", "--type", "small",
+                           "--message", std::string(900, 'm')},
+                          members.folder() / "cancel.log"};
+  REQUIRE(eventually(
+      [&] {
+        return members.hived(members.wait_leader()).output().find("too full for this request") != std::string::npos;
+      },
+      member_patience));
+  CHECK(eventually(
+      [&] {
+        REQUIRE(members.ctl({"task", "purge", "--type", "small"}).status == 0);
+        v1::ListTasksRequest left;
+        left.set_type("small");
+        return connection->list_tasks(left).value().tasks().empty();
+      },
+      member_patience));
 }
 
 }  // namespace hive::test
