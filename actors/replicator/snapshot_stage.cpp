@@ -12,7 +12,7 @@ namespace hive {
 namespace {
 
 /// Beside the copy: its redo log, and the pages that installing it rewrites.
-constexpr std::uint64_t install_bytes = 4ULL << 20;
+constexpr std::uint64_t install_bytes = 2'304ULL << 10;
 /// Between two steps the replicator hears its peers.
 constexpr std::uint64_t verified_bytes_per_step = 4ULL << 20;
 
