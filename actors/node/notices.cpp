@@ -16,6 +16,7 @@ class notice_list {
 
   std::vector<v1::OperatorNotice> make() && {
     check_damage();
+    check_quorum();
     check_room();
     for (const v1::ClusterMember& member : cluster_.members()) check_member(member);
     check_certificate();
@@ -90,10 +91,10 @@ class notice_list {
 
   void check_room() {
     const std::string remedy =
-        more_room() + (oldest_task_age_ms() != 0
-                           ? ", or purge history, which also frees the keys of those tasks."
-                           : ". No finished tasks are left to purge, but you can cancel and then purge others. A "
-                             "workflow that has no room for its cleanup needs --grace 1ms.");
+        more_room() +
+        (oldest_task_age_ms() != 0
+             ? ", or purge history, which also frees the keys of those tasks."
+             : ", or cancel and purge tasks. A workflow that has no room for its cleanup needs cancel --grace 1ms.");
     if (status_.is_storage_full())
       return add("room", urgent, "The storage is full, so new work is refused. " + remedy, purge_command());
     const std::uint64_t percent = used_percent_of(status_.storage_limit_bytes());
@@ -103,16 +104,31 @@ class notice_list {
         purge_command());
   }
 
+  void check_quorum() {
+    const auto& members = cluster_.members();
+    if (!members.empty() && cluster_.leader_id() == 0 && cluster_.term() != 0)
+      add("member", urgent, "This node knows of no leader, so it can change nothing.", "hivectl cluster status");
+    const auto votes = [](const v1::ClusterMember& one) { return one.role() == v1::MEMBER_ROLE_VOTER; };
+    const auto standby = std::find_if_not(members.begin(), members.end(), votes);
+    if (standby != members.end() && std::count_if(members.begin(), members.end(), votes) == 2)
+      add("member", !urgent,
+          "The cluster has two voters, and stops if either fails. Promote the standby once it has caught up.",
+          "hivectl cluster promote " + std::to_string(standby->node_id()));
+  }
+
   void check_member(const v1::ClusterMember& member) {
     const std::uint64_t id = member.node_id();
     const std::string node = "Node " + std::to_string(id);
     if (member.is_damaged()) return advise_replacement("damage", id, node + " has found damaged data. Check its disk.");
     if (!member.refusal().empty()) return advise_replacement("member", id, node + " has lost acknowledged data.");
-    if (member.is_storage_full() && member.is_linked() && !status_.is_storage_full())
+    if (member.is_storage_full() && member.is_linked() && !member.lacks_snapshot_room() && !status_.is_storage_full())
       return add("room", urgent, node + " is full. Give it room, or purge history.",
                  "hivectl --endpoint " + member.endpoint() + " status");
     if (member.lacks_snapshot_room())
-      return advise_replacement("member", id, node + " needs a snapshot, which does not fit on its disk.");
+      return advise_replacement("member", id,
+                                node +
+                                    " needs a snapshot, which does not fit on its disk. Give it room, or replace it if "
+                                    "its disk can hold one database.");
     if (!member.is_linked()) {
       add("member", member.role() == v1::MEMBER_ROLE_VOTER,
           node + " is unreachable. Start it, or check the network to " + member.endpoint() + ".",

@@ -116,6 +116,22 @@ TEST_CASE_METHOD(notices_fixture, "only a cluster that will outgrow half of its 
   CHECK_THAT(first_text(), Catch::Contains("storage.keep_percent_max = 42 "));
   status.set_storage_purge_bytes(42 * one_gib);
   CHECK(shown().empty());
+  status.set_storage_used_bytes(50 * one_gib);
+  CHECK_THAT(first_text(), Catch::Contains("Unfinished and recent work"));
+}
+
+TEST_CASE_METHOD(notices_fixture, "a cluster without a leader, or with two voters and a standby, gets a notice") {
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    v1::ClusterMember& member = *cluster.add_members();
+    member.set_node_id(id);
+    member.set_is_linked(true);
+    member.set_role(id == 3 ? v1::MEMBER_ROLE_STAND_BY : v1::MEMBER_ROLE_VOTER);
+  }
+  cluster.set_term(2);
+  CHECK(shown() == lines{"member! hivectl cluster status", "member: hivectl cluster promote 3"});
+  cluster.set_leader_id(1);
+  cluster.mutable_members(2)->set_role(v1::MEMBER_ROLE_VOTER);
+  CHECK(shown().empty());
 }
 
 }  // namespace hive
