@@ -33,13 +33,18 @@ class failing_store final : public persistence::store {
   [[nodiscard]] persistence::shortage lacks() const override {
     return is_disk_full ? persistence::shortage::disk : inner_.lacks();
   }
-  result<std::shared_ptr<persistence::store_copy>> open_copy() override { return inner_.open_copy(); }
+  result<std::shared_ptr<persistence::store_copy>> open_copy() override {
+    auto copy = inner_.open_copy();
+    if (copy) last_copy = *copy;
+    return copy;
+  }
   [[nodiscard]] std::optional<error> damage() const override { return inner_.damage(); }
   result<void> replace(const std::filesystem::path& folder) override {
     if (before_replace) before_replace(folder);
     return inner_.replace(folder);
   }
 
+  std::weak_ptr<persistence::store_copy> last_copy;
   bool fails = false;
   bool is_disk_full = false;
   std::optional<std::uint64_t> disk_free_bytes;  // instead of the real figure

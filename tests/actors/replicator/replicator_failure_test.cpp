@@ -95,10 +95,7 @@ TEST_CASE_METHOD(cluster_fixture, "a copy that a follower was fetching goes when
   found(3);
   const auto leader = await_leader();
   REQUIRE(create(leader, 20));
-  const auto copies = [&] {
-    const auto folder = members.at(leader).folder->path() / "copies";
-    return std::filesystem::exists(folder) ? std::distance(std::filesystem::directory_iterator(folder), {}) : 0;
-  };
+  const auto copies = [&] { return members.at(leader).used_store->last_copy.use_count(); };
   prepare(4);
   start(4);
   // It has fetched the copy, and can tell nobody.

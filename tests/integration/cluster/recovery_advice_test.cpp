@@ -202,6 +202,9 @@ TEST_CASE("a node that has no room for the leader's state says so once, as does 
     report_skipped("mounting a file system is not permitted here");
     return;
   }
+  auto large = task_of("noop");  // more than the reserve that the new node has allocated
+  large.set_payload(std::string(500'000, 'x'));
+  REQUIRE(members.connect()->create_tasks(std::vector<v1::TaskSpec>(8, large)));
   disk.fill(0);
   const auto waited = members.ctl({"cluster", "add", "2", members.endpoint(added), "--for", "10s"});
   CHECK(waited.status != 0);

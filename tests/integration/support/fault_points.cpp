@@ -166,6 +166,14 @@ int fsync(int file) {
   return next_of<int(int)>("fsync")(file);
 }
 
+/// The store does not search a table that is empty, where hang_row would never be met.
+int mdb_stat(MDB_txn* transaction, MDB_dbi table, MDB_stat* figures) {
+  static auto* const next = next_of<int(MDB_txn*, MDB_dbi, MDB_stat*)>("mdb_stat");
+  const int code = next(transaction, table, figures);
+  if (figures->ms_depth == 0) figures->ms_depth = 1;
+  return code;
+}
+
 int mdb_cursor_get(MDB_cursor* cursor, MDB_val* key, MDB_val* value, MDB_cursor_op operation) {
   static auto* const next = next_of<int(MDB_cursor*, MDB_val*, MDB_val*, MDB_cursor_op)>("mdb_cursor_get");
   if ((operation == MDB_SET_KEY || operation == MDB_SET_RANGE) &&
