@@ -124,6 +124,15 @@ def check_members(cluster: Cluster, tasks: list[dict[str, Any]]) -> None:
     report(f"all members are consistent and have the same {len(tasks)} tasks")
 
 
+def check_old_backup(cluster: Cluster, listed_tasks: int) -> None:
+    file = str(cluster.folder / "by-old-hivectl.backup")
+    cluster.ask("backup", file, client=cluster.old)
+    restored = cluster.ask("restore", file, "--data-dir", str(cluster.folder / "restored"), client=cluster.new)
+    if restored["tasks"] < listed_tasks:
+        raise CheckError(f"the backup has {restored['tasks']} tasks, but the cluster lists {listed_tasks}")
+    report("the release's hivectl has taken a backup of the new nodes, and it restores")
+
+
 def finish(cluster: Cluster, load: Load) -> None:
     load.finish()
     cluster.ask("schedule", "pause", "tick")
@@ -144,6 +153,7 @@ def finish(cluster: Cluster, load: Load) -> None:
         raise CheckError(f"the schedule must fire, and at most once for each time: {times}")
     report(f"the schedule has fired {len(times)} times, never twice for one time")
     check_members(cluster, tasks)
+    check_old_backup(cluster, len(tasks))
 
 
 def upgrade_under_load(cluster: Cluster, release: Release) -> None:
