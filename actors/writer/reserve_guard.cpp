@@ -9,8 +9,8 @@
 namespace hive {
 namespace {
 
-/// A request's data stands in its entry, and in rows on pages that may be half empty.
-constexpr std::uint64_t stored_per_request_byte = 3;
+/// A request's data stands in its entry and in its rows.
+constexpr std::uint64_t stored_per_request_byte = 2;
 /// What beginning a purge may add.
 constexpr std::uint64_t purge_start_bytes = 32ULL << 10U;
 

@@ -26,6 +26,9 @@ constexpr std::uint64_t tree_bytes_max = 32ULL << 20;
 constexpr std::chrono::milliseconds brake{100};
 constexpr std::chrono::seconds behind_max{5};
 constexpr std::chrono::seconds checkpoint_time_max{60};
+/// A member must apply an entry that wrote more than its leader foresaw. What the file cannot take waits in the redo
+/// log for the next purge.
+constexpr std::uint64_t member_overdraft_bytes = 2ULL << 20;
 /// Beyond it a commit waits until everything stands in the data file.
 constexpr std::uint64_t recent_bytes_max = 256ULL << 20;
 /// Commits of so much, in rows of such a size, go straight to the data file.
@@ -379,7 +382,8 @@ result<void> logged_store::make_room(const transaction& changes) {
   std::unique_lock lock(mutex_);
   if (is_behind()) return written ? error{errc::unavailable, "the storage is busy; try again", {}} : written.failure();
   if (has_room(changes)) return {};
-  if (needed_bytes() + changes.growth_bytes() > room_.commit_limit_bytes())
+  const std::uint64_t overdraft = file_->context().pages.log != 0 ? member_overdraft_bytes : 0;
+  if (needed_bytes() + changes.growth_bytes() > room_.commit_limit_bytes() + overdraft)
     return to_failure(room_.is_set_by_disk() ? ENOSPC : MDB_MAP_FULL, "cannot write", file_->context().file);
   lock.unlock();
   copies_.end_for_room(open_copies::choice::all);

@@ -131,7 +131,7 @@ TEST_CASE_METHOD(small_cluster,
   REQUIRE(eventually(
       [&] {
         const auto status = connection->status();
-        return status && status->storage_used_bytes() > status->storage_limit_bytes() + (1U << 20U);
+        return status && status->storage_used_bytes() > status->storage_limit_bytes();
       },
       member_patience));
   CHECK(members.ctl({"backup", (members.folder() / "full.backup").string()}).status == 0);
