@@ -57,8 +57,8 @@ bool is_part(const std::string& name) {
        {"Limits",        "TypeCounts",       "QueueCounts",         "LimitCounts",       "TaskResultItem",
         "GetTaskItem",   "TaskStatusUpdate", "PublishItem",         "PublishResultItem", "Leadership",
         "ClusterMember", "TaskCounts",       "ExplainedExpression", "ActivityPeriod",    "ErrorGroup",
-        "StepColumns",   "WebhookSummary",   "UnmatchedTasks",      "ArrayColumns",      "BackupPiece",
-        "ReportAdvice"}) {
+        "StepColumns",   "WebhookSummary",   "HistoryDepth",        "OperatorNotice",    "UnmatchedTasks",
+        "ArrayColumns",  "BackupPiece",      "ReportAdvice"}) {
     if (name == part) return true;
   }
   return false;
