@@ -89,6 +89,12 @@ result<void> driver::on(node_id from, append_entries& message) {
   if (message.term >= current && !install_) {
     if (auto good = check_committed(message); !good) return contradict(from, good.failure().message);
     if (options_.quirks.lifts_requests) lift(message);
+    // Links restart after a first snapshot, which can lose its acknowledgement. A leader that has moved on would then
+    // send another one. A snapshot is committed, so it matches every leader's log.
+    const bool has_only_snapshot = last_ != 0 && last_ == snapshot_.index && first_ > last_;
+    const bool is_new_founder = last_ == founding_index && members_.find(options_.self) != nullptr;
+    if (has_only_snapshot && !is_new_founder && message.term == current && message.previous_index > last_)
+      send(from, append_result{current, 0, last_});
   }
   std::size_t begin = 0;
   do {

@@ -76,6 +76,20 @@ TEST_CASE("a receiver keeps pulling for as long as it verifies the copy") {
   CHECK(node.cycle([](driver& one) { one.snapshot_written(5); }).swap);
 }
 
+TEST_CASE("an installed snapshot is acknowledged again to a leader that has moved on") {
+  lone_node node = installing(7);
+  node.hear(1, snapshot_chunk{snapshot_id{7}, 0, "state", true, false});
+  const effects staged = node.cycle([](driver& one) { one.snapshot_written(5); });
+  node.disk.log->save_applied(point_of(node, 50));
+  REQUIRE(prepare_installed(*node.disk.log, staged.swap.value()));
+  node.cycle([](driver& one) { REQUIRE(one.snapshot_installed()); });
+  const auto answers = messages_of<append_result>(node.hear(1, append_entries{2, 900, 2, 900, {}}));
+  REQUIRE(answers.size() == 2);
+  CHECK(answers[0].rejected_index == 0);
+  CHECK(answers[0].last_index == 50);
+  CHECK(answers[1].rejected_index == 900);
+}
+
 TEST_CASE("a lost chunk is asked for again") {
   lone_node node = installing(7);
   CHECK(messages_of<snapshot_pull>(node.pass(node.options.chunk_retry_ms)).size() == 1);
