@@ -351,6 +351,8 @@ void driver::compact() {
   if (!is_open_ || install_ || cursor_ != applied_.index || applied_.members.members.empty()) return;
   if (applied_.index <= snapshot_.index) return;
   const log_index offset = first_ - 1;
+  // The library knows the term of the entry before the log only while that is its snapshot, and needs it to continue.
+  if (has_room_for_log_ && snapshot_.index == offset && offers_.pinned(/*only_pulled=*/true) == offset) return;
   // The last applied entry stays, however large it is: new entries are sent with its term.
   const log_index limit = std::min(compaction_limit(), applied_.index - 1);
   const bool has_excess = sizes_.bytes_through(limit) > options_.trailing_bytes_max / excess_share;

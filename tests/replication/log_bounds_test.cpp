@@ -142,6 +142,20 @@ TEST_CASE("a busy leader offers a new snapshot soon after its receiver stops pul
   CHECK(count_offers(false) == 2);
 }
 
+TEST_CASE("a member that fetches the founding snapshot needs no second one, although the leader works on") {
+  lone_node node{1, 3, bounded_by_bytes()};
+  node.lead();
+  node.engine->set_room_for_log(true);
+  const term_number term = node.engine->status().term;
+  const auto offer = messages_of<install_snapshot>(node.hear(3, append_result{term, founding_index, 0})).at(0);
+  REQUIRE(offer.point.index == founding_index);
+  node.hear(3, snapshot_pull{offer.snapshot, 0});
+  for (int i = 0; i < 200; ++i) commit_entry_of(node, 16);
+  node.hear(3, append_result{term, 0, founding_index});
+  node.pass(node.options.heartbeat_ms);
+  CHECK(node.engine->status().snapshots_offered == 1);
+}
+
 TEST_CASE("an entry above the log's bound stays until the next one is applied") {
   lone_node node{1, 3, bounded_by_bytes()};
   node.lead();
