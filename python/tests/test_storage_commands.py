@@ -197,6 +197,16 @@ def test_repair_removes_only_the_owner_of_a_row_that_it_cannot_correct(
         assert read_tasks(node, original.ids) == {name: task for name, task in original.tasks.items() if name != owner}
 
 
+def test_repair_leaves_only_the_saved_rows_in_its_work_folder(original: Original, folder: Path, tmp_path: Path) -> None:
+    work = tmp_path / "work"
+    work.mkdir()
+    damage(folder, "task_payload", "MARK-queued")
+    report, _ = storage("repair", folder, "--work-dir", str(work))
+    assert report["lost_tasks"] == [original.ids["queued"]]
+    assert list(work.iterdir()) == [Path(report["saved_file"])]
+    assert not (folder / "data.mdb").is_symlink()
+
+
 def test_repair_removes_a_damaged_schedule_and_definition(folder: Path) -> None:
     damage(folder, "schedule_work", "MARK-schedule")
     damage(folder, "definition_version", "MARK-step")
