@@ -97,7 +97,8 @@ TEST_CASE("a conversion that loses its power at any write is finished by the nex
     CHECK(server.connect()->get_task(before));
     CHECK(server.ctl({"debug", "check"}).status == 0);
     REQUIRE(server.stop() == 0);
-    CHECK(format_of(server.data_folder()) == 2);
+    const int format = format_of(server.data_folder());
+    CHECK((format == 2 || format == 4));  // 4 if the start wrote a checkpoint, because these rows have level 22
     CHECK(format_of(server.data_folder() / "format-1") == 1);
   }
   CHECK(ends_at > 3);
