@@ -25,11 +25,12 @@ UNIQUE_LABELS = ("order", "invoice", "parcel", "payment")
 def runs_begun(database: Path) -> Dict[str, int]:
     """For each table that has sorted runs, how many it has ever begun.
 
-    Finds the LMDB node of the table's list of runs: sizes and flags, the key, the next run id, and the first run."""
+    Finds the LMDB node of the table's list of runs: sizes and flags, the key, the checksum, the next run id, and the
+    first run."""
     content = database.read_bytes()
     begun = {}
     for name, number in TABLES.items():
-        node = rb"\x00{4}\x01\x00\x%02x\x%02x\x00{5}(..)\x%02x\x00{5}" % (number, number, number)
+        node = rb"\x00{4}\x01\x00\x%02x.{4}\x%02x\x00{5}(..)\x%02x\x00{5}" % (number, number, number)
         if found := re.findall(node, content, re.DOTALL):
             begun[name] = int.from_bytes(max(found), "big")
     return begun

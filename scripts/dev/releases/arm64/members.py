@@ -96,8 +96,8 @@ def read_tables(cluster: Cluster, node: int) -> dict[str, str]:
         return {}
     if (sizes := set(re.findall(r"^db_pagesize=(\d+)", dumped.stdout, re.MULTILINE))) != {"4096"}:
         raise CheckError(f"the database of node {node} has pages of {sizes} bytes")
-    tables = re.findall(r"^database=(\w+)$.*?^HEADER=END\n(.*?)^DATA=END", dumped.stdout, re.MULTILINE | re.DOTALL)
-    return {name: rows for name, rows in tables if name not in OWN_TABLES}
+    tables = re.findall(r"^database=(\S+)$.*?^HEADER=END\n(.*?)^DATA=END", dumped.stdout, re.MULTILINE | re.DOTALL)
+    return {name: rows for name, rows in tables if name.removesuffix(".checked") not in OWN_TABLES}
 
 
 def compare_rows(cluster: Cluster) -> None:
