@@ -30,7 +30,8 @@ struct store_options {
   /// How long rows wait for a checkpoint. Longer means fewer writes of the same page, and slower searches in memory.
   std::chrono::milliseconds checkpoint_interval{5'000};
   /// So many bytes of rows bring the checkpoint forward, or 1/256 of the room if that is less. At least 1 MiB applies.
-  std::uint64_t checkpoint_bytes = 32ULL << 20;
+  /// Commits wait behind a checkpoint on a slow disk, so with more, a member can fall silent for an election timeout.
+  std::uint64_t checkpoint_bytes = 8ULL << 20;
   /// Ends the message about a damaged row. By default, the message advises to restore a backup.
   std::string damage_advice = {};
   /// What a read of a damaged row throws. With unavailable, clients ask another member.

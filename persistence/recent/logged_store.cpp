@@ -21,6 +21,8 @@ constexpr std::uint64_t disk_reserve_bytes = 16ULL << 20;
 /// The redo log takes a few times this share of the room.
 constexpr std::uint64_t checkpoints_per_room = 256;
 constexpr std::uint64_t checkpoint_bytes_min = 1ULL << 20;
+/// A file of the redo log keeps so much of its length, because growing it again is slow.
+constexpr std::uint64_t kept_log_bytes_max = 64ULL << 20;
 /// Many small commits bring the checkpoint forward by the memory that they take.
 constexpr std::uint64_t tree_bytes_max = 32ULL << 20;
 constexpr std::chrono::milliseconds brake{100};
@@ -280,7 +282,7 @@ result<void> logged_store::write_changes(transaction& changes, bool may_wait, bo
 
 result<void> logged_store::append(std::uint64_t generation, redo_record& record) {
   const std::uint64_t log_bytes = log_.bytes();
-  log_.keep_at_most(braked_bytes());
+  log_.keep_at_most(std::clamp(2 * room_.bytes() / checkpoints_per_room, 2 * checkpoint_bytes_min, kept_log_bytes_max));
   auto written = log_.append(generation, record);
   if (log_.bytes() != log_bytes) room_.measure();
   if (written) mark_.advance({generation, log_.last_batch()});

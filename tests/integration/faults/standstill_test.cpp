@@ -343,8 +343,8 @@ TEST_CASE("a leader whose data file takes nothing hands over, and is not ready u
         return hands_over;
       },
       60s));
-  CHECK(used_as_leader > 64 << 20);
-  CHECK(used_as_leader < 80 << 20);
+  CHECK(used_as_leader > 16 << 20);
+  CHECK(used_as_leader < 32 << 20);
   const auto readiness = [&] { return http_get(members.metrics_port(leader), "/ready").body; };
   CHECK(eventually([&] { return readiness().starts_with("a checkpoint has stalled"); }, 60s));
   const auto done = made.get();
@@ -354,7 +354,7 @@ TEST_CASE("a leader whose data file takes nothing hands over, and is not ready u
   CHECK(members.wait_leader() != leader);
   CHECK_THAT(members.hived(leader).output(),
              Catch::Contains("a checkpoint has stalled, another node is asked to lead"));
-  CHECK(metric(members.metrics_port(leader), "hive_storage_recent_bytes") > 64 << 20);
+  CHECK(metric(members.metrics_port(leader), "hive_storage_recent_bytes") > 16 << 20);
   faults[leader].clear("hang_data");
   members.wait_caught_up({0, 1, 2});
   CHECK(eventually([&] { return readiness() == "ok\n"; }));
