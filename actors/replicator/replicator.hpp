@@ -100,7 +100,7 @@ struct replicator_state : ordering, replication::state_machine {
   void release() override;
   void fail(const error& why, std::vector<pending_write>&& writes) override;
   [[nodiscard]] bool may_find_room() const override;
-  [[nodiscard]] bool lacks_quorum_room() const override;
+  [[nodiscard]] std::optional<member_room> followers_room() const override;
   [[nodiscard]] bool waits_for_snapshot() const override { return is_log_crowding; }
   [[nodiscard]] bool have_peers_index_room() const override;
   [[nodiscard]] bool serves() const override { return is_serving() && driver && driver->is_leader(); }
@@ -147,7 +147,8 @@ struct replicator_state : ordering, replication::state_machine {
   void compare_states();
   /// Set while the states differ and none can have a majority: why no entry is made.
   [[nodiscard]] std::optional<error> undecided() const;
-  [[nodiscard]] bool is_disk_full() const;
+  [[nodiscard]] bool is_disk_full(persistence::shortage lacking) const;
+  [[nodiscard]] bool is_disk_full() const { return is_disk_full(context->store->lacks()); }
   void fit_log_to_room(const persistence::storage_figures& storage);
   void hand_over_if_unfit();
   [[nodiscard]] error not_leader() const;
@@ -201,7 +202,7 @@ struct replicator_state : ordering, replication::state_machine {
     bool has_index_room = false;
     bool is_damaged = false;
     bool lacks_snapshot_room = false;
-    bool is_full = false;
+    member_room room = {};
   };
   std::map<std::uint64_t, peer_storage> peer_storages;  // as they said last
   [[nodiscard]] peer_storage storage_of(replication::node_id peer) const {
@@ -209,6 +210,7 @@ struct replicator_state : ordering, replication::state_machine {
     return found == peer_storages.end() ? peer_storage{} : found->second;
   }
   bool has_index_room = false;                                      // this node, as of the last view
+  member_room own_room;                                             // the same, or of the last message while it is full
   std::map<std::uint64_t, config::repeated_line> refused_hellos;    // by who said them
   std::map<std::uint64_t, config::repeated_line> refused_messages;  // by linked peer
   std::vector<peer_network::peer> reached;

@@ -19,8 +19,12 @@ constexpr std::size_t piece_bytes_max = 256ULL << 10;
 void replicator_state::send() { send_messages(leaving.early_messages, leaving.messages.size()); }
 
 void replicator_state::send_messages(std::size_t begin, std::size_t end) {
-  const bool is_unfit = begin < end && (is_disk_full() || context->store->is_behind());
-  const bool is_full = begin < end && !seen.is_installing && context->store->is_nearly_full();
+  if (begin == end) return;
+  using persistence::shortage;
+  const shortage lacking = context->store->lacks();
+  const bool is_unfit = is_disk_full(lacking) || context->store->is_behind();
+  const bool is_full = !seen.is_installing && (lacking == shortage::map || lacking == shortage::disk);
+  if (is_full || own_room.is_full) own_room = member_room::of(context->store->figures(), is_full);
   for (std::size_t i = begin; i < end; ++i) {
     const auto& message = leaving.messages[i];
     auto wire = replication::to_wire(message.message);
@@ -29,6 +33,8 @@ void replicator_state::send_messages(std::size_t begin, std::size_t end) {
     wire.set_lacks_snapshot_room(lacks_snapshot_room);
     wire.set_last_backup_unix_ms(context->last_backup_unix_ms);
     wire.set_is_storage_full(is_full);
+    wire.set_free_bytes(own_room.free_bytes);
+    wire.set_reserve_bytes(own_room.reserve_bytes);
     wire.set_has_index_room(has_index_room);
     if (is_serving()) wire.set_log_unix_ms(log_now_unix_ms(*context));
     wire.set_digest_index(own_digest.index);

@@ -65,6 +65,7 @@ void replicator_state::refresh_view() {
               (is_serving() || !driver->is_behind()));
   const persistence::storage_figures storage = context->store->figures();
   has_index_room = has_room_for_old_labels(context->config, storage);
+  own_room = member_room::of(storage, own_room.is_full);
   is_log_crowding = false;
   if (driver) fit_log_to_room(storage);
   // Another leader would not have that log, so the snapshot would begin anew.
@@ -123,8 +124,7 @@ void replicator_state::set_serving(bool is_leader) {
 }
 
 /// On a full disk a write succeeds now and again, so that what the store says counts for longer than it lasts.
-bool replicator_state::is_disk_full() const {
-  const auto lacking = context->store->lacks();
+bool replicator_state::is_disk_full(persistence::shortage lacking) const {
   return lacking == persistence::shortage::disk ||
          (lacking == persistence::shortage::none && !context->storage_trouble.get().empty());
 }
@@ -135,19 +135,18 @@ bool replicator_state::may_find_room() const {
          });
 }
 
-bool replicator_state::lacks_quorum_room() const {
+std::optional<member_room> replicator_state::followers_room() const {
+  constexpr member_room unlimited{.free_bytes = INT64_MAX};  // for older members, which do not report their room
   std::size_t voters = 1;
-  std::size_t with_room = 1;
-  bool is_any_full = false;
+  std::vector<member_room> usable;
   for (const replication::peer_status& one : seen.peers) {
     if (one.who.role != replication::member_role::voter) continue;
     ++voters;
     const peer_storage its = storage_of(one.who.id);
-    if (!one.is_linked || its.is_damaged || its.lacks_snapshot_room) continue;
-    is_any_full = is_any_full || its.is_full;
-    if (!its.is_full) ++with_room;
+    if (one.is_linked && !its.is_damaged && !its.lacks_snapshot_room)
+      usable.push_back(its.room.reserve_bytes == 0 ? unlimited : its.room);
   }
-  return is_any_full && 2 * with_room <= voters;
+  return room_of_needed(std::move(usable), voters / 2);
 }
 
 void replicator_state::fit_log_to_room(const persistence::storage_figures& storage) {
@@ -315,7 +314,7 @@ void replicator_state::describe(const replication::driver_status& status) {
     const program its = one.id == own            ? program{context->version, core::rules_level_max}
                         : told != programs.end() ? told->second
                                                  : program{};
-    member.set_is_storage_full(storage_of(one.id).is_full);
+    member.set_is_storage_full(storage_of(one.id).room.is_full);
     member.set_is_damaged(storage_of(one.id).is_damaged);
     member.set_lacks_snapshot_room(one.id == own ? lacks_snapshot_room : storage_of(one.id).lacks_snapshot_room);
     for (const auto& [id, copy] : offered) {

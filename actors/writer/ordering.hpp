@@ -2,9 +2,11 @@
 
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <vector>
 
 #include "actors/entries/entry_result.hpp"
+#include "actors/writer/member_room.hpp"
 #include "base/errc.hpp"
 #include "core/tables/table.hpp"
 
@@ -47,8 +49,8 @@ class ordering {
 
   /// Another node may soon take the new work for which this one has no room.
   [[nodiscard]] virtual bool may_find_room() const { return false; }
-  /// Whether new work would use up the reserve of a member without which nothing can be committed.
-  [[nodiscard]] virtual bool lacks_quorum_room() const { return false; }
+  /// The room of the fullest other member without which nothing can be committed, if it is known.
+  [[nodiscard]] virtual std::optional<member_room> followers_room() const { return std::nullopt; }
   /// New work must wait until a member has caught up after its snapshot, which frees the log.
   [[nodiscard]] virtual bool waits_for_snapshot() const { return false; }
   /// Every other member keeps up, and has room for the label index of older tasks.

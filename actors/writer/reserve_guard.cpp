@@ -2,46 +2,56 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "actors/front/front_actor.hpp"
 #include "core/machine/commands.hpp"
+#include "core/queries/queries.hpp"
 
 namespace hive {
 namespace {
 
 /// A request's data stands in its entry and in its rows.
-constexpr std::uint64_t stored_per_request_byte = 2;
+constexpr std::int64_t stored_per_request_byte = 2;
 /// What beginning a purge may add.
-constexpr std::uint64_t purge_start_bytes = 32ULL << 10U;
+constexpr std::int64_t purge_start_bytes = 32UL << 10U;
 
 bool begins_purge(const v1::Command& command) {
   return command.has_purge_task() || command.has_purge_events() ||
          command.start_bulk_change().change().action() == v1::BulkChange::ACTION_PURGE;
 }
 
+bool is_purge_running(const core::table_reader& tables) {
+  const auto newest = core::list_bulk_changes(tables, {});
+  return newest && std::any_of(newest->changes().begin(), newest->changes().end(), [](const v1::BulkChange& one) {
+           return one.action() == v1::BulkChange::ACTION_PURGE && one.ended_unix_ms() == 0;
+         });
+}
+
 }  // namespace
 
-void reserve_guard::refuse_what_cannot_fit(const persistence::storage_figures& storage,
+void reserve_guard::refuse_what_cannot_fit(const member_room& room, const core::table_reader& tables,
                                            std::vector<pending_write>& batch) {
-  const std::uint64_t data_bytes_max = storage.room_bytes - storage.reserve_bytes() / 2;
-  const std::uint64_t other_bytes_max = storage.room_bytes - storage.reserve_bytes() / 4;
-  const bool is_full = storage.used_bytes > storage.limit_bytes;
-  if (storage.used_bytes <= data_bytes_max) tick_ceiling_bytes_ = 0;
-  std::uint64_t needed = storage.used_bytes;
+  if (room.bytes_for_data() >= 0) {
+    room_at_purge_.reset();
+  } else if (!std::exchange(has_looked_for_purge_, true) && is_purge_running(tables)) {
+    room_at_purge_ = room.bytes_for_changes();
+  }
+  std::int64_t taken = 0;
   std::erase_if(batch, [&](pending_write& write) {
     const auto& commands = write.request->commands;
     const auto has = [&commands](auto kind) { return std::ranges::any_of(commands, kind); };
     if (has(begins_purge)) {
-      tick_ceiling_bytes_ = storage.used_bytes + purge_start_bytes;
+      room_at_purge_ = room.bytes_for_changes();
       return false;
     }
-    if (has(&v1::Command::has_stop_bulk_change) || (has(&v1::Command::has_tick) && needed <= tick_ceiling_bytes_))
-      return false;
+    const bool is_purging = room_at_purge_ && room.bytes_for_changes() - taken >= *room_at_purge_ - purge_start_bytes;
+    if (has(&v1::Command::has_stop_bulk_change) || (is_purging && has(&v1::Command::has_tick))) return false;
     const bool is_new_work = has(core::needs_room);
-    if (is_new_work && is_full) return false;  // the entry maker refuses it
-    const std::uint64_t after = needed + stored_per_request_byte * write.bytes;
-    if (after <= (is_new_work || has(&v1::Command::has_report) ? data_bytes_max : other_bytes_max)) {
-      needed = after;
+    if (is_new_work && room.is_full) return false;  // the entry maker refuses it
+    const std::int64_t after = taken + stored_per_request_byte * static_cast<std::int64_t>(write.bytes);
+    if (after <= (is_new_work || has(&v1::Command::has_report) ? room.bytes_for_data() : room.bytes_for_changes())) {
+      taken = after;
       return false;
     }
     // With a field, clients do not retry.

@@ -1,10 +1,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "actors/entries/entry_result.hpp"
-#include "persistence/store.hpp"
+#include "actors/writer/member_room.hpp"
+#include "core/tables/table.hpp"
 
 namespace hive {
 
@@ -12,14 +14,18 @@ namespace hive {
 /// must apply what is committed, and needs an entry even to purge.
 ///
 /// Requests that bring data may use half of the reserve. All others, such as cancels and ticks, may use three quarters.
+/// One guard serves one term of leadership.
 class reserve_guard {
  public:
-  /// Answers the requests that do not fit, and removes them from the batch.
-  void refuse_what_cannot_fit(const persistence::storage_figures& storage, std::vector<pending_write>& batch);
+  /// Answers the requests that do not fit, and removes them from the batch. `room` is that of the fullest member that
+  /// is needed to commit.
+  void refuse_what_cannot_fit(const member_room& room, const core::table_reader& tables,
+                              std::vector<pending_write>& batch);
 
  private:
-  /// Ticks finish a large purge, so they may go on while the store is no larger than when it began.
-  std::uint64_t tick_ceiling_bytes_ = 0;
+  /// Ticks finish a large purge, so they may go on while there is no less room than when it began.
+  std::optional<std::int64_t> room_at_purge_;
+  bool has_looked_for_purge_ = false;  // that an earlier leader began
 };
 
 }  // namespace hive

@@ -123,6 +123,7 @@ void writer::step_down(const error& why) {
   if (maker_->has_in_flight()) machine_->unload();
   auto writes = maker_->roll_back();
   maker_.reset();
+  reserve_ = {};
   refuse(std::move(writes), why);
   context_->news->end_all();  // their callers may have to look for the new leader
 }
@@ -180,7 +181,9 @@ void writer::make_entry(const std::string& refusal, core::table_transaction& tab
     why = context_->store->why_full();
   }
   auto lack = why.empty() ? std::nullopt : no_room(why);
-  if (!lack && order_.lacks_quorum_room())
+  const auto followers = pending_.empty() ? std::nullopt : order_.followers_room();
+  const bool are_followers_full = followers && followers->is_full;
+  if (!lack && are_followers_full)
     lack = error{errc::resource_exhausted,
                  "the storage of too many members is full: hivectl status names them. New work is rejected until you "
                  "purge tasks or give them room",
@@ -190,8 +193,11 @@ void writer::make_entry(const std::string& refusal, core::table_transaction& tab
   std::vector<pending_write> batch = take_batch();
   // A batch of several requests is small enough for the reserve.
   const bool is_large = batch.size() == 1 && batch.front().bytes > order_.entry_bytes_max();
-  if (context_->cluster && (is_large || lacking == shortage::map || lacking == shortage::disk))
-    reserve_.refuse_what_cannot_fit(context_->store->figures(), batch);
+  const bool is_full = lacking == shortage::map || lacking == shortage::disk;
+  if (context_->cluster && (is_large || is_full || are_followers_full)) {
+    const member_room own = member_room::of(context_->store->figures(), is_full);
+    reserve_.refuse_what_cannot_fit(followers && has_more_room(own, *followers) ? *followers : own, tables, batch);
+  }
   if (maker_->make(std::move(batch), lack, known_rules, tables)) order_.submit(tables);
 }
 

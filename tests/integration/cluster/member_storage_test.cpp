@@ -141,6 +141,27 @@ TEST_CASE_METHOD(small_cluster,
   }
 }
 
+TEST_CASE_METHOD(small_cluster, "results do not use up the reserves of full followers, also after a failover") {
+  if (!is_usable()) return;
+  const auto connection = members.connect();
+  std::vector<task_id> ids;
+  while (ids.size() < 330) ids.push_back(connection->create_task(task_of_size("noop", 100'000)).value().id);
+  const std::size_t roomy = members.wait_leader();
+  disks.at(roomy).resize("200m");
+  const auto worker = members.start_worker("w1", 2);
+  REQUIRE(
+      eventually([&] { return member_seen_by(members, roomy, (roomy + 1) % 3).is_storage_full(); }, member_patience));
+  // The worker registers again after a refused report.
+  const auto session = [&] { return connection->list_workers({}).value().workers(0).session(); };
+  const auto first_session = session();
+  REQUIRE(eventually([&] { return session() > first_session; }, member_patience));
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    if (i == 2) members.kill(roomy);
+    REQUIRE(connection->wait_task(ids[i], member_patience).value().status().state() == v1::TASK_STATE_COMPLETED);
+    REQUIRE(connection->purge_task(ids[i]));
+  }
+}
+
 TEST_CASE_METHOD(small_cluster, "a leader with room refuses new work while its followers are full, and names them") {
   if (!is_usable()) return;
   add_mebibytes(8);
