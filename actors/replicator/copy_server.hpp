@@ -11,7 +11,7 @@
 namespace hive {
 
 /// Copies that are open at once; each takes about 11 MiB of memory.
-constexpr std::size_t copies_max = 16;
+constexpr std::size_t copies_max = 64;
 constexpr std::size_t copy_bytes_max = 1 << 20;
 constexpr auto copy_idle_max = std::chrono::minutes(5);
 
