@@ -45,8 +45,6 @@ bool collect_timer(check_run& run, std::string_view at, std::string_view value) 
     case timer_kind::event_retention:
     case timer_kind::worker_retention:
     case timer_kind::array_sweep:
-    case timer_kind::journal_due:  // continues a cancel or a retry
-    case timer_kind::journal_purge:
     case timer_kind::ancestor_check:
     case timer_kind::family_turn:
     case timer_kind::child_sweep:
@@ -65,6 +63,8 @@ bool collect_timer(check_run& run, std::string_view at, std::string_view value) 
       return true;
     case timer_kind::retention:
     case timer_kind::queue_timeout:
+    case timer_kind::journal_due:
+    case timer_kind::journal_purge:
     case timer_kind::total_timeout:
     case timer_kind::signal_wait:
     case timer_kind::ready:

@@ -150,7 +150,7 @@ void check_summary(const journal_subject& on) {
   const bool is_retrying = stored.is_reopening() &&
                            (on.status.state() == v1::TASK_STATE_QUEUED || !read_refused_retry(on.run.tables, on.id));
   const bool is_swept = is_marking || is_retrying || (stored.has_stop() && on.has_cursor(journal_part::cancel));
-  on.expect(!is_swept || on.run.has_timer_of(timer_kind::journal_due, on.id.task),
+  on.expect(!is_swept || on.run.journal_due_timers.contains(on.id.task),
             "has no timer that continues its suspension, cancel or retry");
   on.expect(!stored.is_reopening() || (on.has_cursor(journal_part::retry) && !stored.is_active()),
             "its journal is being prepared for a retry, but the retry has no position or has begun");
@@ -195,7 +195,7 @@ void check_journal_owners(check_run& run, table where) {
     const std::uint32_t ahead_max = where == table::journal_index ? 1 : 0;  // the idempotency keys of signals
     const bool is_owned = status && status->has_journal() && read_u32(at, 8) >= status->journal().generation() &&
                           read_u32(at, 8) - status->journal().generation() <= ahead_max;
-    run.expect(is_owned || run.has_timer_of(timer_kind::journal_purge, read_u64(at, 0)), check_run::row_name(where, at),
+    run.expect(is_owned || run.journal_purge_timers.contains(read_u64(at, 0)), check_run::row_name(where, at),
                "belongs to no journal, and is not being purged");
   });
 }
@@ -203,7 +203,7 @@ void check_journal_owners(check_run& run, table where) {
 /// Each key has one row by age, a task's total is right, and a timer will forget the keys that can expire.
 void check_signal_keys_of(check_run& run, std::uint64_t task) {
   const std::string name = to_string(task_id{task});
-  const bool has_timer = run.has_timer_of(timer_kind::journal_purge, task);
+  const bool has_timer = run.journal_purge_timers.contains(task);
   const auto status = read_status(run.tables, task);
   if (!status || !status->has_journal())
     return run.expect(has_timer, name, "has keys of signals without a journal, and they are not being purged");

@@ -28,6 +28,8 @@ struct check_run {
   // Every finished task can have these, so they are not in `timers`.
   timed_tasks retention_timers{tables, timer_kind::retention};
   timed_tasks queue_timers{tables, timer_kind::queue_timeout};
+  timed_tasks journal_due_timers{tables, timer_kind::journal_due};
+  timed_tasks journal_purge_timers{tables, timer_kind::journal_purge};
   // Of limits: when it fires, and the row of table::limit_key that it looks at.
   std::set<std::pair<std::int64_t, std::string>> key_timers = {};
   // The keys of the timers in table::timer_backlog, without their lanes.
