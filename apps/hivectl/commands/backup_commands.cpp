@@ -197,7 +197,7 @@ void add_backup_commands(CLI::App& app, session& context) {
   backing->add_flag("--with-files", told->with_files, "Also back up the content of the file store");
   backing->footer(
       "The backup contains every write that was acknowledged before the command began. It takes as long as it needs:\n"
-      "--timeout limits only the wait for each part.");
+      "--timeout limits only the wait for each part. The node gets at least ten minutes to begin.");
   on_chosen(*backing, context, back_up, told);
 
   auto* restoring = app.add_subcommand("restore", "Restore a backup into a data folder. Needs no running node.");
