@@ -122,7 +122,7 @@ caf::result<v1::ReadBackupResponse> cluster_manager_state::serve(v1::ReadBackupR
 
 caf::result<v1::CloseBackupResponse> cluster_manager_state::serve(v1::CloseBackupRequest& request) {
   const auto closed = backups.extract(request.backup_id());
-  if (closed && closed.mapped().has_database && closed.mapped().pieces_left == 0)
+  if (closed && !request.has_failed() && closed.mapped().has_database && closed.mapped().pieces_left == 0)
     note_backup(*context, context->now_unix_ms());
   self->send(copies, drop_copy{request.backup_id()});
   return v1::CloseBackupResponse{};

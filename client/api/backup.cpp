@@ -249,17 +249,20 @@ result<backup_summary> backup_once(channel& owner, const std::filesystem::path& 
   if (auto created = part.create(); !created) return created.failure();
   const auto copy = open_backup(owner, with_files);
   if (!copy) return copy.failure();
-  const result<backup_summary> fetched = with_files && !copy->has_pieces()
-                                             ? result<backup_summary>{node_is_too_old()}
-                                             : backup_download{owner, *copy, part, on_progress}.run();
+  result<backup_summary> fetched = with_files && !copy->has_pieces()
+                                       ? result<backup_summary>{node_is_too_old()}
+                                       : backup_download{owner, *copy, part, on_progress}.run();
+  if (fetched) {
+    if (auto finished = part.finish(); !finished) fetched = finished.failure();
+  }
   v1::CloseBackupRequest closing;
+  closing.set_has_failed(!fetched || fetched->pieces_missing != 0);
   closing.set_backup_id(copy->backup_id());
   auto closed = ask(owner, std::move(closing));
   if (!fetched) {
     closed.wait_for(close_patience);  // an open backup keeps the node from removing unused files
     return fetched;
   }
-  if (auto finished = part.finish(); !finished) return finished.failure();
   closed.wait();  // if it fails, the node drops the copy in five minutes
   return fetched;
 }

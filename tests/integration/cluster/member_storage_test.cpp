@@ -84,6 +84,17 @@ TEST_CASE("a leader that meets a flipped bit gives way, and the task runs with t
   CHECK_THAT(ready.body, Catch::Contains("hivectl cluster replace " + std::to_string(members.node_id(damaged))));
 }
 
+TEST_CASE("a backup that was read but could not be saved does not count as the last backup") {
+  cluster members(1);
+  const auto connection = members.connect();
+  const auto file = members.folder() / "hive.backup";
+  CHECK_FALSE(connection->backup(file, [&](auto, auto) { std::filesystem::create_directories(file / "obstacle"); }));
+  CHECK(connection->status().value().last_backup_unix_ms() == 0);
+  std::filesystem::remove_all(file);
+  CHECK(connection->backup(file));
+  CHECK(connection->status().value().last_backup_unix_ms() > 0);
+}
+
 TEST_CASE_METHOD(small_cluster, "a member whose file once filled its disk returns by a snapshot") {
   if (!is_usable()) return;
   add_mebibytes(32);
