@@ -100,6 +100,7 @@ effects driver::end_cycle() {
   const role_mark now = failure_ ? role_mark{} : current_role();
   effects_.is_role_changed = now != told_;
   told_ = now;
+  if (!is_leader()) awaited_snapshots_.clear();
   put_early_messages_first();
   log_ = nullptr;
   machine_ = nullptr;
@@ -344,7 +345,7 @@ log_index driver::compaction_limit() const {
   }
   const log_index bounded = std::max(std::min(limit, floor), pinned);
   const auto pulled = offers_.pinned(/*only_pulled=*/true);
-  return pulled && has_room_for_log_ ? std::min(bounded, std::max(*pulled, first_) - 1) : bounded;
+  return pulled && keeps_log_for_snapshot() ? std::min(bounded, std::max(*pulled, first_) - 1) : bounded;
 }
 
 void driver::compact() {
@@ -352,7 +353,7 @@ void driver::compact() {
   if (applied_.index <= snapshot_.index) return;
   const log_index offset = first_ - 1;
   // The library knows the term of the entry before the log only while that is its snapshot, and needs it to continue.
-  if (has_room_for_log_ && snapshot_.index == offset && offers_.pinned(/*only_pulled=*/true) == offset) return;
+  if (keeps_log_for_snapshot() && snapshot_.index == offset && offers_.pinned(/*only_pulled=*/true) == offset) return;
   // The last applied entry stays, however large it is: new entries are sent with its term.
   const log_index limit = std::min(compaction_limit(), applied_.index - 1);
   const bool has_excess = sizes_.bytes_through(limit) > options_.trailing_bytes_max / excess_share;

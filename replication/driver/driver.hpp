@@ -194,7 +194,7 @@ class driver {
   /// Sender: while the disk has room, the log is kept for a snapshot's receiver even beyond the options' bounds.
   void set_room_for_log(bool has_room) { has_room_for_log_ = has_room; }
   [[nodiscard]] bool keeps_log_for_snapshot() const {
-    return has_room_for_log_ && offers_.pinned(/*only_pulled=*/true);
+    return has_room_for_log_ && is_leader() && offers_.pinned(/*only_pulled=*/true);
   }
   /// Sender: the bytes asked for by effects::snapshot_reads.
   void snapshot_bytes(snapshot_id id, std::uint64_t offset, std::string data, bool is_last);

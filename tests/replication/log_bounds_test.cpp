@@ -122,6 +122,17 @@ TEST_CASE("while it has room, a leader keeps the log until a snapshot's receiver
   CHECK(stored_log_bytes(node) <= pinned_bytes + trailing_bytes / 32);
 }
 
+TEST_CASE("a former leader keeps no log for a snapshot's receiver") {
+  lone_node node{1, 3, bounded_by_bytes()};
+  node.lead();
+  node.engine->set_room_for_log(true);
+  begin_snapshot(node);
+  REQUIRE(node.engine->keeps_log_for_snapshot());
+  node.hear(2, append_result{node.engine->status().term + 1, 0, node.engine->status().last});
+  REQUIRE_FALSE(node.engine->is_leader());
+  CHECK_FALSE(node.engine->keeps_log_for_snapshot());
+}
+
 TEST_CASE("a busy leader offers a new snapshot soon after its receiver stops pulling, and not before") {
   driver_options options = bounded_by_bytes();
   options.install_ms_max = 600'000;
