@@ -111,7 +111,8 @@ void purger_state::on_wake() {
   } catch (...) {
     searches = {};
     census = {};
-    start_over();  // nobody else wakes it
+    census_due_at = self->clock().now() + census_lifetime;  // purging must go on even if every census fails
+    start_over();                                           // nobody else wakes it
     throw;
   }
 }

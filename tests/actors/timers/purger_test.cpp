@@ -86,6 +86,16 @@ TEST_CASE_METHOD(purger_fixture, "what ended first is purged two minutes after i
   check_tables();
 }
 
+TEST_CASE_METHOD(purger_fixture, "an unreadable task does not keep older ones from being purged") {
+  const ids made = create_large(12);
+  end(made);
+  const auto change = store.write();
+  change->put(core::table::task_status, core::key{}.u64(made.back()), "\xff");
+  REQUIRE(change->commit());
+  advance(130s);
+  CHECK(left_of(made) == ids(made.begin() + 3, made.end()));
+}
+
 TEST_CASE("events go with the tasks that they tell of, and further ones only when no task is left") {
   purger_fixture node{2 * keep_bytes};
   const auto events = [&] { return core::stored_events(node.store.tables()).count(); };
