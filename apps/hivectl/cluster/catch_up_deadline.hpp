@@ -11,6 +11,8 @@ class catch_up_deadline {
  public:
   using time_point = std::chrono::steady_clock::time_point;
   static constexpr std::chrono::minutes standstill_max{10};
+  /// A snapshot that starts over more often than this is not making progress.
+  static constexpr int restarts_max = 3;
 
   /// Without a `limit`, the wait goes on until the member has made no progress for standstill_max.
   catch_up_deadline(std::optional<std::chrono::milliseconds> limit, time_point now)
@@ -18,7 +20,9 @@ class catch_up_deadline {
 
   /// Takes the leader's figures for the member. Both can fall, because a new leader starts a new snapshot.
   void observe(std::uint64_t snapshot_bytes_sent, std::uint64_t match_index, time_point now) {
-    if (!is_fixed_ && (snapshot_bytes_sent > bytes_sent_ || match_index > match_index_)) at_ = now + standstill_max;
+    if (snapshot_bytes_sent < bytes_sent_) ++restarts_;
+    const bool is_fetching = snapshot_bytes_sent > bytes_sent_ && restarts_ <= restarts_max;
+    if (!is_fixed_ && (is_fetching || match_index > match_index_)) at_ = now + standstill_max;
     bytes_sent_ = snapshot_bytes_sent;
     match_index_ = match_index;
   }
@@ -28,6 +32,7 @@ class catch_up_deadline {
  private:
   bool is_fixed_;
   time_point at_;
+  int restarts_ = 0;
   std::uint64_t bytes_sent_ = 0;
   std::uint64_t match_index_ = 0;
 };

@@ -62,6 +62,17 @@ constexpr int permission_denied = 19;
 
 }  // namespace
 
+TEST_CASE("a snapshot that keeps starting over does not extend the wait for a member") {
+  using std::chrono::minutes;
+  const hivectl::catch_up_deadline::time_point start;
+  hivectl::catch_up_deadline deadline{std::nullopt, start};
+  for (int round = 0; round < 10; ++round) {
+    deadline.observe(1'000, 0, start + minutes{round});
+    deadline.observe(0, 0, start + minutes{round});
+  }
+  CHECK(deadline.at() == start + minutes{13});
+}
+
 TEST_CASE("cluster status shows the members in columns that line up") {
   fake_member node;
   join(node, 1, "127.0.0.1:7117");
