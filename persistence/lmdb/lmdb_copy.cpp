@@ -115,7 +115,10 @@ result<std::string> lmdb_copy::read(std::uint64_t offset, std::size_t size) {
 result<void> lmdb_copy::inspect(const std::function<void(const core::table_reader&)>& visit) {
   const std::lock_guard lock(mutex_);
   if (!rows_) return failure_.value_or(error{errc::failed_precondition, "the copy has been read already", {}});
+  // The copy must not look stalled meanwhile: the writer would end it, and wait for the mutex.
+  advanced_at_ = clock::time_point::max();
   visit(*rows_);
+  advanced_at_ = clock::now();
   return {};
 }
 
