@@ -131,7 +131,9 @@ bool replicator_state::is_disk_full(persistence::shortage lacking) const {
 
 bool replicator_state::may_find_room() const {
   return is_disk_full() && std::any_of(seen.peers.begin(), seen.peers.end(), [this](const auto& one) {
-           return one.who.role == replication::member_role::voter && one.is_linked && !storage_of(one.who.id).is_unfit;
+           const peer_storage its = storage_of(one.who.id);
+           const bool has_room = !its.is_unfit || (its.room.reserve_bytes != 0 && !its.room.is_full);
+           return one.who.role == replication::member_role::voter && one.is_linked && has_room;
          });
 }
 
