@@ -47,7 +47,7 @@ TEST_CASE("new work keeps step with a copy, which is ended only for work that ca
   REQUIRE(copy->read(0, 500'000));
   const auto work_while_admitted = [&rows] {
     int writes = 0;
-    for (; rows.tables->lacks() == shortage::none; ++writes) rows.put(0, 1, 100'000);
+    for (; rows.tables->lacks() == shortage::none && writes < 200; ++writes) rows.put(0, 1, 100'000);
     CHECK(rows.tables->lacks() == shortage::copy);
     CHECK(rows.tables->why_full().empty());
     return writes;
