@@ -163,7 +163,10 @@ persistence::store_options store_options_of(const config::node_config& settings)
   if (const std::uint64_t kept = settings.storage.keep_bytes_max; kept != 0)
     storage.checkpoint_bytes = std::min(storage.checkpoint_bytes, kept / 64);
   if (settings.cluster.is_on()) {
-    storage.damage_advice = "Check the disk. If the other members are healthy, " + replacement_advice(settings);
+    storage.damage_advice =
+        "Check the disk. If this is the only member, see hivectl storage repair --help. If the other members are "
+        "healthy, " +
+        replacement_advice(settings);
     storage.damage_code = errc::unavailable;
   } else {
     storage.damage_advice =

@@ -12,6 +12,7 @@ import pytest
 from cluster import Cluster
 from file_rig import Rig, program
 from outgoing_peers import api
+from programs import hivectl
 from stored_rows import checked_rows, flip
 from waiting_for import SECONDS
 
@@ -233,6 +234,21 @@ def test_repair_changes_nothing_if_a_row_has_no_safe_treatment(folder: Path, tab
     assert not report["is_repaired"]
     assert "restore a backup" in errors
     assert (folder / "data.mdb").read_bytes() == before
+
+
+def test_the_only_member_of_a_cluster_loses_only_the_damaged_task() -> None:
+    with Cluster() as cluster:
+        member = cluster.leader()
+        ids = {"damaged": create(member, "mail", f"MARK{PADDING}"), "intact": create(member, "mail", "kept")}
+        others = [number for number, node in enumerate(cluster.nodes, 1) if node is not member]
+        for number in others:
+            hivectl(member, "cluster", "remove", str(number), "--force")
+        member.stop()
+        data = member.folder / "data"
+        damage(data, "task_payload", "MARK")
+        assert storage("repair", data)[0]["lost_tasks"] == [ids["damaged"]]
+        assert member.start().client.create_task("mail") not in ids.values()
+        assert read_tasks(member, ids) == {"intact": ("queued", "kept", None)}
 
 
 def test_a_member_keeps_its_log_and_vote_and_gets_only_exact_corrections() -> None:

@@ -85,6 +85,15 @@ result<stored_cluster> read_stored_cluster(const std::filesystem::path& data_dir
   }
 }
 
+result<void> prepare_sole_member(core::table_transaction& tables) {
+  const auto found = read_cluster(tables);
+  if (!found) return found.failure();
+  if (found->members.members.size() != 1)
+    return error{
+        errc::data_loss, "some rows cannot be corrected, and a member must keep the same rows as the others", {}};
+  return apply_whole_log(tables, found->log);
+}
+
 result<void> check_known(const stored_cluster& found, std::uint64_t node_id) {
   if (found.owner != 0 && found.owner != node_id)
     return error{errc::invalid_argument, "this data folder belongs to node " + std::to_string(found.owner),

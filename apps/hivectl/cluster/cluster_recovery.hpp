@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/result.hpp"
+#include "core/tables/table.hpp"
 #include "replication/log/log_store.hpp"
 
 namespace hive::hivectl {
@@ -19,6 +20,10 @@ struct stored_cluster {
 /// Reads it, without a change. not_found: no store there; unavailable: hived runs; failed_precondition: this node was
 /// never a member of a cluster; data_loss.
 result<stored_cluster> read_stored_cluster(const std::filesystem::path& data_dir);
+
+/// Applies the whole log, so that the tables can be changed without an entry. data_loss if there are other members.
+/// Throws core::table_error.
+result<void> prepare_sole_member(core::table_transaction& tables);
 
 /// invalid_argument if the node is not among its members, or the folder is that of another one.
 result<void> check_known(const stored_cluster& found, std::uint64_t node_id);

@@ -238,18 +238,21 @@ class owner_removal {
   repair_losses losses_;
 };
 
+/// The checker cannot tell what such a row held. Without it, an id, an idempotency key or a vote could be used twice.
+bool is_indispensable(const persistence::damaged_row& row) {
+  if (row.tree == core::table_count) return true;
+  const core::table where = table_of_row(row);
+  return where == core::table::meta || where == core::table::log || where == core::table::log_meta;
+}
+
 }  // namespace
 
 result<repair_losses> remove_owners(core::table_transaction& tables, damaged_rows rows) {
-  if (tables.size(core::table::log_meta) != 0)
-    return error{errc::data_loss, "a cluster member must keep the same rows as the others", {}};
   std::erase_if(
       rows, [&](const auto& row) { return row.tree < core::table_count && tables.get(table_of_row(row), row.key); });
   std::uint64_t events_before_seq = 0;
   for (const auto& row : rows) {
-    // The checker cannot tell what these held, and ids or idempotency keys could be used twice without them.
-    if (row.tree == core::table_count || table_of_row(row) == core::table::meta)
-      return error{errc::data_loss, "the node cannot run safely without " + row.name, {}};
+    if (is_indispensable(row)) return error{errc::data_loss, "the node cannot run safely without " + row.name, {}};
     if (table_of_row(row) == core::table::event) events_before_seq = purge_events_through(tables, row.key);
   }
   std::erase_if(rows, [](const auto& row) { return table_of_row(row) == core::table::event; });

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "apps/hivectl/cluster/cluster_recovery.hpp"
 #include "apps/hivectl/commands/restore_files.hpp"
 #include "apps/hivectl/storage/stopped_folder.hpp"
 #include "base/wall_clock.hpp"
@@ -32,6 +33,9 @@ result<void> remove_from_copy(const std::filesystem::path& copy, repair_report& 
   const auto opened = open_stopped(copy);
   if (!opened) return opened.failure();
   auto change = (*opened)->write();
+  if (change->size(core::table::log_meta) != 0) {
+    if (auto alone = prepare_sole_member(*change); !alone) return alone;
+  }
   auto lost = remove_owners(*change, report.rows.damaged);
   if (!lost) return lost.failure();
   report.lost = *std::move(lost);
@@ -41,8 +45,6 @@ result<void> remove_from_copy(const std::filesystem::path& copy, repair_report& 
 }
 
 result<void> remove_damaged_rows(persistence::rewrite_options& options, repair_report& report) {
-  if (report.rows.is_member)
-    return error{errc::data_loss, "some rows cannot be corrected, and a cluster member cannot do without them", {}};
   options.edit = [&](const std::filesystem::path& copy) {
     options.on_progress("removing damaged rows", 0, 0);
     if (auto removed = remove_from_copy(copy, report); !removed) return removed;

@@ -129,7 +129,7 @@ void add_storage_commands(CLI::App& app, session& context) {
       "Corrects a flipped bit in a row of up to 64 KiB. Other damaged rows are saved and, if that is safe, removed "
       "with "
       "the\n"
-      "task or plan that they belong to. Nothing is removed from a cluster member: use hivectl cluster replace.");
+      "task or plan that they belong to. Nothing is removed from one of several members: use hivectl cluster replace.");
 }
 
 }  // namespace hive::hivectl
