@@ -36,7 +36,9 @@ constexpr std::uint64_t recent_bytes_max = 256ULL << 20;
 /// Commits of so much, in rows of such a size, go straight to the data file.
 constexpr std::uint64_t bulky_bytes_min = 128ULL << 10;
 constexpr std::uint64_t bulky_row_bytes = 4ULL << 10;
-/// They take the earlier rows along, and wait for at most so many.
+/// Such rows share no pages, so waiting saves no writes, and only makes a burst that commits have to wait behind.
+constexpr std::uint64_t bulky_checkpoint_bytes = 2ULL << 20;
+/// Such commits take the earlier rows along, and wait for at most so many.
 constexpr std::uint64_t carried_bytes_max = 8ULL << 20;
 /// So much may wait in memory for the next write to the log, whose files have this room from the start.
 constexpr std::size_t later_bytes_max = 512ULL << 10;
@@ -349,7 +351,10 @@ void logged_store::publish(const layer& newest) {
     const bool is_large = std::max(newest.rows.growth_bytes, newest.rows.erased_bytes) >= checkpoint_bytes() ||
                           newest.table->tree_bytes() >= tree_bytes_max;
     // What was erased makes room only once it is erased in the file, and no copy pins it.
-    const bool is_needed = is_large || (needed_bytes() > room_.limit_bytes() && copies_.is_empty());
+    const bool is_short = needed_bytes() > room_.limit_bytes();
+    const bool are_rows_bulky =
+        newest.rows.growth_bytes >= std::max(bulky_checkpoint_bytes, bulky_row_bytes * newest.rows.changes);
+    const bool is_needed = is_large || ((is_short || are_rows_bulky) && copies_.is_empty());
     is_due = is_first || (is_needed && !is_wanted_);
     is_wanted_ = is_wanted_ || is_needed;
   }

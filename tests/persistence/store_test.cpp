@@ -342,9 +342,23 @@ TEST_CASE("a commit of large rows goes straight to the data file, unless the wri
   CHECK(batches == (options.writes_through ? 0 : 1));
 }
 
+TEST_CASE("a checkpoint comes early after 2 MiB of large rows") {
+  const temporary_folder folder;
+  auto options = options_for(folder.path(), 4ULL << 30);
+  options.writes_through = false;
+  options.checkpoint_interval = std::chrono::hours{1};
+  const auto opened = store::open(options).value();
+  const auto writer = opened->write();
+  for (const char* key : {"a", "b", "c"}) writer->put(table::event, key, std::string(800'000, 'x'));
+  REQUIRE(writer->commit());
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds{30};
+  while (opened->figures().recent_bytes != 0 && std::chrono::steady_clock::now() < end) std::this_thread::yield();
+  CHECK(opened->figures().recent_bytes == 0);
+}
+
 TEST_CASE("a checkpoint comes early once 1/256 of the room has been written or erased") {
   const temporary_folder folder;
-  auto options = options_for(folder.path(), 512ULL << 20);
+  auto options = options_for(folder.path(), 256ULL << 20);
   options.writes_through = false;
   options.checkpoint_interval = std::chrono::hours{1};
   const auto opened = store::open(options).value();
@@ -358,9 +372,9 @@ TEST_CASE("a checkpoint comes early once 1/256 of the room has been written or e
     while (opened->figures().recent_bytes != 0 && std::chrono::steady_clock::now() < end) std::this_thread::yield();
     return opened->figures().recent_bytes == 0;
   };
-  change([](write_transaction& tables) { tables.put(table::event, "a", std::string(1'500'000, 'x')); });
-  CHECK(opened->figures().recent_bytes > 1'500'000);
-  change([](write_transaction& tables) { tables.put(table::event, "b", std::string(1'500'000, 'x')); });
+  change([](write_transaction& tables) { tables.put(table::event, "a", std::string(750'000, 'x')); });
+  CHECK(opened->figures().recent_bytes > 750'000);
+  change([](write_transaction& tables) { tables.put(table::event, "b", std::string(750'000, 'x')); });
   CHECK(reaches_file());
   change([](write_transaction& tables) {
     tables.erase(table::event, "a");
