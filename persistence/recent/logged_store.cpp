@@ -407,7 +407,10 @@ std::uint64_t logged_store::recent_bytes() const {
   return recent_.newer.rows.growth_bytes + recent_.older.rows.growth_bytes;
 }
 
-std::uint64_t logged_store::needed_bytes() const { return file_->used_bytes() + recent_bytes(); }
+std::uint64_t logged_store::needed_bytes() const {
+  // Rows that a checkpoint has written are still in memory until it ends, and must not count twice.
+  return (is_busy_ ? used_before_busy_ : file_->used_bytes()) + recent_bytes();
+}
 
 storage_figures logged_store::figures() const {
   const lmdb_context& file = file_->context();

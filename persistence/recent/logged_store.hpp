@@ -120,6 +120,7 @@ class logged_store final : public store {
   bool is_wanted_ = false;          // a checkpoint at once
   bool is_busy_ = false;
   clock::time_point busy_since_;
+  std::uint64_t used_before_busy_ = 0;  // of the data file, in bytes
   bool is_stopping_ = false;
   std::uint64_t failures_ = 0;
   std::optional<error> failure_;       // of the last checkpoint

@@ -159,6 +159,7 @@ void logged_store::run() {
     if (written) {
       is_busy_ = true;
       busy_since_ = clock::now();
+      used_before_busy_ = file_->used_bytes();
       lock.unlock();
       written = write_rows(rows);
       if (maintains_runs_) runs_.load_filters();  // nothing is written through while there are older rows
