@@ -1,10 +1,14 @@
 #include "actors/writer/reserve_guard.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <utility>
 
+#include <spdlog/spdlog.h>
+
 #include "actors/front/front_actor.hpp"
+#include "config/logging.hpp"
 #include "core/machine/commands.hpp"
 #include "core/queries/queries.hpp"
 
@@ -54,6 +58,8 @@ void reserve_guard::refuse_what_cannot_fit(const member_room& room, const core::
       taken = after;
       return false;
     }
+    if (has(&v1::Command::has_report) && report_line_.allows("refused", std::chrono::steady_clock::now()))
+      config::logger("ledger")->warn("workers' reports are waiting for room: purge tasks, or add room");
     // With a field, clients do not retry.
     write.promise.deliver(
         make_error(error{errc::resource_exhausted, "the storage is too full for this request: purge tasks, or add room",

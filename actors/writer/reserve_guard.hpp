@@ -6,6 +6,7 @@
 
 #include "actors/entries/entry_result.hpp"
 #include "actors/writer/member_room.hpp"
+#include "config/repeated_line.hpp"
 #include "core/tables/table.hpp"
 
 namespace hive {
@@ -26,6 +27,7 @@ class reserve_guard {
   /// Ticks finish a large purge, so they may go on while there is no less room than when it began.
   std::optional<std::int64_t> room_at_purge_;
   bool has_looked_for_purge_ = false;  // that an earlier leader began
+  config::repeated_line report_line_;
 };
 
 }  // namespace hive

@@ -162,10 +162,8 @@ TEST_CASE_METHOD(small_cluster, "results do not use up the reserves of full foll
   const auto worker = members.start_worker("w1", 2);
   REQUIRE(
       eventually([&] { return member_seen_by(members, roomy, (roomy + 1) % 3).is_storage_full(); }, member_patience));
-  // The worker registers again after a refused report.
-  const auto session = [&] { return connection->list_workers({}).value().workers(0).session(); };
-  const auto first_session = session();
-  REQUIRE(eventually([&] { return session() > first_session; }, member_patience));
+  REQUIRE(eventually([&] { return members.hived(roomy).output().find("reports are waiting") != std::string::npos; },
+                     member_patience));
   for (std::size_t i = 0; i < ids.size(); ++i) {
     if (i == 2) members.kill(roomy);
     REQUIRE(connection->wait_task(ids[i], member_patience).value().status().state() == v1::TASK_STATE_COMPLETED);
