@@ -38,9 +38,15 @@ void driver::correct_rejection(node_id from, append_result& message) {
   const log_index index = awaited->second;
   const time_ms since = now_ - std::min<time_ms>(now_, 2ULL * options_.chunk_retry_ms);
   const bool is_fetching = offers_.is_fetching(from, message.last_index, since);
-  if (!is_fetching) awaited_snapshots_.erase(awaited);
+  // A new member links again after its first snapshot, which can lose the acknowledgement. The library would send
+  // another snapshot, so ask for the acknowledgement again.
+  const log_index last = message.last_index;
+  const bool seems_installed = last > match && (last == index || last == offers_.pinned()) && term_at(last) != 0;
+  if (seems_installed) send(from, append_entries{message.term, last, term_at(last), last, {}});
+  const bool must_wait = is_fetching || seems_installed;
+  if (!must_wait) awaited_snapshots_.erase(awaited);
   if (match >= index) return;
-  message.rejected_index = is_fetching ? index + 1 : index;
+  message.rejected_index = must_wait ? index + 1 : index;
   message.last_index = std::clamp<log_index>(message.last_index, match, index - 1);
 }
 

@@ -167,6 +167,26 @@ TEST_CASE("a member that fetches the founding snapshot needs no second one, alth
   CHECK(node.engine->status().snapshots_offered == 1);
 }
 
+TEST_CASE("a member whose acknowledgement of a snapshot was lost needs no second one") {
+  lone_node node{1, 3, bounded_by_bytes()};
+  node.lead();
+  node.engine->set_room_for_log(true);
+  const term_number term = node.engine->status().term;
+  const state_point installed = begin_snapshot(node).point;
+  for (int i = 0; i < 200; ++i) commit_entry_of(node, 16);
+  const log_index newest = node.engine->status().snapshot;
+  REQUIRE(newest > installed.index);
+  const auto probes = messages_of<append_entries>(node.hear(3, append_result{term, newest, installed.index}));
+  REQUIRE(probes.size() == 1);
+  CHECK(probes.front().previous_index == installed.index);
+  CHECK(probes.front().previous_term == installed.term);
+  node.hear(3, append_result{term, 0, installed.index});
+  const auto entries = messages_of<append_entries>(node.hear(3, append_result{term, newest, installed.index}));
+  CHECK(entries.at(0).previous_index == installed.index);
+  CHECK_FALSE(entries.at(0).entries.empty());
+  CHECK(node.engine->status().snapshots_offered == 1);
+}
+
 TEST_CASE("an entry above the log's bound stays until the next one is applied") {
   lone_node node{1, 3, bounded_by_bytes()};
   node.lead();
