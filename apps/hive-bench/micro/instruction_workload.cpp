@@ -91,7 +91,8 @@ class counted_node {
     persistence::store_options options;
     options.folder = folder;
     options.checkpoint_interval = std::chrono::hours{1};
-    options.map_bytes_max = std::uint64_t{1} << 30U;  // valgrind cannot map the default
+    // Valgrind cannot map the default, and a smaller map would bring checkpoints forward.
+    options.map_bytes_max = std::uint64_t{2} << 30U;
     auto opened = persistence::store::open(options);
     require(opened);
     store_ = std::move(*opened);
