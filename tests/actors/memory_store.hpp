@@ -44,7 +44,7 @@ class memory_store final : public persistence::store {
   std::unique_ptr<persistence::write_transaction> write() override { return std::make_unique<transaction>(*this); }
   [[nodiscard]] persistence::storage_figures figures() const override {
     persistence::storage_figures found;
-    found.limit_bytes = room_bytes_;
+    found.room_bytes = found.limit_bytes = room_bytes_;
     return found;
   }
   [[nodiscard]] std::uint64_t state_bytes() const override {
