@@ -23,6 +23,7 @@ v1::TaskSpec large_spec() {
 struct purger_fixture : test::node_fixture {
   explicit purger_fixture(std::uint64_t keep_bytes_max = keep_bytes) {
     context->config.storage.keep_bytes_max = keep_bytes_max;
+    context->config.storage.keep_percent_max = 0;
     start();
   }
 
