@@ -1,4 +1,5 @@
 // Members whose disks are small, full or damaged.
+#include <algorithm>
 #include <array>
 #include <catch2/catch.hpp>
 
@@ -48,6 +49,24 @@ struct small_cluster {
   void purge_all() const {
     REQUIRE(members.ctl({"task", "cancel", "--type", "filler"}).status == 0);
     REQUIRE(members.ctl({"task", "purge", "--type", "filler"}).status == 0);
+  }
+  /// Purges each task once it has completed. Refused reports are sent again in any order.
+  void purge_as_completed(std::vector<task_id> ids) {
+    const auto connection = members.connect();
+    const auto is_completed = [&](task_id id) {
+      const auto task = connection->get_task(id);
+      return task && task->status().state() == v1::TASK_STATE_COMPLETED;
+    };
+    while (!ids.empty()) {
+      auto next = ids.end();
+      const auto find_next = [&] {
+        next = std::ranges::find_if(ids, is_completed);
+        return next != ids.end();
+      };
+      if (!eventually(find_next, member_patience)) FAIL(ids.size() << " tasks did not complete\n" << members.logs());
+      REQUIRE(connection->purge_task(*next));
+      ids.erase(next);
+    }
   }
 
   last_will will;
@@ -146,10 +165,7 @@ TEST_CASE_METHOD(small_cluster,
       },
       member_patience));
   CHECK(members.ctl({"backup", (members.folder() / "full.backup").string()}).status == 0);
-  for (const task_id id : ids) {
-    REQUIRE(connection->wait_task(id, member_patience).value().status().state() == v1::TASK_STATE_COMPLETED);
-    REQUIRE(connection->purge_task(id));
-  }
+  purge_as_completed(ids);
 }
 
 TEST_CASE_METHOD(small_cluster, "results do not use up the reserves of full followers, also after a failover") {
@@ -164,11 +180,9 @@ TEST_CASE_METHOD(small_cluster, "results do not use up the reserves of full foll
       eventually([&] { return member_seen_by(members, roomy, (roomy + 1) % 3).is_storage_full(); }, member_patience));
   REQUIRE(eventually([&] { return members.hived(roomy).output().find("reports are waiting") != std::string::npos; },
                      member_patience));
-  for (std::size_t i = 0; i < ids.size(); ++i) {
-    if (i == 2) members.kill(roomy);
-    REQUIRE(connection->wait_task(ids[i], member_patience).value().status().state() == v1::TASK_STATE_COMPLETED);
-    REQUIRE(connection->purge_task(ids[i]));
-  }
+  purge_as_completed({ids.begin(), ids.begin() + 2});
+  members.kill(roomy);
+  purge_as_completed({ids.begin() + 2, ids.end()});
 }
 
 TEST_CASE_METHOD(small_cluster, "a leader with room refuses new work while its followers are full, and names them") {
