@@ -72,6 +72,9 @@ struct storage_figures {
 /// What there is too little of, so that new work is to be refused. copy: only until a copy has advanced.
 enum class shortage : std::uint8_t { none, map, disk, copy };
 
+/// True if the shortage lasts until somebody makes room.
+constexpr bool is_lasting(shortage lacking) { return lacking == shortage::map || lacking == shortage::disk; }
+
 /// One consistent snapshot. Keep it short: pages that it sees cannot be reused meanwhile.
 class read_snapshot : public core::table_reader {};
 
@@ -137,10 +140,7 @@ class store {
   /// is to be refused; completions and purges still fit. Also disk: a commit met a full disk, until one succeeds or 16
   /// MiB are free. O(1), any thread; may look at the disk, which may hang.
   [[nodiscard]] virtual shortage lacks() const = 0;
-  [[nodiscard]] bool is_nearly_full() const {
-    const shortage lacking = lacks();
-    return lacking == shortage::map || lacking == shortage::disk;
-  }
+  [[nodiscard]] bool is_nearly_full() const { return is_lasting(lacks()); }
   /// Commits come faster than the data file takes them, and the next one will wait for it: whoever can wait with new
   /// work should. O(1), any thread; looks at no disk.
   [[nodiscard]] virtual bool is_behind() const { return false; }

@@ -210,7 +210,8 @@ struct replicator_state : ordering, replication::state_machine {
     return found == peer_storages.end() ? peer_storage{} : found->second;
   }
   bool has_index_room = false;                                      // this node, as of the last view
-  member_room own_room;                                             // the same, or of the last message while it is full
+  member_room own_room;                                             // as it was measured last
+  std::uint64_t unmeasured_bytes = 0;                               // of entries since then, at most
   std::map<std::uint64_t, config::repeated_line> refused_hellos;    // by who said them
   std::map<std::uint64_t, config::repeated_line> refused_messages;  // by linked peer
   std::vector<peer_network::peer> reached;

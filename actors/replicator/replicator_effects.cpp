@@ -13,6 +13,8 @@ namespace {
 
 /// Behind a piece of a copy no heartbeat should wait for long.
 constexpr std::size_t piece_bytes_max = 256ULL << 10;
+/// Measuring the room takes system calls, so a member with room does it only after so many bytes of entries.
+constexpr std::uint64_t unmeasured_bytes_max = 256ULL << 10;
 
 }  // namespace
 
@@ -20,11 +22,15 @@ void replicator_state::send() { send_messages(leaving.early_messages, leaving.me
 
 void replicator_state::send_messages(std::size_t begin, std::size_t end) {
   if (begin == end) return;
-  using persistence::shortage;
-  const shortage lacking = context->store->lacks();
+  const persistence::shortage lacking = context->store->lacks();
   const bool is_unfit = is_disk_full(lacking) || context->store->is_behind();
-  const bool is_full = !seen.is_installing && (lacking == shortage::map || lacking == shortage::disk);
-  if (is_full || own_room.is_full) own_room = member_room::of(context->store->figures(), is_full);
+  const bool is_full = !seen.is_installing && is_lasting(lacking);
+  const std::uint64_t unapplied = driver ? driver->unapplied_bytes() : 0;
+  unmeasured_bytes += unapplied;
+  if (is_full || own_room.is_full || unmeasured_bytes > unmeasured_bytes_max) {
+    own_room = member_room::of(context->store->figures(), is_full);
+    unmeasured_bytes = 0;
+  }
   for (std::size_t i = begin; i < end; ++i) {
     const auto& message = leaving.messages[i];
     auto wire = replication::to_wire(message.message);
@@ -33,7 +39,7 @@ void replicator_state::send_messages(std::size_t begin, std::size_t end) {
     wire.set_lacks_snapshot_room(lacks_snapshot_room);
     wire.set_last_backup_unix_ms(context->last_backup_unix_ms);
     wire.set_is_storage_full(is_full);
-    wire.set_free_bytes(own_room.free_bytes);
+    wire.set_free_bytes(own_room.after_storing(unapplied).free_bytes);
     wire.set_reserve_bytes(own_room.reserve_bytes);
     wire.set_has_index_room(has_index_room);
     if (is_serving()) wire.set_log_unix_ms(log_now_unix_ms(*context));

@@ -145,8 +145,9 @@ std::optional<member_room> replicator_state::followers_room() const {
     if (one.who.role != replication::member_role::voter) continue;
     ++voters;
     const peer_storage its = storage_of(one.who.id);
-    if (one.is_linked && !its.is_damaged && !its.lacks_snapshot_room)
-      usable.push_back(its.room.reserve_bytes == 0 ? unlimited : its.room);
+    if (!one.is_linked || its.is_damaged || its.lacks_snapshot_room) continue;
+    const std::uint64_t coming = driver ? stored_per_request_byte * driver->unacknowledged_bytes(one.who.id) : 0;
+    usable.push_back(its.room.reserve_bytes == 0 ? unlimited : its.room.after_storing(coming));
   }
   return room_of_needed(std::move(usable), voters / 2);
 }

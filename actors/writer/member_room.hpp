@@ -11,6 +11,9 @@
 
 namespace hive {
 
+/// A request's data stands in its entry and in its rows.
+constexpr std::int64_t stored_per_request_byte = 2;
+
 /// The room that one member of a cluster has left.
 struct member_room {
   bool is_full = false;          // it would refuse new work
@@ -21,6 +24,10 @@ struct member_room {
     return {is_full, storage.room_bytes - std::min(storage.used_bytes, storage.room_bytes), storage.reserve_bytes()};
   }
 
+  [[nodiscard]] member_room after_storing(std::uint64_t bytes) const {
+    return {is_full, free_bytes - std::min(bytes, free_bytes), reserve_bytes};
+  }
+  [[nodiscard]] bool uses_reserve() const { return is_full || free_bytes < reserve_bytes; }
   /// What requests that bring data may still use. Negative if they have used too much.
   [[nodiscard]] std::int64_t bytes_for_data() const {
     return static_cast<std::int64_t>(free_bytes - reserve_bytes / 2);

@@ -15,10 +15,8 @@
 namespace hive {
 namespace {
 
-/// A request's data stands in its entry and in its rows.
-constexpr std::int64_t stored_per_request_byte = 2;
 /// What beginning a purge may add.
-constexpr std::int64_t purge_start_bytes = 32UL << 10U;
+constexpr std::uint64_t purge_start_bytes = 32UL << 10U;
 
 bool begins_purge(const v1::Command& command) {
   return command.has_purge_task() || command.has_purge_events() ||
@@ -26,7 +24,9 @@ bool begins_purge(const v1::Command& command) {
 }
 
 bool is_purge_running(const core::table_reader& tables) {
-  const auto newest = core::list_bulk_changes(tables, {});
+  v1::ListBulkChangesRequest request;
+  request.set_limit(1000);  // as many as the node keeps
+  const auto newest = core::list_bulk_changes(tables, request);
   return newest && std::any_of(newest->changes().begin(), newest->changes().end(), [](const v1::BulkChange& one) {
            return one.action() == v1::BulkChange::ACTION_PURGE && one.ended_unix_ms() == 0;
          });
@@ -34,22 +34,22 @@ bool is_purge_running(const core::table_reader& tables) {
 
 }  // namespace
 
-void reserve_guard::refuse_what_cannot_fit(const member_room& room, const core::table_reader& tables,
-                                           std::vector<pending_write>& batch) {
+void reserve_guard::refuse_what_cannot_fit(const member_room& room, std::uint64_t own_used_bytes,
+                                           const core::table_reader& tables, std::vector<pending_write>& batch) {
   if (room.bytes_for_data() >= 0) {
-    room_at_purge_.reset();
+    tick_ceiling_bytes_ = 0;
   } else if (!std::exchange(has_looked_for_purge_, true) && is_purge_running(tables)) {
-    room_at_purge_ = room.bytes_for_changes();
+    tick_ceiling_bytes_ = own_used_bytes + purge_start_bytes;
   }
   std::int64_t taken = 0;
   std::erase_if(batch, [&](pending_write& write) {
     const auto& commands = write.request->commands;
     const auto has = [&commands](auto kind) { return std::ranges::any_of(commands, kind); };
     if (has(begins_purge)) {
-      room_at_purge_ = room.bytes_for_changes();
+      tick_ceiling_bytes_ = own_used_bytes + purge_start_bytes;
       return false;
     }
-    const bool is_purging = room_at_purge_ && room.bytes_for_changes() - taken >= *room_at_purge_ - purge_start_bytes;
+    const bool is_purging = own_used_bytes + static_cast<std::uint64_t>(taken) <= tick_ceiling_bytes_;
     if (has(&v1::Command::has_stop_bulk_change) || (is_purging && has(&v1::Command::has_tick))) return false;
     const bool is_new_work = has(core::needs_room);
     if (is_new_work && room.is_full) return false;  // the entry maker refuses it

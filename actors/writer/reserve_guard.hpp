@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "actors/entries/entry_result.hpp"
@@ -20,12 +19,13 @@ class reserve_guard {
  public:
   /// Answers the requests that do not fit, and removes them from the batch. `room` is that of the fullest member that
   /// is needed to commit.
-  void refuse_what_cannot_fit(const member_room& room, const core::table_reader& tables,
+  void refuse_what_cannot_fit(const member_room& room, std::uint64_t own_used_bytes, const core::table_reader& tables,
                               std::vector<pending_write>& batch);
 
  private:
-  /// Ticks finish a large purge, so they may go on while there is no less room than when it began.
-  std::optional<std::int64_t> room_at_purge_;
+  /// Ticks finish a large purge, so they may go on while there is no more data than when it began. This is the leader's
+  /// own figure, because those of followers lag.
+  std::uint64_t tick_ceiling_bytes_ = 0;
   bool has_looked_for_purge_ = false;  // that an earlier leader began
   config::repeated_line report_line_;
 };

@@ -193,10 +193,12 @@ void writer::make_entry(const std::string& refusal, core::table_transaction& tab
   std::vector<pending_write> batch = take_batch();
   // A batch of several requests is small enough for the reserve.
   const bool is_large = batch.size() == 1 && batch.front().bytes > order_.entry_bytes_max();
-  const bool is_full = lacking == shortage::map || lacking == shortage::disk;
-  if (context_->cluster && (is_large || is_full || are_followers_full)) {
-    const member_room own = member_room::of(context_->store->figures(), is_full);
-    reserve_.refuse_what_cannot_fit(followers && has_more_room(own, *followers) ? *followers : own, tables, batch);
+  if (context_->cluster && (is_large || is_lasting(lacking) || (followers && followers->uses_reserve()))) {
+    const persistence::storage_figures storage = context_->store->figures();
+    member_room room = member_room::of(storage, false);
+    if (followers && followers->bytes_for_data() < room.bytes_for_data()) room = *followers;
+    room.is_full = is_lasting(lacking) || are_followers_full;
+    reserve_.refuse_what_cannot_fit(room, storage.used_bytes, tables, batch);
   }
   if (maker_->make(std::move(batch), lack, known_rules, tables)) order_.submit(tables);
 }

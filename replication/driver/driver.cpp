@@ -415,6 +415,15 @@ driver::role_mark driver::current_role() const {
   return {node_role::follower, term, node_id{raft_->follower_state.current_leader.id}};
 }
 
+std::uint64_t driver::bytes_after(log_index index) const {
+  return index >= last_ ? 0 : sizes_.bytes_through(last_) - sizes_.bytes_through(std::max(index, first_ - 1));
+}
+
+std::uint64_t driver::unacknowledged_bytes(node_id peer) const {
+  raft_index match = 0;
+  return is_leader() && raft_match_index(raft_.get(), peer.value, &match) == 0 ? bytes_after(match) : 0;
+}
+
 driver_status driver::status() const {
   driver_status found = counters_;
   found.first = first_;

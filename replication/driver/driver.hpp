@@ -218,6 +218,10 @@ class driver {
   /// It leads and does not hand that over: submit() takes what is within its limits.
   [[nodiscard]] bool takes_commands() const;
   [[nodiscard]] const state_point& applied() const { return applied_; }
+  /// The size of the entries that are in the log, but not yet in the state.
+  [[nodiscard]] std::uint64_t unapplied_bytes() const { return bytes_after(applied_.index); }
+  /// Leader: the size of the entries that this peer has not acknowledged.
+  [[nodiscard]] std::uint64_t unacknowledged_bytes(node_id peer) const;
 
  private:
   struct role_mark {
@@ -275,6 +279,7 @@ class driver {
   void save_applied();
   void compact();
   [[nodiscard]] log_index compaction_limit() const;
+  [[nodiscard]] std::uint64_t bytes_after(log_index index) const;
   void complete(ticket request, log_index index);
   void fail(ticket request, errc code, const std::string& message, bool is_unknown = false);
   [[nodiscard]] error not_leader() const;

@@ -187,6 +187,18 @@ TEST_CASE("a member whose acknowledgement of a snapshot was lost needs no second
   CHECK(node.engine->status().snapshots_offered == 1);
 }
 
+TEST_CASE("a leader knows the size of the entries that each member has yet to store") {
+  constexpr std::uint64_t entry_bytes = large_bytes + entry_overhead_bytes;
+  lone_node node{1, 3, bounded_by_bytes()};
+  node.lead();
+  for (int i = 0; i < 50; ++i) commit_entry_of(node, large_bytes);
+  CHECK(node.engine->unapplied_bytes() == 0);
+  node.cycle([](driver& one) { REQUIRE(one.submit({}, {std::string(large_bytes, 'x')})); });
+  CHECK(node.engine->unapplied_bytes() == entry_bytes);
+  CHECK(node.engine->unacknowledged_bytes(node_id{2}) == entry_bytes);
+  CHECK(node.engine->unacknowledged_bytes(node_id{3}) == stored_log_bytes(node));
+}
+
 TEST_CASE("an entry above the log's bound stays until the next one is applied") {
   lone_node node{1, 3, bounded_by_bytes()};
   node.lead();

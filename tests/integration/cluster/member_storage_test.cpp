@@ -55,7 +55,8 @@ struct small_cluster {
     const auto connection = members.connect();
     const auto is_completed = [&](task_id id) {
       const auto task = connection->get_task(id);
-      return task && task->status().state() == v1::TASK_STATE_COMPLETED;
+      if (!task) FAIL(task.failure().message << "\n" << members.logs());
+      return task->status().state() == v1::TASK_STATE_COMPLETED;
     };
     while (!ids.empty()) {
       auto next = ids.end();
