@@ -191,9 +191,11 @@ TEST_CASE_METHOD(small_cluster, "a leader with room refuses new work while its f
   add_mebibytes(8);
   const std::size_t leader = members.wait_leader();
   for (const std::size_t step : {1U, 2U}) disks.at((leader + step) % 3).fill(0);
-  CHECK(fill().field == "storage");
   const std::string notice = "Node " + std::to_string(members.node_id((leader + 1) % 3)) + " is full";
-  CHECK(eventually([&] { return members.ctl_at(leader, {"status"}).output.find(notice) != std::string::npos; }));
+  CHECK(eventually([&] {
+    CHECK(fill().field == "storage");  // again, if a checkpoint has taken a follower just below its limit
+    return members.ctl_at(leader, {"status"}).output.find(notice) != std::string::npos;
+  }));
   purge_all();
   CHECK(eventually([&] { return members.connect()->create_task(task_of("filler")).has_value(); }));
 }
