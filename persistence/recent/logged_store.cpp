@@ -116,7 +116,12 @@ class logged_store::transaction final : public core::forwarding_reader<transacti
   }
   void end() {
     if (!view_) return;
-    if (!is_committed_) store_.gaps_.clear();  // it may have learned from its own changes
+    if (!is_committed_) {
+      store_.gaps_.clear();  // it may have learned from its own changes
+      memtable& table = *view_->newer().table;
+      table.abort();
+      store_.has_aborted_rows_ = table.is_mostly_aborted();
+    }
     view_.reset();
     store_.reader_->release();
     store_.is_writing_.store(false);
@@ -234,6 +239,7 @@ std::unique_ptr<write_transaction> logged_store::write() {
   if (const auto found = damage()) throw core::table_error{errc::unavailable, found->message};
   if (is_writing_.exchange(true)) throw core::table_error{errc::internal, "a write transaction is open already"};
   try {
+    if (std::exchange(has_aborted_rows_, false)) free_aborted_rows();
     const std::lock_guard lock(mutex_);
     reader_->renew();
     return std::make_unique<transaction>(*this, recent_);
@@ -241,6 +247,16 @@ std::unique_ptr<write_transaction> logged_store::write() {
     is_writing_.store(false);
     throw;
   }
+}
+
+/// A checkpoint frees them too, but none comes while every commit fails.
+void logged_store::free_aborted_rows() {
+  const std::lock_guard turn(commit_mutex_);
+  auto table = std::make_shared<memtable>();
+  const recent_rows rows = table->copy_rows(recent_.newer.rows);
+  const std::lock_guard lock(mutex_);
+  recent_.newer.table.swap(table);
+  recent_.newer.rows = rows;
 }
 
 result<void> logged_store::commit(transaction& changes, bool may_wait) {

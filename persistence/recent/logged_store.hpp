@@ -65,6 +65,7 @@ class logged_store final : public store {
   [[nodiscard]] std::uint64_t needed_bytes() const;
   [[nodiscard]] bool has_room(const transaction& changes) const;
   result<void> make_room(const transaction& changes);
+  void free_aborted_rows();
   result<void> commit(transaction& changes, bool may_wait);
   result<void> write_changes(transaction& changes, bool may_wait, bool prefers_file);
   [[nodiscard]] static bool is_bulky(const transaction& changes);
@@ -102,6 +103,7 @@ class logged_store final : public store {
   run_upkeep runs_;                      // of whoever may write to the data file
   std::optional<lmdb_snapshot> reader_;  // of the write transaction
   gap_memory gaps_;                      // the same
+  bool has_aborted_rows_ = false;        // the same: they take most of the newer memtable
   redo_record later_;                    // the same: committed, and in the log with what is committed next
   layer logged_;                         // while that has changes: the newer rows as they were before the first of them
   std::atomic<bool> is_writing_ = false;

@@ -81,6 +81,29 @@ void memtable::remove(recent_rows& rows, core::table where, std::string_view key
   ++rows.changes;
 }
 
+bool memtable::is_mostly_aborted() const {
+  constexpr std::uint64_t tolerated_bytes = 8ULL << 20;
+  return aborted_bytes_ > tolerated_bytes && aborted_bytes_ > bytes() / 2;
+}
+
+recent_rows memtable::copy_rows(recent_rows rows) {
+  for (std::size_t i = 0; i < core::table_count; ++i) {
+    recent_row*& root = enter(rows, static_cast<core::table>(i));
+    root = copy_tree(root);
+  }
+  return rows;
+}
+
+recent_row* memtable::copy_tree(const recent_row* root) {
+  if (root == nullptr) return nullptr;
+  recent_row* made = copy(*root);
+  made->key_begin = keep(root->key()).data();
+  made->value_begin = keep(root->value()).data();
+  made->left = copy_tree(root->left);
+  made->right = copy_tree(root->right);
+  return made;
+}
+
 recent_row*& memtable::enter(recent_rows& rows, core::table where) {
   auto& memory = memories_[static_cast<std::size_t>(where)];
   if (!memory) memory = std::make_unique<table_memory>();
@@ -155,6 +178,7 @@ std::string_view memtable::keep(std::string_view text) {
   if (text.empty()) return {};
   auto* bytes = static_cast<char*>(memory_->bytes.allocate(text.size(), 1));
   std::memcpy(bytes, text.data(), text.size());
+  text_bytes_ += text.size();
   return {bytes, text.size()};
 }
 

@@ -74,7 +74,16 @@ class memtable {
   memtable& operator=(const memtable&) = delete;
 
   /// What is in `rows` of earlier transactions is left alone from now on.
-  void begin() { ++transaction_; }
+  void begin() {
+    ++transaction_;
+    bytes_at_begin_ = bytes();
+  }
+  /// Notes that nobody will read what was written since begin().
+  void abort() { aborted_bytes_ += bytes() - bytes_at_begin_; }
+  /// True if aborted transactions take enough memory to justify copy_rows() into a new memtable.
+  [[nodiscard]] bool is_mostly_aborted() const;
+  /// Copies another memtable's rows, marks and counts.
+  recent_rows copy_rows(recent_rows rows);
   /// `is_new`: the key has no row, here or in the layers below.
   void put(recent_rows& rows, core::table where, std::string_view key, std::string_view value, bool is_new = false);
   /// Leaves a mark, which hides older rows of this key.
@@ -97,6 +106,8 @@ class memtable {
   recent_row*& enter(recent_rows& rows, core::table where);
   recent_row* own(recent_row* row) { return row->transaction == transaction_ ? row : copy(*row); }
   recent_row* copy(const recent_row& row);
+  recent_row* copy_tree(const recent_row* root);
+  [[nodiscard]] std::uint64_t bytes() const { return tree_bytes_ + text_bytes_; }
   /// The row of this key, which is made if there is none, to be changed.
   recent_row& insert(recent_row*& root, const recent_key& key);
   recent_row* cut(recent_row* root, const recent_key& key);
@@ -108,6 +119,9 @@ class memtable {
   table_memory* memory_ = nullptr;  // of the table that is being changed
   std::uint32_t transaction_ = 0;   // a memtable lives for a moment
   std::uint64_t tree_bytes_ = 0;
+  std::uint64_t text_bytes_ = 0;  // keys and values
+  std::uint64_t bytes_at_begin_ = 0;
+  std::uint64_t aborted_bytes_ = 0;
   std::uint32_t random_ = 0x9E3779B9;
 };
 

@@ -459,4 +459,41 @@ TEST_CASE("random bytes in the middle of the file give an error, or values, but 
   CHECK(refused > 20);
 }
 
+TEST_CASE("transactions that are not committed give their memory back without a checkpoint") {
+  const temporary_folder folder;
+  store_options options = options_for(folder.path());
+  options.checkpoint_interval = std::chrono::hours{1};
+  const auto opened = store::open(options);
+  REQUIRE(opened);
+  store& target = **opened;
+  auto writer = target.write();
+  writer->put(table::meta, "erased", "in the file");
+  REQUIRE(writer->commit());
+  REQUIRE(target.checkpoint());
+  writer = target.write();
+  writer->erase(table::meta, "erased");
+  for (std::uint64_t i = 0; i < 100; ++i) writer->put(table::event, key{}.u64(i), std::to_string(i));
+  REQUIRE(writer->commit_later());
+  const auto check_rows = [](const read_snapshot& seen) {
+    CHECK(seen.size(table::meta) == 0);
+    for (std::uint64_t i = 0; i < 100; ++i) CHECK(seen.get(table::event, key{}.u64(i)) == std::to_string(i));
+  };
+
+  const auto resident_bytes = [] {
+    std::int64_t mapped = 0;
+    std::int64_t resident = 0;
+    std::ifstream{"/proc/self/statm"} >> mapped >> resident;
+    REQUIRE(resident > 0);
+    return resident * ::sysconf(_SC_PAGESIZE);
+  };
+  const auto earlier = target.read();
+  const std::int64_t before = resident_bytes();
+  for (int i = 0; i < 800; ++i) target.write()->put(table::meta, "aborted", std::string(1UL << 20U, 'x'));
+  CHECK(resident_bytes() - before < 500'000'000);  // AddressSanitizer holds back 256 MiB
+  check_rows(*earlier);
+  check_rows(*target.read());
+  REQUIRE(target.checkpoint());
+  check_rows(*target.read());
+}
+
 }  // namespace hive::persistence
