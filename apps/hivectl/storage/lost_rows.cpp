@@ -247,12 +247,18 @@ bool is_indispensable(const persistence::damaged_row& row) {
 
 }  // namespace
 
-result<repair_losses> remove_owners(core::table_transaction& tables, damaged_rows rows) {
+result<damaged_rows> find_lost_rows(const core::table_reader& tables, damaged_rows rows) {
   std::erase_if(
       rows, [&](const auto& row) { return row.tree < core::table_count && tables.get(table_of_row(row), row.key); });
-  std::uint64_t events_before_seq = 0;
   for (const auto& row : rows) {
     if (is_indispensable(row)) return error{errc::data_loss, "the node cannot run safely without " + row.name, {}};
+  }
+  return rows;
+}
+
+result<repair_losses> remove_owners(core::table_transaction& tables, damaged_rows rows) {
+  std::uint64_t events_before_seq = 0;
+  for (const auto& row : rows) {
     if (table_of_row(row) == core::table::event) events_before_seq = purge_events_through(tables, row.key);
   }
   std::erase_if(rows, [](const auto& row) { return table_of_row(row) == core::table::event; });

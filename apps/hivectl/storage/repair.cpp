@@ -33,10 +33,13 @@ result<void> remove_from_copy(const std::filesystem::path& copy, repair_report& 
   const auto opened = open_stopped(copy);
   if (!opened) return opened.failure();
   auto change = (*opened)->write();
+  // Before any entry is applied: one that misses a row may write a wrong one in its place.
+  auto rows = find_lost_rows(*change, report.rows.damaged);
+  if (!rows) return rows.failure();
   if (change->size(core::table::log_meta) != 0) {
     if (auto alone = prepare_sole_member(*change); !alone) return alone;
   }
-  auto lost = remove_owners(*change, report.rows.damaged);
+  auto lost = remove_owners(*change, *std::move(rows));
   if (!lost) return lost.failure();
   report.lost = *std::move(lost);
   if (auto committed = change->commit(); !committed) return committed;
