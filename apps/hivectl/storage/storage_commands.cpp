@@ -127,9 +127,8 @@ void add_storage_commands(CLI::App& app, session& context) {
       "one member at a time.");
   add("repair", "Correct or remove the damaged rows of a stopped node.", repair_storage,
       "Corrects a flipped bit in a row of up to 64 KiB. Other damaged rows are saved and, if that is safe, removed "
-      "with "
-      "the\n"
-      "task or plan that they belong to. Nothing is removed from one of several members: use hivectl cluster replace.");
+      "with the\n"
+      "task or plan that they belong to. If the cluster has other members, such rows need hivectl cluster replace.");
 }
 
 }  // namespace hive::hivectl
