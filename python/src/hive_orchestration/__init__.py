@@ -19,7 +19,7 @@ from .authoring.plan_builder import PlanBuilder
 from .authoring.tasks import TaskFunction, task, workflow
 from .base import providers
 from .base.moved_modules import keep_old_paths
-from .client import Client, OrchestrationClient, client_at, get_client, set_client
+from .client import Client, KeyedHandle, OrchestrationClient, client_at, get_client, set_client
 from .client.definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
 from .client.events import EventBus, Subscription, get_async_event_bus, get_event_bus
 from .client.functions import (
@@ -45,7 +45,6 @@ from .client.functions import (
     update_worker_heartbeat,
 )
 from .client.handles import Handle, wait_all, wait_first, wait_first_async
-from .client.keyed import KeyedHandle
 from .client.plan_results import PlanCreated
 from .client.progress import Progress
 from .client.submit_timeout import set_submit_timeout

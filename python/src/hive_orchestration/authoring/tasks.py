@@ -25,9 +25,9 @@ from typing import (
     overload,
 )
 
-from ..client import Client, client_at, get_client
+from ..client import Client, KeyedHandle, client_at, get_client
 from ..client.handles import Handle, handles_of
-from ..client.keyed import KeyedHandle, check_start_options
+from ..client.messaging import check_start_options
 from ..client.submit_timeout import SubmitClock, checked_timeout
 from ..client.task_calls import task_spec
 from ..context import Context, context_for_call

@@ -1,57 +1,28 @@
-"""The client: every operation of a node as a method."""
+"""The client: every operation of a node as a method. It and the handle of a unique key refer to each other."""
 
 from __future__ import annotations
 
-import asyncio
 import atexit
-import functools
 import weakref
-from typing import Any, Callable, Dict, Optional, Sequence, TypeVar, Union, cast
+from typing import Any, Callable, Optional, Sequence, Union
 
-from ..base.forks import lock_of_module, renew_in_children
-from ..base.lazy_call import LazyCall
-from ..base.running_loop import running_loop
-from ..files.renewal import renewal_for
-from ..messages.answers import TaskChange
+from ..base.forks import lock_of_module
+from ..context.tracing import traced
 from ..messages.durations import Duration
-from ..messages.exchange import Request, Steps, once
+from ..messages.records import Record
 from ..messages.specs import Spec
-from ..transport.blocking import BlockingConnections
-from ..transport.retries import Nodes
 from ..transport.settings import DEFAULT_TIMEOUT, read_settings
-from .bulk_calls import BulkCalls
-from .cluster_calls import ClusterCalls
-from .creating import BlockingCreator, create_alone
-from .definition_calls import DefinitionCalls
-from .journal_calls import JournalCalls
-from .limit_calls import LimitCalls
-from .loop_part import LoopPart
-from .message_calls import MessageCalls
-from .plan_calls import PlanCalls
+from .api import ApiClient
+from .messaging import Messaging, check_start_options
 from .platform_calls import OrchestrationClient as OrchestrationClient  # noqa: PLC0414
 from .platform_calls import PlatformCalls
-from .schedule_calls import ScheduleCalls
-from .task_calls import TaskCalls
-from .webhook_calls import WebhookCalls
-from .worker_calls import WorkerCalls
-
-T = TypeVar("T")
+from .sending import Message, send_signal
+from .submit_timeout import checked_timeout
+from .targets import Target, checked_key
+from .task_calls import task_spec
 
 
-class Client(
-    TaskCalls,
-    BulkCalls,
-    WorkerCalls,
-    PlanCalls,
-    DefinitionCalls,
-    LimitCalls,
-    ScheduleCalls,
-    ClusterCalls,
-    WebhookCalls,
-    PlatformCalls,
-    JournalCalls,
-    MessageCalls,
-):
+class Client(ApiClient, PlatformCalls):
     """Talks to one node or a cluster. Safe for many threads and event loops at once; one a process is enough.
 
     Every method blocks and returns its value where no event loop runs; inside ``async def`` it returns an awaitable
@@ -70,71 +41,67 @@ class Client(
         """``url``: one or more of ``http://HOST:PORT``, as a list or separated by commas; default: ``HIVE_URL``, then
         ``http://127.0.0.1:7119``. ``token``: default ``HIVE_TOKEN``. ``is_blocking``: blocks even where an event loop
         runs, for plain functions that are called in a notebook."""
-        self.settings = read_settings(url, token, timeout)
-        self.is_blocking = is_blocking
-        self._nodes = Nodes(self.settings.urls)
-        self._loops: Dict[asyncio.AbstractEventLoop, LoopPart] = {}
-        self._begin()
-        renew_in_children(self)
+        super().__init__(read_settings(url, token, timeout), is_blocking=is_blocking)
 
-    def renew(self) -> None:
-        """In a forked process: gives up the parent's connections, and the creates that wait for its threads."""
-        self.blocking.close()
-        self._begin()
+    def keyed(self, key: str, task_type: str, payload: Any = None, **options: Any) -> KeyedHandle:
+        """The handle of a unique key. Its signals and requests start this task if none holds the key. ``options`` are
+        those of :meth:`create_task`. This call sends nothing, and is never awaited."""
+        check_start_options(options)
+        return KeyedHandle(key, self, lambda: traced(task_spec(task_type, payload, **options)))
 
-    def close(self) -> None:
-        """Closes the connections of blocking calls. Those of an event loop close when it ends."""
-        self.blocking.close()
-
-    def here(self) -> LoopPart:
-        """The part of this client that belongs to the running event loop."""
-        loop = asyncio.get_running_loop()
-        part = self._loops.get(loop)
-        if part is None:
-            for ended in [known for known in self._loops if known.is_closed()]:  # without having closed its connections
-                del self._loops[ended]
-            part = self._loops[loop] = LoopPart(self.settings, self._nodes, lambda: self._loops.pop(loop, None))
-        return part
-
-    def run(self, steps: Steps[T]) -> T:
-        if self._blocks():
-            return self.blocking.run(steps)
-        call = LazyCall(self.here().run(steps), lambda: self._change_of(steps))
-        return cast(T, call)  # records.py says why this is no lie
-
-    def ask(self, request: Request, parse: Callable[[Any], T]) -> T:
-        return self.run(_parsed(request, parse))
-
-    def _create(self, spec: Spec, parse: Callable[[TaskChange], T]) -> T:
-        if self._blocks():
-            return parse(self.blocking_creator.create(spec))
-        return cast(T, LazyCall(self._create_here(spec, parse), lambda: self._change_of(create_alone(spec))))
-
-    async def _create_here(self, spec: Spec, parse: Callable[[TaskChange], T]) -> T:
-        return parse(await self.here().creator.create(spec))
-
-    def _change_of(self, steps: Steps[Any]) -> Optional[Callable[[], object]]:
-        """The blocking form of an operation, or None for a read. Takes no lock, so a finalizer can run it."""
-        first = next(steps, None)
-        if first is None or first.method == "GET":
-            return None
-        return functools.partial(self.blocking.run, steps, first)
-
-    def _begin(self) -> None:
-        self.blocking = BlockingConnections(self.settings, self._nodes, preparation=renewal_for)
-        self.blocking_creator = BlockingCreator(self.blocking.run)
-
-    def _blocks(self) -> bool:
-        return self.is_blocking or not is_loop_running()
+    def _connection(self) -> Client:
+        return self
 
 
-def is_loop_running() -> bool:
-    """Whether this code runs in an event loop."""
-    return running_loop() is not None
+class KeyedHandle(Messaging):
+    """Whichever task holds a unique key. A signal or request starts one if there is none; reading starts nothing.
 
+    Made by :meth:`TaskFunction.keyed` or :meth:`Client.keyed`.
+    """
 
-def _parsed(request: Request, parse: Callable[[Any], T]) -> Steps[T]:
-    return parse((yield from once(request)))
+    client: Client
+
+    def __init__(
+        self, key: str, client: Client, new_spec: Callable[[], Spec], submit_timeout: Duration | None = None
+    ) -> None:
+        self.key = checked_key(key, "key")
+        self.client = client
+        self._new_spec = new_spec
+        self._submit_timeout = checked_timeout(submit_timeout, "submit_timeout")
+
+    def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
+        """Sends a signal, and starts a task for it if none holds the key. If the holder completes without taking the
+        signal, a successor gets it. Blocks until it is on disk, or is awaited in ``async def``.
+
+        Returns the fields of :meth:`Client.signal_task`, and ``has_started``.
+        """
+        return send_signal(self.client, self._message(name, value, idempotency_key, is_request=False))
+
+    def __repr__(self) -> str:
+        return f"KeyedHandle({self.key!r})"
+
+    def _message_target(self) -> Target:
+        return Target(unique_key=self.key)
+
+    def _new_request(self, name: str, value: Any, idempotency_key: str) -> Message:
+        return self._message(name, value, idempotency_key, is_request=True)
+
+    def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
+        return Message(
+            self._message_target(),
+            name,
+            value,
+            idempotency_key,
+            is_request=is_request,
+            new_start=self._new_start,
+            submit_timeout=self._submit_timeout,
+        )
+
+    def _new_start(self) -> Spec:
+        """Each message has its own, with the current trace. The message's idempotency key covers it."""
+        spec = self._new_spec()
+        del spec["idempotency_key"]
+        return spec
 
 
 _default: Optional[Client] = None

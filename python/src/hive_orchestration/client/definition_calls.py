@@ -7,7 +7,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Optional, Union, cast
+from typing import Any, Optional, Union, cast
 
 from ..context.creates import check_create
 from ..context.tracing import traced
@@ -16,12 +16,9 @@ from ..messages.exchange import QueryValue, Steps, change, get, in_path, once, t
 from ..messages.forecasts import FORECAST_SECONDS, CacheForecast
 from ..messages.records import Items
 from ..messages.specs import unique_key
-from ..transport.calls import Calls
+from .core import ClientCore
 from .definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
 from .plan_document import PlanLike, PlanSource, plan_document
-
-if TYPE_CHECKING:
-    from . import Client
 
 FilePath = Union[str, "os.PathLike[str]"]
 Includes = Union[Iterable[FilePath], Mapping[str, str]]
@@ -30,7 +27,7 @@ Includes = Union[Iterable[FilePath], Mapping[str, str]]
 _PAGE = 1000
 
 
-class DefinitionCalls(Calls):
+class DefinitionCalls(ClientCore):
     """The part of :class:`Client` that deals with plan files and definitions.
 
     A definition is named ``NAME`` for its newest version, or ``NAME@VERSION``.
@@ -172,9 +169,7 @@ class DefinitionCalls(Calls):
             whole["parent_spec"] = parent
 
         def started(answer: Mapping[str, Any]) -> PlanStarted:
-            plan = cast(
-                "PlanStarted", PlanStarted.of(answer, cast("Client", self), {"steps": [], "targets": names}, {})
-            )
+            plan = cast("PlanStarted", PlanStarted.of(answer, self, {"steps": [], "targets": names}, {}))
             plan["version"] = answer.get("version", 0)
             return plan
 

@@ -18,7 +18,8 @@ from ..messages.event_models import WorkflowEvent as WorkflowEvent  # noqa: PLC0
 from ..messages.exchange import API, QueryValue, Request, Steps, change, get, once, query_text
 from ..messages.records import Awaited, Items, Record
 from ..transport.retries import Nodes, pause_after
-from . import Client, get_client, is_loop_running
+from . import Client, get_client
+from .core import is_loop_running
 
 _log = logging.getLogger("hive_orchestration")
 

@@ -5,9 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, Tuple, TypeVar, cast
 
-from ..base import providers
 from ..base.time_limit import time_limit
-from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, TaskCanceledError, TaskFailedError
+from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError
 from ..messages.answers import Task, TaskChange
 from ..messages.celery_hints import HANDLE_ATTRIBUTES, missing_attribute
 from ..messages.durations import Duration, seconds_of
@@ -15,23 +14,26 @@ from ..messages.exchange import Steps, get, in_path, once
 from ..messages.records import Id, Items, Record
 from ..messages.specs import Spec
 from ..messages.task_tokens import TaskToken
+from . import Client, client_at
 from .creating import create_all
 from .journal_calls import rerun_of
-from .keyed import Messaging
+from .messaging import Messaging
 from .progress import Progress, progress_of
+from .results import add_items, lacks_items, result_of
 from .submit_timeout import checked_timeout, or_default
 from .targets import Target
-from .waiting import Deadline, any_end_of, end_of, first_failed_item, item_results
+from .waiting import Deadline, any_end_of, end_of
 
 if TYPE_CHECKING:
     from ..values.codec import Codec
-    from . import Client
 
 T = TypeVar("T")
 
 
 class Handle(Messaging, Generic[T]):
     """A task, and its result when there is one: ``handle.result()``, or ``await handle`` in ``async def``."""
+
+    client: Client
 
     def __init__(self, task_id: str, client: Client, codec: Optional[Codec] = None) -> None:
         """``codec`` rebuilds a typed result; :meth:`TaskFunction.handle` passes it."""
@@ -50,9 +52,9 @@ class Handle(Messaging, Generic[T]):
         """
         if self.ended is None:
             self.ended = self.client.blocking.run(end_of(self.task_id, timeout))
-        if _lacks_items(self.ended):
-            self.client.blocking.run(_add_items(self.ended, self._codec))
-        return self._value(self.ended)
+        if lacks_items(self.ended):
+            self.client.blocking.run(add_items(self.ended, self._codec))
+        return cast(T, result_of(self.ended, self._codec))
 
     async def result_async(self, timeout: Optional[Duration] = None) -> T:
         """The same for ``async def``; ``await handle`` is short for it."""
@@ -62,9 +64,9 @@ class Handle(Messaging, Generic[T]):
                 self.ended = await asyncio.wait_for(self.client.here().waiter.end_of(self.task_id), timeout)
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
-        if _lacks_items(self.ended):
-            await self.client.here().run(_add_items(self.ended, self._codec))
-        return self._value(self.ended)
+        if lacks_items(self.ended):
+            await self.client.here().run(add_items(self.ended, self._codec))
+        return cast(T, result_of(self.ended, self._codec))
 
     def __await__(self) -> Generator[Any, None, T]:
         return self.result_async().__await__()
@@ -158,48 +160,14 @@ class Handle(Messaging, Generic[T]):
                 return self.ended
             return await self.client.here().run(_without_data(self.task_id))
 
-    def _value(self, task: Task) -> T:
-        if task.state == "completed":
-            value: T = task.result
-            if self._codec is not None:
-                decode = self._codec.decode_result
-                value = cast(
-                    T,
-                    [None if one is None else decode(one) for one in task.result]
-                    if task.item_counts
-                    else decode(value),
-                )
-            return value
-        told = f"{task.title or task.task_type} ({task.id}): {task.message or task.reason}"
-        if item := task.get("failed_item"):
-            is_quoted = item.message and task.message.endswith(item.message)  # the node names a failed sub-plan's cause
-            told += f" ({item.id})" if is_quoted else f"; {item.id}: {item.message}"
-        raise (TaskFailedError if task.state == "failed" else TaskCanceledError)(told, task)
-
 
 def _unpickled(task_id: str, urls: Sequence[str], codec: Optional[Codec]) -> Handle[Any]:
-    return Handle(task_id, providers.find_client(urls), codec)
+    return Handle(task_id, client_at(urls), codec)
 
 
 def _without_data(task_id: str) -> Steps[Task]:
     query = {"with_payload": "false", "with_result": "false"}
     return Task.of((yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}", query))))
-
-
-def _lacks_items(task: Task) -> bool:
-    if not task.item_counts:
-        return False
-    return task.result is None if task.state == "completed" else task.state == "failed" and "failed_item" not in task
-
-
-def _add_items(array: Task, codec: Optional[Codec]) -> Steps[None]:
-    """The node gives an array no result and no error: both come from its items."""
-    if array.state == "completed":
-        array["result"] = yield from item_results(array, None if codec is None else codec.empty_result)
-        return
-    item = array["failed_item"] = yield from first_failed_item(array)
-    if item is not None:
-        array["error"] = item.error
 
 
 def handles_of(specs: Sequence[Spec], client: Client, codec: Optional[Codec] = None) -> Steps[List[Handle[Any]]]:

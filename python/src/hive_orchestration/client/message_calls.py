@@ -1,34 +1,22 @@
-"""Talking to a running function without its handle: keys, requests, published state and streams."""
+"""Talking to a running function without its handle: requests, published state and streams."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any
 
-from ..context.tracing import traced
 from ..messages.durations import Duration
 from ..messages.exchange import change, in_path, milliseconds
 from ..messages.streams import PublishedState
 from ..messages.task_tokens import TaskToken
-from ..transport.calls import Calls
-from .keyed import KeyedHandle, check_start_options
+from .core import ClientCore
 from .reading import Selection, Stream, Watch, read_published, read_published_state
 from .sending import Message, send_request
 from .targets import Target
-from .task_calls import task_spec
-
-if TYPE_CHECKING:
-    from . import Client
 
 
-class MessageCalls(Calls):
+class MessageCalls(ClientCore):
     """The part of :class:`Client` that talks to running functions. Each call takes a task's id, or None and a
     ``unique_key``."""
-
-    def keyed(self, key: str, task_type: str, payload: Any = None, **options: Any) -> KeyedHandle:
-        """The handle of a unique key. Its signals and requests start this task if none holds the key. ``options`` are
-        those of :meth:`create_task`. This call sends nothing, and is never awaited."""
-        check_start_options(options)
-        return KeyedHandle(key, cast("Client", self), lambda: traced(task_spec(task_type, payload, **options)))
 
     def request_task(
         self,
@@ -43,7 +31,7 @@ class MessageCalls(Calls):
     ) -> Any:
         """Sends a request to an existing task, and returns the reply; see :meth:`Handle.request`."""
         message = Message(Target.of(task_id, unique_key), name, value, idempotency_key, is_request=True)
-        return send_request(cast("Client", self), message, timeout, result_type)
+        return send_request(self, message, timeout, result_type)
 
     def get_published(
         self,
@@ -56,13 +44,13 @@ class MessageCalls(Calls):
     ) -> Any:
         """A published value, or a dict of all; see :meth:`Handle.published`."""
         selection = Selection(name, default, result_type)
-        return read_published(cast("Client", self), Target.of(task_id, unique_key), selection)
+        return read_published(self, Target.of(task_id, unique_key), selection)
 
     def get_published_state(
         self, task_id: str | None, *, unique_key: str = "", after: str = "", timeout: Duration | None = None
     ) -> PublishedState:
         """All published values with their revision, or the next change; see :meth:`Handle.published_state`."""
-        return read_published_state(cast("Client", self), Target.of(task_id, unique_key), after, timeout)
+        return read_published_state(self, Target.of(task_id, unique_key), after, timeout)
 
     def watch_published(
         self,
@@ -76,7 +64,7 @@ class MessageCalls(Calls):
     ) -> Watch:
         """Yields a published value and its changes, to ``for`` or ``async for``; see :meth:`Handle.watch`."""
         selection = Selection(name, default, result_type)
-        return Watch(cast("Client", self), Target.of(task_id, unique_key), selection, timeout)
+        return Watch(self, Target.of(task_id, unique_key), selection, timeout)
 
     def stream_task(
         self,
@@ -88,7 +76,7 @@ class MessageCalls(Calls):
         result_type: Any = None,
     ) -> Stream:
         """Yields the items of a stream, to ``for`` or ``async for``; see :meth:`Handle.stream`."""
-        return Stream(cast("Client", self), Target.of(task_id, unique_key), after, timeout, result_type)
+        return Stream(self, Target.of(task_id, unique_key), after, timeout, result_type)
 
     def create_task_token(self, task_id: str, *, lifetime: Duration = 0.0) -> TaskToken:
         """A token with which a browser can read this task's status, published state and stream, and nothing else.

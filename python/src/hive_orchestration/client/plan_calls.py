@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union, cast
+from typing import TYPE_CHECKING, Any, Dict, Iterable, Mapping, Optional, Union
 
 from ..context.creates import check_create
 from ..context.tracing import traced
@@ -14,6 +14,7 @@ from ..messages.list_filters import Time, life_query
 from ..messages.records import Id, Items, Record
 from ..messages.specs import Limits, limit_uses, unique_key
 from ..messages.states import status_of
+from .core import ClientCore
 from .plan_document import Document, PlanLike, plan_document, planner_fields
 from .plan_results import PlanCreated, steps_of
 from .rerun_calls import RerunCalls
@@ -21,12 +22,11 @@ from .task_calls import list_with_payloads
 
 if TYPE_CHECKING:
     from ..values.codec import Codec
-    from . import Client
 
 _PAGE = 1000
 
 
-class PlanCalls(RerunCalls):
+class PlanCalls(RerunCalls, ClientCore):
     """The part of :class:`Client` that deals with plans. A plan is known by its parent task's id."""
 
     def create_planned_subtasks_from_plan(
@@ -193,7 +193,7 @@ class PlanCalls(RerunCalls):
         body = {**parent, "document": document, "idempotency_key": idempotency_key or unique_key()}
         return self.ask(
             change("POST", "/plans", body, is_repeatable=True),
-            lambda answer: PlanCreated.of(answer, cast("Client", self), document, codecs or {}),
+            lambda answer: PlanCreated.of(answer, self, document, codecs or {}),
         )
 
 

@@ -12,12 +12,12 @@ from ..messages.durations import Duration
 from ..messages.exchange import Steps, get, once
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Items, Record
-from .handles import Handle
+from .core import ClientCore
+from .results import add_items, lacks_items, result_of
 from .waiting import end_of
 
 if TYPE_CHECKING:
     from ..values.codec import Codec
-    from . import Client
 
 _PAGE = 1000
 
@@ -32,14 +32,14 @@ class PlanCreated(Record):
     warnings: list[str]
     """Likely mistakes that the node found in the plan. Each is also logged."""
 
-    _client: Optional[Client] = None
+    _client: Optional[ClientCore] = None
     _urls: tuple[str, ...] = ()
     _last_step = ""  # empty: the plan has a `result` expression
     _codecs: Mapping[str, Codec] = {}
 
     @classmethod
     def of(
-        cls, answer: Mapping[str, Any], client: Client, document: Mapping[str, Any], codecs: Mapping[str, Codec]
+        cls, answer: Mapping[str, Any], client: ClientCore, document: Mapping[str, Any], codecs: Mapping[str, Codec]
     ) -> PlanCreated:
         """The record for the node's answer to ``document``. ``codecs`` rebuild the results of steps, by name."""
         created = cls(
@@ -63,21 +63,21 @@ class PlanCreated(Record):
         steps. Raises :class:`TaskFailedError` with the step that failed the plan, :class:`TaskCanceledError` if the
         plan was canceled or ``step`` was skipped, and :class:`DeadlineExceededError` after ``timeout`` seconds.
         """
-        return self._connected().blocking.run(self._outcome(timeout, step)).result()
+        return result_of(*self._connected().blocking.run(self._outcome(timeout, step)))
 
     async def result_async(self, timeout: Optional[Duration] = None, *, step: str = "") -> Any:
         """The same for ``async def``."""
-        return await (await self._connected().here().run(self._outcome(timeout, step)))
+        return result_of(*await self._connected().here().run(self._outcome(timeout, step)))
 
     def __getstate__(self) -> dict[str, Any]:
         return {**vars(self), "_client": None}
 
-    def _connected(self) -> Client:
-        client: Client = self._client or providers.find_client(self._urls)
+    def _connected(self) -> ClientCore:
+        client: ClientCore = self._client or providers.find_client(self._urls)
         return client
 
-    def _outcome(self, timeout: Optional[Duration], step: str) -> Steps[Handle[Any]]:
-        """Waits for the plan, and returns the handle that has the wanted result or the plan's failure."""
+    def _outcome(self, timeout: Optional[Duration], step: str) -> Steps[tuple[Task, Optional[Codec]]]:
+        """Waits for the plan, and returns the task that has the wanted result or the plan's failure, with its codec."""
         plan = yield from end_of(self.plan_id, timeout)
         name = str(step) or self._last_step
         found: Optional[str] = None
@@ -88,7 +88,11 @@ class PlanCreated(Record):
             found = next((one.id for one in (yield from steps_of(plan.id)) if one.name == name), None)
             if not found:
                 raise InvalidArgumentError(f"the plan has no step named {name!r}", field="step")
-        return Handle(found or plan.id, self._connected(), self._codecs.get(name))
+        task = yield from end_of(found or plan.id, None)
+        codec = self._codecs.get(name)
+        if lacks_items(task):
+            yield from add_items(task, codec)
+        return task, codec
 
 
 def _failed_step_by_released_words(plan: Task) -> Steps[Optional[str]]:

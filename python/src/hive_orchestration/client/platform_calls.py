@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Optional, cast
+from typing import Any, Optional
 
 from .. import operations
-
-if TYPE_CHECKING:
-    from . import Client
+from .api import ApiClient
 
 
 class PlatformCalls:
     """The methods that only the platform's client has. :class:`Client` has them too. They always block."""
 
-    def _connection(self) -> Optional[Client]:
-        return cast("Client", self)
+    def _connection(self) -> Optional[ApiClient]:
+        """The client to use; None for the default one."""
+        raise NotImplementedError
 
     def get_available_workers(self, role: Optional[str] = None) -> list[dict[str, Any]]:
         """The workers whose status is ``active``, as dicts."""
@@ -45,11 +44,11 @@ class PlatformCalls:
 class OrchestrationClient(PlatformCalls):
     """The platform's client. Each method calls a function of :mod:`hive_orchestration.operations`."""
 
-    def __init__(self, client: Optional[Client] = None) -> None:
+    def __init__(self, client: Optional[ApiClient] = None) -> None:
         """``client``: another one than the default client."""
         self._client = client
 
-    def _connection(self) -> Optional[Client]:
+    def _connection(self) -> Optional[ApiClient]:
         return self._client
 
     def create_task(

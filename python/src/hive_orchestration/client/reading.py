@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections import deque
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+from typing import Any, Generic, TypeVar, cast
 
 from ..base.time_limit import time_limit
 from ..errors import DeadlineExceededError, InvalidArgumentError, NotFoundError
@@ -14,12 +14,10 @@ from ..messages.entries import check_name
 from ..messages.exchange import Steps
 from ..messages.states import FINAL_STATES
 from ..messages.streams import NO_TASK_REVISION, PublishedState, StreamItem, published_state_of, stream_item_of
+from .core import ClientCore
 from .submit_timeout import or_default
-from .targets import Target, checked_wait, decoder, run_limited
+from .targets import Target, checked_wait, decoder
 from .waiting import Deadline
-
-if TYPE_CHECKING:
-    from . import Client
 
 T = TypeVar("T")
 
@@ -41,23 +39,23 @@ class Selection:
         return self._decode(state.values[self.name]) if self.name in state.values else self._default
 
 
-def read_published(client: Client, target: Target, selection: Selection) -> Any:
+def read_published(client: ClientCore, target: Target, selection: Selection) -> Any:
     """The current value, or an awaitable of it where an event loop runs."""
 
     def read() -> Steps[Any]:
         return selection.value_in((yield from _state(target, selection.name)))
 
-    return run_limited(client, time_limit(or_default(None)), read())
+    return client._run_limited(time_limit(or_default(None)), read())
 
 
-def read_published_state(client: Client, target: Target, after: str, timeout: Duration | None) -> PublishedState:
+def read_published_state(client: ClientCore, target: Target, after: str, timeout: Duration | None) -> PublishedState:
     """The current state, or with ``after`` the next one. Returns an awaitable where an event loop runs."""
     seconds = seconds_of(checked_wait(timeout))
     if not isinstance(after, str):
         raise InvalidArgumentError(f"must be an earlier state's revision, got {after!r:.200}", field="after")
     if not after:
         limit = time_limit(or_default(seconds or None))
-        return cast(PublishedState, run_limited(client, limit, _state(target, "")))
+        return cast(PublishedState, client._run_limited(limit, _state(target, "")))
 
     def wait() -> Steps[PublishedState]:
         deadline = Deadline(seconds)
@@ -95,7 +93,7 @@ class _Feed(Generic[T]):
 
     _silence = ""
 
-    def __init__(self, client: Client, target: Target, timeout: Duration | None) -> None:
+    def __init__(self, client: ClientCore, target: Target, timeout: Duration | None) -> None:
         self._client = client
         self._target = target
         self._timeout = seconds_of(checked_wait(timeout))
@@ -143,7 +141,7 @@ class Watch(_Feed[Any]):
 
     _silence = "has published no change"
 
-    def __init__(self, client: Client, target: Target, selection: Selection, timeout: Duration | None) -> None:
+    def __init__(self, client: ClientCore, target: Target, selection: Selection, timeout: Duration | None) -> None:
         super().__init__(client, target, timeout)
         self._selection = selection
         self._revision = ""
@@ -168,7 +166,7 @@ class Stream(_Feed[StreamItem]):
     _silence = "has emitted nothing"
 
     def __init__(
-        self, client: Client, target: Target, after: str | int, timeout: Duration | None, result_type: Any
+        self, client: ClientCore, target: Target, after: str | int, timeout: Duration | None, result_type: Any
     ) -> None:
         super().__init__(client, target, timeout)
         if not isinstance(after, str) and after != 0:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from ..context.creates import check_send
 from ..errors import (
@@ -24,13 +24,11 @@ from ..messages.node_warnings import log_warnings
 from ..messages.records import Record
 from ..messages.specs import Spec
 from ..messages.specs import unique_key as new_key
+from .core import ClientCore
 from .journal_calls import plain_value, signaled
 from .submit_timeout import SubmitClock
-from .targets import LATE_SECONDS, Target, ask, checked_key, checked_wait, decoder, long_poll, run_limited
+from .targets import LATE_SECONDS, Target, ask, checked_key, checked_wait, decoder, long_poll
 from .waiting import Deadline
-
-if TYPE_CHECKING:
-    from . import Client
 
 
 class Message:
@@ -93,7 +91,7 @@ def _encoded(body: Mapping[str, Any]) -> bytes:
         raise
 
 
-def send_signal(client: Client, message: Message) -> Record:
+def send_signal(client: ClientCore, message: Message) -> Record:
     """Blocks until the signal is on disk, or returns an awaitable where an event loop runs."""
 
     def send() -> Steps[Record]:
@@ -101,13 +99,13 @@ def send_signal(client: Client, message: Message) -> Record:
         return Record(signaled(answer), has_started=answer.get("has_started", False))
 
     steps = send()
-    return cast(Record, run_limited(client, message.clock, steps, if_dropped=steps))
+    return cast(Record, client._run_limited(message.clock, steps, if_dropped=steps))
 
 
-def send_request(client: Client, message: Message, timeout: Duration | None, result_type: Any) -> Any:
+def send_request(client: ClientCore, message: Message, timeout: Duration | None, result_type: Any) -> Any:
     """The reply's value, or an awaitable of it where an event loop runs."""
     exchange = _Exchange(message, seconds_of(checked_wait(timeout)), decoder(result_type, "reply"))
-    return run_limited(client, message.clock, exchange.send(), exchange.reply, if_dropped=message.post())
+    return client._run_limited(message.clock, exchange.send(), exchange.reply, if_dropped=message.post())
 
 
 class _Exchange:

@@ -30,6 +30,5 @@ def submitter_client(own: Settings, token: str | None = None) -> Client:
         raise InvalidArgumentError("must be one line of ASCII", field=field)
     credentials = _TokenOnly(token, has_tls=own.tls is not None) if token.strip() else own.credentials
     client = Client(own.urls, token="", is_blocking=True)
-    client.settings = replace(own, credentials=credentials, timeout=_TIMEOUT_SECONDS)
-    client.renew()  # its connections take the new settings
+    client._reconnect(replace(own, credentials=credentials, timeout=_TIMEOUT_SECONDS))
     return client

@@ -4,20 +4,14 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Mapping
-from contextlib import AbstractContextManager
-from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..base import providers
-from ..base.lazy_call import LazyCall
 from ..errors import DeadlineExceededError, FailedPreconditionError, HiveError, InvalidArgumentError, NotFoundError
 from ..messages.durations import Duration
 from ..messages.exchange import QueryValue, Request, Steps, get, in_path, milliseconds, once, seconds_text, text_of
 from ..values.codec import Codec
 from .waiting import Deadline
-
-if TYPE_CHECKING:
-    from . import Client
 
 LATE_SECONDS = 2.0
 """How long after the caller's timeout a node's answer is still awaited. A short timeout must not cut off a send."""
@@ -113,30 +107,3 @@ def decoder(result_type: Any, field: str) -> Callable[[Any], Any]:
     """Rebuilds JSON as ``result_type``, and raises InvalidArgumentError if it does not fit."""
     codec = None if result_type is None else Codec.of(result_type, field, is_strict=True)
     return (lambda value: value) if codec is None else codec.decode
-
-
-def run_limited(
-    client: Client,
-    limit: AbstractContextManager[None],
-    steps: Steps[Any],
-    then: Callable[[Any], Steps[Any]] | None = None,
-    if_dropped: Steps[Any] | None = None,
-) -> Any:
-    """Like :meth:`Client.run`, with ``steps`` inside a time limit. ``then`` continues with their value, outside it.
-
-    ``if_dropped`` is the change to make if a caller in ``async def`` does not await the call.
-    """
-
-    def run_blocking(limited: Steps[Any]) -> Any:
-        with limit:
-            return client.blocking.run(limited)
-
-    async def run_here() -> Any:
-        with limit:
-            value = await client.here().run(steps)
-        return value if then is None else await client.here().run(then(value))
-
-    if not client._blocks():
-        return LazyCall(run_here(), lambda: None if if_dropped is None else partial(run_blocking, if_dropped))
-    value = run_blocking(steps)
-    return value if then is None else client.blocking.run(then(value))

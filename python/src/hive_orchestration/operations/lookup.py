@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Optional
 
@@ -12,23 +11,22 @@ from ..messages.records import EAGER_PREFIX, is_task_id
 from ..transport import in_process
 
 if TYPE_CHECKING:
-    from ..client import Client
+    from ..client.api import ApiClient
 
 
-def blocking(client: Optional[Client]) -> Client:
+def blocking(client: Optional[ApiClient]) -> ApiClient:
     """A view of the client, or of the default one, that blocks even while an event loop runs."""
-    view: Client = copy.copy(client or providers.find_client(()))
-    view.is_blocking = True
-    return view
+    chosen: ApiClient = client or providers.find_client(())
+    return chosen._blocking_view()
 
 
-def find_task(client: Client, task_id: object) -> Optional[Task]:
+def find_task(client: ApiClient, task_id: object) -> Optional[Task]:
     """The task, or None for an unknown id of any form."""
     is_eager = in_process.answer is not None and str(task_id).startswith(EAGER_PREFIX)
     return client.get_task(str(task_id)) if is_eager or is_task_id(task_id) else None
 
 
-def each_task(client: Client, **filters: Any) -> Iterator[Task]:
+def each_task(client: ApiClient, **filters: Any) -> Iterator[Task]:
     """All tasks that match, with payloads, a page at a time."""
     token = ""
     while True:

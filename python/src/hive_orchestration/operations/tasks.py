@@ -20,7 +20,7 @@ from ..transport.calls import Calls
 from .lookup import blocking, each_task, find_task
 
 if TYPE_CHECKING:
-    from ..client import Client
+    from ..client.api import ApiClient
 
 __all__ = ["create_task", "delete_task", "get_queued_tasks", "get_task", "get_tasks_by_status", "update_task_status"]
 
@@ -75,14 +75,14 @@ def create_task(  # noqa: PLR0917 - the platform's signature
     return str(task_id)
 
 
-def get_task(task_id: str, *, client: Optional[Client] = None) -> Optional[dict[str, Any]]:
+def get_task(task_id: str, *, client: Optional[ApiClient] = None) -> Optional[dict[str, Any]]:
     """The task as a dict, or None."""
     task = find_task(blocking(client), task_id)
     return None if task is None else as_dict(task)
 
 
 def update_task_status(
-    task_id: str, status: str, metadata: Optional[Mapping[str, Any]] = None, *, client: Optional[Client] = None
+    task_id: str, status: str, metadata: Optional[Mapping[str, Any]] = None, *, client: Optional[ApiClient] = None
 ) -> bool:
     """Sets any status from any other, and keeps ``assigned_worker`` and ``current_phase`` of ``metadata``.
 
@@ -106,7 +106,7 @@ def update_task_status(
     return True
 
 
-def get_tasks_by_status(status: str, *, client: Optional[Client] = None) -> list[dict[str, Any]]:
+def get_tasks_by_status(status: str, *, client: Optional[ApiClient] = None) -> list[dict[str, Any]]:
     """All tasks with this status, highest priority first, then oldest."""
     client, word = blocking(client), word_of(status)
     target = _STATUS_OF_WORD.get(word, "running")
@@ -118,7 +118,7 @@ def get_tasks_by_status(status: str, *, client: Optional[Client] = None) -> list
 
 
 def get_queued_tasks(
-    limit: Optional[int] = 10, task_type: Optional[str] = None, *, client: Optional[Client] = None
+    limit: Optional[int] = 10, task_type: Optional[str] = None, *, client: Optional[ApiClient] = None
 ) -> list[dict[str, Any]]:
     """The first queued tasks, highest priority first, then oldest. A ``limit`` of None or below 0 gives all."""
     if limit == 0:
@@ -128,7 +128,7 @@ def get_queued_tasks(
     return [as_dict(task) for task in tasks]
 
 
-def delete_task(task_id: str, *, client: Optional[Client] = None) -> bool:
+def delete_task(task_id: str, *, client: Optional[ApiClient] = None) -> bool:
     """Cancels the task if it has not ended, and deletes it. False for a missing task, and for a step or an item, which
     is deleted only with its plan or array."""
     client = blocking(client)
@@ -157,7 +157,7 @@ def _word_of(task: Task) -> str:
     return _DEFAULT_WORD.get(task.status, task.status)
 
 
-def _cancel_now(client: Client, task_id: str) -> None:
+def _cancel_now(client: ApiClient, task_id: str) -> None:
     try:
         client.update_task_status(task_id, "canceled", force=True)
     except FailedPreconditionError:  # A plan or an array ends only after its parts.

@@ -13,7 +13,7 @@ from ..messages.statuses import word_of
 from .lookup import blocking
 
 if TYPE_CHECKING:
-    from ..client import Client
+    from ..client.api import ApiClient
 
 __all__ = ["get_active_workers", "get_worker", "register_worker", "unregister_worker", "update_worker_heartbeat"]
 
@@ -28,7 +28,7 @@ def register_worker(
     capabilities: Optional[Sequence[str]] = None,
     metadata: Optional[Mapping[str, Any]] = None,
     *,
-    client: Optional[Client] = None,
+    client: Optional[ApiClient] = None,
 ) -> bool:
     """Registers a worker as active, or replaces the one with this id. Returns True."""
     own = {"capabilities": capabilities or []}
@@ -36,7 +36,7 @@ def register_worker(
     return True
 
 
-def update_worker_heartbeat(worker_id: str, status: Optional[str] = None, *, client: Optional[Client] = None) -> bool:
+def update_worker_heartbeat(worker_id: str, status: Optional[str] = None, *, client: Optional[ApiClient] = None) -> bool:
     """Records a heartbeat and any status word. A worker that was lost is registered again. False if there is none."""
     client = blocking(client)
     worker = _find(client, worker_id)
@@ -57,20 +57,20 @@ def update_worker_heartbeat(worker_id: str, status: Optional[str] = None, *, cli
     return True
 
 
-def get_active_workers(role: Optional[str] = None, *, client: Optional[Client] = None) -> list[dict[str, Any]]:
+def get_active_workers(role: Optional[str] = None, *, client: Optional[ApiClient] = None) -> list[dict[str, Any]]:
     """The workers whose status is ``active``, the most recent heartbeat first."""
     workers = [_as_dict(worker) for worker in blocking(client).get_active_workers(role)]
     active = [worker for worker in workers if worker["status"] == "active"]
     return sorted(active, key=lambda worker: str(worker["last_heartbeat"]), reverse=True)
 
 
-def get_worker(worker_id: str, *, client: Optional[Client] = None) -> Optional[dict[str, Any]]:
+def get_worker(worker_id: str, *, client: Optional[ApiClient] = None) -> Optional[dict[str, Any]]:
     """The worker as a dict, or None. A worker whose heartbeats have stopped is ``offline``."""
     worker = _find(blocking(client), worker_id)
     return None if worker is None else _as_dict(worker)
 
 
-def unregister_worker(worker_id: str, *, client: Optional[Client] = None) -> bool:
+def unregister_worker(worker_id: str, *, client: Optional[ApiClient] = None) -> bool:
     """Removes a worker. False if there is none."""
     client = blocking(client)
     worker = _find(client, worker_id)
@@ -82,7 +82,7 @@ def unregister_worker(worker_id: str, *, client: Optional[Client] = None) -> boo
     return True
 
 
-def _find(client: Client, name: object) -> Optional[WorkerInfo]:
+def _find(client: ApiClient, name: object) -> Optional[WorkerInfo]:
     if name in (None, ""):
         return None
     try:

@@ -1,22 +1,16 @@
-"""The calls with which a handle talks to a running function, and the handle of a unique key."""
+"""The calls with which a handle talks to a running function."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..errors import InvalidArgumentError
 from ..messages.durations import Duration
-from ..messages.records import Record
-from ..messages.specs import Spec
 from ..messages.streams import PublishedState
+from .core import ClientCore
 from .reading import Selection, Stream, Watch, read_published, read_published_state
-from .sending import Message, send_request, send_signal
-from .submit_timeout import checked_timeout
-from .targets import Target, checked_key
-
-if TYPE_CHECKING:
-    from . import Client
+from .sending import Message, send_request
+from .targets import Target
 
 _REFUSED_OPTIONS = {
     "idempotency_key": "pass the idempotency key to signal or request instead",
@@ -29,7 +23,7 @@ class Messaging:
     """The calls that :class:`Handle` and :class:`KeyedHandle` share. ``request``, ``published`` and
     ``published_state`` block, or are awaited in ``async def``."""
 
-    client: Client
+    client: ClientCore
 
     def request(
         self,
@@ -84,55 +78,6 @@ class Messaging:
 
     def _new_request(self, name: str, value: Any, idempotency_key: str) -> Message:
         return Message(self._message_target(), name, value, idempotency_key, is_request=True)
-
-
-class KeyedHandle(Messaging):
-    """Whichever task holds a unique key. A signal or request starts one if there is none; reading starts nothing.
-
-    Made by :meth:`TaskFunction.keyed` or :meth:`Client.keyed`.
-    """
-
-    def __init__(
-        self, key: str, client: Client, new_spec: Callable[[], Spec], submit_timeout: Duration | None = None
-    ) -> None:
-        self.key = checked_key(key, "key")
-        self.client = client
-        self._new_spec = new_spec
-        self._submit_timeout = checked_timeout(submit_timeout, "submit_timeout")
-
-    def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
-        """Sends a signal, and starts a task for it if none holds the key. If the holder completes without taking the
-        signal, a successor gets it. Blocks until it is on disk, or is awaited in ``async def``.
-
-        Returns the fields of :meth:`Client.signal_task`, and ``has_started``.
-        """
-        return send_signal(self.client, self._message(name, value, idempotency_key, is_request=False))
-
-    def __repr__(self) -> str:
-        return f"KeyedHandle({self.key!r})"
-
-    def _message_target(self) -> Target:
-        return Target(unique_key=self.key)
-
-    def _new_request(self, name: str, value: Any, idempotency_key: str) -> Message:
-        return self._message(name, value, idempotency_key, is_request=True)
-
-    def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
-        return Message(
-            self._message_target(),
-            name,
-            value,
-            idempotency_key,
-            is_request=is_request,
-            new_start=self._new_start,
-            submit_timeout=self._submit_timeout,
-        )
-
-    def _new_start(self) -> Spec:
-        """Each message has its own, with the current trace. The message's idempotency key covers it."""
-        spec = self._new_spec()
-        del spec["idempotency_key"]
-        return spec
 
 
 def check_start_options(options: dict[str, Any]) -> None:
