@@ -11,7 +11,7 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, PlanBuilder, TaskError, Worker, get_client, get_task, task
 from hive_orchestration.worker import final_failures
-from hive_orchestration.worker.run import Run
+from hive_orchestration.worker.run import Host, Run
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
@@ -343,12 +343,12 @@ def test_the_last_attempt_is_estimated_with_a_node_of_release_1_1(attempt, entri
             "entries": [{"key": {"kind": "step", "name": "work", "count": 1}, "number": 1}],
             "last_number": 1,
         }
-    assert Run(assignment, needs_last, 0.0, lambda *_: None, lambda _: []).is_last_attempt is expected
+    assert Run(assignment, needs_last, Host()).is_last_attempt is expected
 
 
 def test_an_estimate_does_not_make_a_failure_final():
     """The first attempt may have been lost with its worker, in which case the node retries the second."""
     assignment = {"task_id": "task-1", "attempt": 2, "spec": {"retry": {"max_attempts": 2}}}
-    run = Run(assignment, needs_last, 0.0, lambda *_: None, lambda _: [])
+    run = Run(assignment, needs_last, Host())
     assert run.failed(KeyError(1)).kind == "failed"
     assert (run.is_last_attempt, run.is_failure_final) == (True, False)

@@ -29,7 +29,7 @@ from hive_orchestration.transport.event_stream import EventParser
 from hive_orchestration.transport.retries import Nodes, NotReachedError, Tries
 from hive_orchestration.transport.settings import read_settings
 from hive_orchestration.worker.outbox import Outbox
-from hive_orchestration.worker.run import Run
+from hive_orchestration.worker.run import Host, Run
 
 ANSWER = {
     "id": "task-0000000000001",
@@ -221,7 +221,7 @@ def test_results_are_found_however_deep_they_stand() -> None:
 
 def make_run(outbox: Outbox) -> Run:
     assignment = {"task_id": "task-1", "attempt": 1, "spec": {}}
-    return Run(assignment, TaskFunction(print_nothing), 0.0, outbox.put, lambda _: [])
+    return Run(assignment, TaskFunction(print_nothing), Host(outbox.put))
 
 
 def print_nothing() -> None: ...

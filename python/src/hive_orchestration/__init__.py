@@ -104,9 +104,11 @@ def _new_local_front(*arguments: Any) -> Any:
     return local_front(*arguments)
 
 
-providers.new_local_front = _new_local_front
-providers.find_client = lambda urls: client_at(urls) if urls else get_client()
-providers.is_eager = lambda: _tasks.submit_hook is not None
+providers.supply(
+    clients=lambda urls: client_at(urls) if urls else get_client(),
+    local_fronts=_new_local_front,
+    eager_test=lambda: _tasks.submit_hook is not None,
+)
 keep_old_paths()
 
 logger = logging.getLogger(__name__)

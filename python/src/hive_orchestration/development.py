@@ -31,8 +31,7 @@ def develop(worker_arguments: Optional[List[str]], data_dir: Optional[str], list
 
     ``worker_arguments`` are the arguments of ``python`` that run a worker; with None, only the node runs."""
     ending = threading.Event()
-    server = _DevelopmentServer(environment={"HIVE_NODE_LISTEN": listen}, data_dir=data_dir)
-    server.url = f"http://{http_listen}"
+    server = _DevelopmentServer(data_dir, listen, http_listen)
     with ending_by_signals(ending.set, ending.set):
         try:
             server.start()
@@ -48,6 +47,10 @@ def develop(worker_arguments: Optional[List[str]], data_dir: Optional[str], list
 
 class _DevelopmentServer(Server):
     _has_own_session = True  # Ctrl-C must not stop the node before the worker has left
+
+    def __init__(self, data_dir: Optional[str], listen: str, http_listen: str) -> None:
+        super().__init__(environment={"HIVE_NODE_LISTEN": listen}, data_dir=data_dir)
+        self.url = f"http://{http_listen}"
 
     def watch(self, is_done: Callable[[], bool]) -> None:
         """Return once ``is_done`` says so. Raises UnavailableError if the node exits first."""

@@ -33,6 +33,20 @@ class HiveError(Exception):
             text += f" (field: {self.field})"
         return f"{text}; {self.next_step}" if self.next_step else text
 
+    def _reword(
+        self, *, message: Optional[str] = None, field: Optional[str] = None, next_step: Optional[str] = None
+    ) -> None:
+        """Lets a caller that knows more improve an error on its way up. Its class, cause and traceback stay."""
+        if message is not None:
+            self.message = message
+        if field is not None:
+            self.field = field
+        if next_step is not None:
+            self.next_step = next_step
+
+    def _note_earlier_tries(self, *, has_lost_answer: bool) -> None:
+        self.follows_lost_answer = has_lost_answer
+
 
 class InvalidArgumentError(HiveError, ValueError):
     """The request can never succeed as it is; ``field`` names what to change."""
@@ -131,6 +145,12 @@ class RequestError(HiveError):
     task_id = ""
     """The task that has or had the request; empty if it is unknown."""
     idempotency_key = ""
+
+    @classmethod
+    def _of(cls, task_id: str, idempotency_key: str, message: str, next_step: str = "") -> RequestError:
+        failure = cls(message, next_step=next_step)
+        failure.task_id, failure.idempotency_key = task_id, idempotency_key
+        return failure
 
 
 class RequestRejectedError(RequestError):

@@ -42,7 +42,7 @@ class File(Referable):
         self._begin(Path(path).absolute(), None, client)
 
     def _begin(self, path: Path | None, reference: Reference | None, client: Client | None) -> None:
-        Referable.is_in_use = True
+        Referable.__init__(self)
         self._path = path
         self._reference = reference
         self._client = client

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import sys
+from contextlib import contextmanager
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -15,6 +16,7 @@ from typing import (
     Dict,
     Generic,
     Iterable,
+    Iterator,
     List,
     Mapping,
     Optional,
@@ -57,7 +59,22 @@ Result = TypeVar("Result")
 
 submit_hook: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Handle[Any]]] = None
 submit_hook_async: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Awaitable[Handle[Any]]]] = None
-"""The eager mode sets these two, to run submitted calls in this process."""
+"""Set inside :func:`submitting_to`."""
+
+
+@contextmanager
+def submitting_to(
+    hook: Callable[[TaskFunction[Any, Any, Any], Spec], Handle[Any]],
+    hook_async: Callable[[TaskFunction[Any, Any, Any], Spec], Awaitable[Handle[Any]]],
+) -> Iterator[None]:
+    """For eager mode: inside the block, the calls that any thread submits go to these hooks instead of a node."""
+    global submit_hook, submit_hook_async
+    before = submit_hook, submit_hook_async
+    submit_hook, submit_hook_async = hook, hook_async
+    try:
+        yield
+    finally:
+        submit_hook, submit_hook_async = before
 
 
 class TaskFunction(Generic[P, Returned, Result]):
@@ -211,6 +228,9 @@ class TaskFunction(Generic[P, Returned, Result]):
         self._refuse_call_name()
         check_create(f"the task {self.task_type}", self.options.get("idempotency_key"))
         return self._spec(args, kwargs)
+
+    def _note_journal_use(self) -> None:
+        self.has_used_journal = self.may_use_journal = True
 
     def _refuse_call_name(self) -> None:
         if self.call_name:

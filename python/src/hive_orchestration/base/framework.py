@@ -36,6 +36,12 @@ class Framework(NamedTuple):
 installed: Framework | None = None
 
 
+def install(framework: Framework) -> None:
+    """Makes all workers of this process use the framework."""
+    global installed
+    installed = framework
+
+
 def call_in_scope(function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
     """Calls the application's function inside the framework's scope, if one is installed."""
     if installed is None:

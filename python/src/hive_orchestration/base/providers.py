@@ -13,3 +13,11 @@ new_local_front: Callable[..., Any]
 
 is_eager: Callable[[], bool]
 """Whether an ``eager()`` block is open."""
+
+
+def supply(
+    *, clients: Callable[[Sequence[str]], Any], local_fronts: Callable[..., Any], eager_test: Callable[[], bool]
+) -> None:
+    """Sets the three functions above."""
+    global find_client, new_local_front, is_eager
+    find_client, new_local_front, is_eager = clients, local_fronts, eager_test

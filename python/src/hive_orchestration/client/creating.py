@@ -46,8 +46,8 @@ def _locate(failure: InvalidArgumentError, payload: Any) -> None:
         try:
             encode(value)
         except InvalidArgumentError:
-            failure.message = f"payload.{name} {failure.message}"
-            failure.next_step += ", or annotate the task function's parameter with a type that is imported at run time"
+            advice = "annotate the task function's parameter with a type that is imported at run time"
+            failure._reword(message=f"payload.{name} {failure.message}", next_step=f"{failure.next_step}, or {advice}")
             return
 
 
@@ -88,7 +88,7 @@ def send_batch(batch: Sequence[Creation]) -> Steps[None]:
     except InvalidArgumentError as failure:
         if len(batch) == 1:
             if failure.field.startswith("[0]."):  # of the list that only this module knows of
-                failure.field = failure.field[len("[0].") :]
+                failure._reword(field=failure.field[len("[0].") :])
             batch[0].outcome = failure
             return
         for creation in batch:  # one of them spoilt the request as a whole: ask for each alone

@@ -285,9 +285,7 @@ def _last_cursor() -> Steps[str]:
 
 
 def _page(answer: Any) -> Items[Event]:
-    events = Items(map(Event.of, answer["events"]))
-    events.next_page_token = answer.get("cursor", "")
-    return events
+    return Items(map(Event.of, answer["events"]), answer.get("cursor", ""))
 
 
 def get_async_event_bus() -> EventBus:

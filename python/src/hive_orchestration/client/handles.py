@@ -147,6 +147,9 @@ class Handle(Messaging, Generic[T]):
         """Pickles the id and the nodes' URLs, but no token."""
         return _unpickled, (str(self.task_id), self.client.settings.urls, self._codec), {"ended": self.ended}
 
+    def _note_end(self, task: Task) -> None:
+        self.ended = task
+
     def _message_target(self) -> Target:
         return Target.of(self.task_id)
 
@@ -228,4 +231,4 @@ def _all(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[N
 def _note_ends(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[None]:
     by_id = {handle.task_id: handle for handle in handles}
     for task in (yield from any_end_of(by_id, timeout)):
-        by_id[task.id].ended = task
+        by_id[task.id]._note_end(task)

@@ -128,9 +128,8 @@ def journal_of(task_id: str) -> Steps[SavedJournal]:
     """The operation behind :meth:`JournalCalls.get_journal`."""
     first = (yield from once(page_request(task_id, {}))).get("journal", {})
     page = dict((yield from with_later_pages(task_id, first)))
-    journal = SavedJournal(map(_entry_of, page.pop("entries")))
-    journal.summary = page
-    return journal
+    entries = page.pop("entries")
+    return SavedJournal.of(map(_entry_of, entries), page)
 
 
 def _entry_of(fields: Mapping[str, Any]) -> Record:

@@ -133,7 +133,7 @@ def _task(step: Mapping[str, Any], path: str) -> Mapping[str, Any]:
     try:
         spec = task_spec(_first(step, _TYPES) or DEFAULT_TYPE, **arguments)
     except InvalidArgumentError as failure:
-        failure.field = f"{path}.{failure.field}"
+        failure._reword(field=f"{path}.{failure.field}")
         raise
     del spec["idempotency_key"]  # the plan has one
     if step.get("has_templates"):

@@ -188,7 +188,7 @@ class Stream(_Feed[StreamItem]):
         try:
             item = stream_item_of(fields, self._decode(fields.get("value")) if fields["kind"] == "value" else None)
         except InvalidArgumentError as misfit:
-            misfit.next_step = f"to skip this item, read the stream with after={fields['id']!r}"
+            misfit._reword(next_step=f"to skip this item, read the stream with after={fields['id']!r}")
             raise
         self._ready.popleft()
         self.after = item.id if self._ready else self._after_page

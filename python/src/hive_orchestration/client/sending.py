@@ -84,10 +84,10 @@ def _encoded(body: Mapping[str, Any]) -> bytes:
     try:
         return encode(body)
     except InvalidArgumentError as failure:
-        failure.field = "value"
+        failure._reword(field="value")
         with suppress(InvalidArgumentError):
             encode(body["value"])
-            failure.field = "start.payload"
+            failure._reword(field="start.payload")
         raise
 
 
@@ -151,7 +151,7 @@ class _Exchange:
         except (UnavailableError, NotLeaderError, DeadlineExceededError) as failure:
             if not self._deadline.seconds_left():
                 raise self._timed_out(f"it was sent, but no node answers now: {failure.message}") from failure
-            failure.next_step = f"{self._message.subject} was sent; {self._again}"
+            failure._reword(next_step=f"{self._message.subject} was sent; {self._again}")
             raise
         return answer
 
@@ -162,22 +162,22 @@ class _Exchange:
         except HiveError:
             return f"{self._task_id} still has it"
 
-    def _timed_out(self, why: str) -> RequestTimeoutError:
-        failure = RequestTimeoutError(
+    def _timed_out(self, why: str) -> HiveError:
+        return RequestTimeoutError._of(
+            self._task_id,
+            self._message.key,
             f"{self._message.subject} got no reply within {self._timeout:g} s ({why})",
             next_step=f"it may still be handled; {self._again}",
         )
-        failure.task_id, failure.idempotency_key = self._task_id, self._message.key
-        return failure
 
     def _value_of(self, reply: Mapping[str, Any]) -> Any:
         if reply["outcome"] == "replied":
             try:
                 return self._decode(reply.get("value"))
             except InvalidArgumentError as misfit:
-                misfit.next_step = f"the request was handled; idempotency_key={self._message.key!r} gets the reply"
+                misfit._reword(
+                    next_step=f"the request was handled; idempotency_key={self._message.key!r} gets the reply"
+                )
                 raise
         kind = RequestRejectedError if reply["outcome"] == "rejected" else RequestUnansweredError
-        failure = kind(reply.get("message", ""))
-        failure.task_id, failure.idempotency_key = self._task_id, self._message.key
-        raise failure
+        raise kind._of(self._task_id, self._message.key, reply.get("message", ""))

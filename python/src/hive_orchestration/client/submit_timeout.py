@@ -88,4 +88,4 @@ class SubmitClock:
                     next_step=self._advice,
                 ) from failure
         if isinstance(failure, HiveError) and (isinstance(failure, _NO_ANSWER) or failure.follows_lost_answer):
-            failure.next_step = f"{self._advice}; {failure.next_step}" if failure.next_step else self._advice
+            failure._reword(next_step=f"{self._advice}; {failure.next_step}" if failure.next_step else self._advice)

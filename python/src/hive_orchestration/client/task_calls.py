@@ -404,7 +404,7 @@ def _create_tasks(specs: Sequence[Spec]) -> Steps[Items[Id]]:
     ids: Items[Id] = Items()
     for place, outcome in enumerate(outcomes):
         if isinstance(outcome, HiveError):
-            outcome.field = f"tasks[{place}]" + (f".{outcome.field}" if outcome.field else "")
+            outcome._reword(field=f"tasks[{place}]" + (f".{outcome.field}" if outcome.field else ""))
             raise outcome
         ids.append(outcome.task_id)
     return ids
@@ -439,10 +439,8 @@ def _list_tasks(query: Mapping[str, QueryValue], limit: int, page_token: str, wi
             "with_counts": with_counts and found.counts is None,
         }
         answer = yield from once(get("/tasks", page))
-        found.extend(Task.of(task) for task in answer["tasks"])
-        found.next_page_token = answer.get("next_page_token", "")
-        if "counts" in answer:
-            found.counts = TaskCounts(answer["counts"])
+        counts = TaskCounts(answer["counts"]) if "counts" in answer else None
+        found._add_page(map(Task.of, answer["tasks"]), answer.get("next_page_token", ""), counts)
         if not found.next_page_token:
             break
     return found

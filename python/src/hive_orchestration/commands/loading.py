@@ -77,7 +77,7 @@ def _combine(found: Sequence[tuple[ModuleType, Worker | None]], more_functions: 
         known = worker._functions.get(function.task_type)
         if known is None or known.function is not function.function:
             worker.add(function)
-    worker._imports = [module.__name__ for module, _ in found]
+    worker._import_in_children(module.__name__ for module, _ in found)
     return worker
 
 

@@ -34,7 +34,6 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any]) -> int:
         logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)  # does nothing if the module has configured logging
         if level:
             logging.root.setLevel(level.upper())
-        worker.name = options.pop("name", worker.name)
         worker._override(**options, resources={**worker._options.resources, **resources})
         return worker
 

@@ -23,6 +23,6 @@ class HiveConfig(AppConfig):
 
     def ready(self) -> None:
         checks.register(check_tasks_setting)
-        framework.installed = FRAMEWORK
+        framework.install(FRAMEWORK)
         connection_created.connect(guard_commits)
         use_web_timeout()

@@ -25,7 +25,7 @@ def project_worker(more_modules: Sequence[str] = ()) -> Worker:
         raise kind(
             "the project has no tasks", next_step="add a function with @task to tasks.py in an app of INSTALLED_APPS"
         )
-    worker._hooks.before_import.append(django.setup)
+    worker._before_import(django.setup)
     worker.on_start(use_worker_timeout)
     return worker
 
@@ -38,4 +38,4 @@ def _add_django_tasks(worker: Worker, modules: Sequence[ModuleType]) -> None:
     from .running import DjangoFunction, signal_outside_failure
 
     worker.add(*map(DjangoFunction, tasks_to_run(modules).values()))
-    worker._hooks.failure.insert(0, signal_outside_failure)  # before another hook can raise the failure
+    worker._on_failure_first(signal_outside_failure)  # before another hook can raise the failure

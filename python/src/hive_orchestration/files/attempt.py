@@ -75,21 +75,21 @@ class AttemptFiles:
             with contextlib.suppress(OSError):  # not every file system allows it
                 os.utime(path, ns=(time_ns, time_ns))
 
-    def add_to(self, report: Report) -> None:
-        """Stores the outputs, and lists them in the attempt's last report, with the files that its result names.
+    def added_to(self, report: Report) -> Report:
+        """Stores the outputs, and returns the attempt's last report with them and the files that its result names.
 
         Raises TaskError if an output of a completed attempt is missing or unfit, or if a File in its result is gone.
         """
         if report.kind not in ("completed", "failed"):
-            return
+            return report
         has_completed = report.kind == "completed"
         named = file_refs_in(json.loads(report.result)) if b'"$file"' in report.result else []
         files = self._store_outputs(has_completed=has_completed) + [{"file": one} for one in self._without_data(named)]
         if not files:
-            return
+            return report
         if has_completed:
             self._renew(to_json(files))
-        report.body = {**report.body, "files": files}
+        return report.replace(body={**report.body, "files": files})
 
     def _without_data(self, files: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Leaves out what only looks like a file, because the node refuses a listed file that it lacks."""

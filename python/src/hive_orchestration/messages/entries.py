@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
@@ -77,6 +77,13 @@ class SavedJournal(Items[Record]):
     """A journal's entries. ``summary`` has the other fields of its JournalPage, which a replay needs."""
 
     summary: Mapping[str, Any]
+
+    @classmethod
+    def of(cls, entries: Iterable[Record], summary: Mapping[str, Any]) -> SavedJournal:
+        """The journal with these entries and this summary."""
+        journal = cls(entries)
+        journal.summary = summary
+        return journal
 
 
 def has_history(assignment: Mapping[str, Any]) -> bool:

@@ -20,7 +20,7 @@ def annotations_of(values: Mapping[str, Any], field: str) -> dict[str, str]:
     try:
         return {key: value if isinstance(value, str) else encode(value).decode() for key, value in values.items()}
     except InvalidArgumentError as failure:
-        failure.field = field
+        failure._reword(field=field)
         raise
 
 

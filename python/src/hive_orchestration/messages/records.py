@@ -54,6 +54,12 @@ class Items(List[Item], Awaited):
         self.counts: Any = None
         """How many there are of all, if that was asked for: a :class:`TaskCounts`."""
 
+    def _add_page(self, items: Iterable[Item], next_page_token: str, counts: Any) -> None:
+        self.extend(items)
+        self.next_page_token = next_page_token
+        if counts is not None:
+            self.counts = counts
+
 
 class Record(Dict[str, Any], Awaited):
     """A JSON object whose keys are attributes too: ``task.status`` is ``task["status"]``."""

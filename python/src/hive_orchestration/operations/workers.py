@@ -36,7 +36,9 @@ def register_worker(
     return True
 
 
-def update_worker_heartbeat(worker_id: str, status: Optional[str] = None, *, client: Optional[ApiClient] = None) -> bool:
+def update_worker_heartbeat(
+    worker_id: str, status: Optional[str] = None, *, client: Optional[ApiClient] = None
+) -> bool:
     """Records a heartbeat and any status word. A worker that was lost is registered again. False if there is none."""
     client = blocking(client)
     worker = _find(client, worker_id)

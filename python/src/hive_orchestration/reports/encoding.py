@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from ..values.codec import plain
@@ -29,23 +30,25 @@ def log_pieces(text: str) -> list[str]:
     return [text[start : start + size] for start in range(0, len(text), size)]
 
 
+@dataclass
 class Report:
     """A TaskReport without the name of its attempt."""
 
-    __slots__ = ("body", "journal", "kind", "result", "source_hash", "usage")
+    kind: str
+    body: Mapping[str, Any]
+    result: bytes = b""
+    """The body's member of that name, as JSON. It is encoded when the function returns, because that can fail the task,
+    and because the function's threads could still change the value."""
+    journal: Mapping[str, Any] | None = None
+    """The JournalNote of a durable function."""
+    usage: dict[str, int] | None = None
+    """The ResourceUsage of the attempt."""
+    source_hash: str = ""
+    """The hash of the function that has run, if the task's cache policy has one."""
 
-    def __init__(self, kind: str, body: Mapping[str, Any], result: bytes = b"") -> None:
-        """``result``: the body's member of that name, as JSON. It is encoded when the function returns, because that
-        can fail the task, and because the function's threads could still change the value."""
-        self.kind = kind
-        self.body = body
-        self.result = result
-        self.journal: Mapping[str, Any] | None = None
-        """The JournalNote of a durable function."""
-        self.usage: dict[str, int] | None = None
-        """The ResourceUsage of the attempt."""
-        self.source_hash = ""
-        """The hash of the function that has run, if the task's cache policy has one."""
+    def replace(self, **fields: Any) -> Report:
+        """A copy with other values in these fields."""
+        return Report(**{**vars(self), **fields})
 
     def encode(self, name: str) -> bytes:
         """The JSON of this report for the attempt ``name``. Raises as :func:`to_json`."""
@@ -69,11 +72,8 @@ class Report:
     def unpack(cls, packed: tuple[Any, ...]) -> Report:
         """The reverse of :meth:`pack`."""
         kind, result, usage, source_hash, texts = packed
-        report = cls(kind, {}, result)
-        report.usage, report.source_hash = usage, source_hash
-        if texts:
-            report.body, report.journal = json.loads(texts)
-        return report
+        body, journal = json.loads(texts) if texts else ({}, None)
+        return cls(kind, body, result, journal, usage, source_hash)
 
 
 def _more_members(members: Mapping[str, Any]) -> bytes:

@@ -15,13 +15,17 @@ class UnenforcedRequests:
     """Logs one warning for each kind of request."""
 
     def __init__(self, *, has_processes: bool) -> None:
-        self.warns_of_memory = True
+        self._warns_of_memory = True
         self._warns_of_gpus = not has_processes
+
+    def note_memory_limits(self) -> None:
+        """The worker has found that it can enforce memory requests."""
+        self._warns_of_memory = False
 
     def warn_of(self, assignment: Mapping[str, Any], worker: str) -> None:
         """Call it for each task that the worker takes."""
-        if self.warns_of_memory and "grant" in assignment and "memory" in shares_of(assignment):
-            self.warns_of_memory = False
+        if self._warns_of_memory and "grant" in assignment and "memory" in shares_of(assignment):
+            self._warns_of_memory = False
             _log.warning("the worker cannot enforce memory requests name=%s: that needs processes and a cgroup", worker)
         if self._warns_of_gpus and _asks_for_no_gpus(assignment):
             self._warns_of_gpus = False

@@ -8,3 +8,9 @@ from ..messages.exchange import Reply, Request
 
 answer: Optional[Callable[[Request], Optional[Reply]]] = None
 """Sees each request of a client, and returns None for those that go to a node. Must not block. Raises HiveError."""
+
+
+def answer_with(function: Callable[[Request], Optional[Reply]]) -> None:
+    """Shows ``function`` the requests of all clients from now on."""
+    global answer
+    answer = function

@@ -116,7 +116,7 @@ class Tries:
         Raises ``failure`` when another try could do harm, or would fail as well, or when the time is over;
         DeadlineExceededError if that was the caller's.
         """
-        failure.follows_lost_answer = self._has_lost_answer
+        failure._note_earlier_tries(has_lost_answer=self._has_lost_answer)
         is_module = isinstance(failure, InvalidArgumentError) and failure.field.endswith(type_modules.FIELD)
         if is_module and self._omit_modules():
             self._nodes.omits_modules_until = time.monotonic() + _OMIT_MODULES_SECONDS
@@ -135,7 +135,8 @@ class Tries:
         if time.monotonic() + pause >= self._ends_at:
             if self._ends_at > self.request.ends_at:
                 raise DeadlineExceededError(f"not finished within the timeout: {failure}") from failure
-            failure.next_step = failure.next_step or f"tried for {self._timeout:g} s; is a node running at HIVE_URL?"
+            if not failure.next_step:
+                failure._reword(next_step=f"tried for {self._timeout:g} s; is a node running at HIVE_URL?")
             raise failure
         if time.monotonic() >= self._warns_at:
             self._warns_at = self._ends_at

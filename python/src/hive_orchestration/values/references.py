@@ -19,6 +19,9 @@ class Referable:
     is_in_use: ClassVar[bool] = False
     """Whether this process has made a File. Until then, payloads need not be searched for one."""
 
+    def __init__(self) -> None:
+        Referable.is_in_use = True
+
     def reference(self) -> Reference:
         """The JSON form."""
         raise NotImplementedError

@@ -355,8 +355,21 @@ class Worker:
 
     def _override(self, **options: Any) -> None:
         """Replace options with those of the command line."""
+        self.name = options.pop("name", self.name)
         self._outbox = options.pop("outbox", self._outbox)
         self._options = dataclasses.replace(self._options, **options)
+
+    def _import_in_children(self, modules: Iterable[str]) -> None:
+        """Names the modules in which a spawned child finds the worker."""
+        self._imports = list(modules)
+
+    def _before_import(self, hook: Callable[[], Any]) -> None:
+        """Has a spawned child call ``hook`` before it imports those modules."""
+        self._hooks.before_import.append(hook)
+
+    def _on_failure_first(self, hook: Callable[[Context, Any], Any]) -> None:
+        """As :meth:`on_failure`, but before the hooks that are there."""
+        self._hooks.failure.insert(0, hook)
 
     def wait(self, timeout: Optional[Duration] = None) -> bool:
         """Blocks until the worker has ended; False if it has not after ``timeout`` seconds. Raises as :meth:`run`."""

@@ -35,8 +35,7 @@ from .exiting import THREADS_SECONDS, finish_process, flush_streams
 from .hooks import Hooks
 from .inherited import InheritedFiles
 from .options import WorkerOptions
-from .remote_failures import pack_failure
-from .run import Run
+from .run import Host, Run
 from .thread_jobs import ThreadJobs
 
 READY, BROKEN, LOG, PROGRESS, END, JOURNAL, LEASES, LEAVING = range(8)
@@ -79,8 +78,11 @@ class _ChildRun(Run):
     """Leaves log and progress to the parent, which has to go on with the log if this process is killed."""
 
     __slots__ = ("child", "link")
-    child: Child
-    link: Optional[relay.ChildLink]
+
+    def __init__(self, assignment: Mapping[str, Any], host: Host, child: Child) -> None:
+        super().__init__(assignment, host.functions[assignment["spec"]["type"]], host)
+        self.child = child
+        self.link: Optional[relay.ChildLink] = None
 
     def _new_link(self) -> Link:
         self.link = self.child.link_of(self)
@@ -114,11 +116,10 @@ class Child:
         self._parent, self._stops = connections
         for connection in connections:
             connection.adapt()
-        self._functions = functions
         self._hooks = hooks
-        self._around = hooks.around_on(self._loop)
         self._options = options
-        self._settings = options.settings()
+        around = hooks.around_on(self._loop)
+        self._host = Host(around=around, settings=options.settings(), functions=functions, uses_sentry=options.sentry)
         self._loop_thread: Optional[LoopThread] = None
         self._thread_jobs = ThreadJobs()
         self._sending = threading.Lock()
@@ -192,7 +193,7 @@ class Child:
                 confinement, meter = None if is_for_one_task else Confinement(run.resources), Meter()
                 os.environ[MARK_VARIABLE] = assignment["process_mark"]
                 report = self._execute(run)
-                report.usage = meter.usage()
+                report = report.replace(usage=meter.usage())
                 os.environ.pop(MARK_VARIABLE, None)
                 if confinement is not None:
                     if run.was_stopped(report):
@@ -202,18 +203,14 @@ class Child:
                 report = self._execute(run)
             count += 1
             is_last = is_for_one_task or self._is_used_up(count)
-            failure = self._failure_for_hooks(run)
+            end = run.pack_end(report, with_failure=bool(self._hooks.failure))
             flush_streams()  # a later task may get this process killed
             with self._sending:
-                run.has_ended = True
-                end = (END, report.pack(), is_last, run.is_failure_final, run.needs_sentry_event, failure)
-                self._parent.send_bytes(marshal.dumps(end))
-            run.failure = None  # its traceback holds the function's variables
+                run.note_ended()
+                self._parent.send_bytes(marshal.dumps((END, end, is_last)))
+            run.forget_failure()
             if run.link is not None:
                 run.link.close()
-
-    def _failure_for_hooks(self, run: Run) -> Optional[bytes]:
-        return pack_failure(run.failure) if run.failure is not None and self._hooks.failure else None
 
     def _execute(self, run: Run) -> Report:
         if run.function.is_async:
@@ -227,11 +224,7 @@ class Child:
         ended.wait()
 
     def _begin(self, assignment: Mapping[str, Any]) -> _ChildRun:
-        function = self._functions[assignment["spec"]["type"]]
-        run = _ChildRun(assignment, function, 0.0, lambda *_: None, lambda _: [], self._around)
-        run.settings, run.functions = self._settings, self._functions
-        run.child, run.link = self, None
-        run.needs_sentry_event = self._options.sentry
+        run = _ChildRun(assignment, self._host, self)
         current.set(run)
         with self._stopping:
             self._run = run

@@ -11,8 +11,7 @@ from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any, Dict, Generator, Iterator, List, Mapping, Optional, cast
 
-from ..authoring import tasks
-from ..authoring.tasks import TaskFunction
+from ..authoring.tasks import TaskFunction, submitting_to
 from ..base import framework
 from ..base.running_loop import separate_loop
 from ..client.handles import Handle
@@ -29,7 +28,7 @@ from ..messages.specs import Spec
 from ..reports.encoding import Report
 from ..reports.failures import as_message
 from .eager_store import EagerStore
-from .run import CANCELED, DEFAULT_ATTEMPTS, Run
+from .run import CANCELED, DEFAULT_ATTEMPTS, Host, Run
 
 _numbers = itertools.count(1)
 _store = EagerStore()
@@ -40,8 +39,17 @@ Attempts = Generator[Run, Report, Task]
 
 class _EagerRun(Run):
     __slots__ = ("link", "status")
-    link: LocalLink
-    status: Dict[str, Any]
+
+    def __init__(
+        self,
+        assignment: Mapping[str, Any],
+        function: TaskFunction[Any, Any, Any],
+        link: LocalLink,
+        status: Dict[str, Any],
+    ) -> None:
+        super().__init__(assignment, function, Host())
+        self.link = link
+        self.status = status
 
     def _new_link(self) -> Link:
         return self.link
@@ -70,13 +78,8 @@ def eager() -> Iterator[None]:
     Until the block ends, ``get_task``, handles, ``get_journal`` and ``get_task_logs`` find these tasks by their ids,
     and a handle has the published state and the stream of an ended task. Other calls still need a node.
     """
-    before = tasks.submit_hook, tasks.submit_hook_async
-    tasks.submit_hook, tasks.submit_hook_async = _submit, _submit_async
-    try:
-        with _store.keeping():
-            yield
-    finally:
-        tasks.submit_hook, tasks.submit_hook_async = before
+    with submitting_to(_submit, _submit_async), _store.keeping():
+        yield
 
 
 def _submit(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
@@ -136,7 +139,7 @@ async def _run_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
 
 def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
     handle = function.handle(task.id)
-    handle.ended = task
+    handle._note_end(task)
     return handle
 
 
@@ -184,8 +187,7 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
         assignment["attempts_left"] = attempts_max - failures
         if (page := link.page())["entries"] or page["generation"]:
             assignment["journal"] = page
-        run = _EagerRun(assignment, function, 0.0, lambda *_: None, lambda _: [])
-        run.link, run.status = link, task["status"]
+        run = _EagerRun(assignment, function, link, task["status"])
         run.status.update(attempt=attempt, progress_ppm=0, progress_message="")
         _store.update(task)
         report = json.loads((yield run).encode(run.name))

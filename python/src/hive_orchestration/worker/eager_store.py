@@ -68,7 +68,7 @@ class EagerStore:
         """Keeps tasks until the outermost block ends."""
         with self._lock:
             self._blocks += 1
-        in_process.answer = self.answer  # It stays, because an eager id never means anything to a node.
+        in_process.answer_with(self.answer)  # It stays, because an eager id never means anything to a node.
         try:
             yield
         finally:

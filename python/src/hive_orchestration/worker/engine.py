@@ -33,7 +33,7 @@ from .modules import ModuleCheck
 from .options import WorkerOptions
 from .outbox import Queued
 from .processes import Processes
-from .run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
+from .run import CANCELED, SHUT_DOWN, TIMED_OUT, Host, Run
 from .schedules.keeper import keeper_of
 from .sender import Sender
 from .session import Registration, Session
@@ -74,7 +74,7 @@ class Engine:
         relays: tuple[Relay, ...] = (),
     ) -> None:
         """Runs the start hooks, and raises if one fails. With a ``recipe``, child processes are spawned."""
-        settings = self._settings = options.settings()
+        settings = options.settings()
         self.active = threading.Event()
         """Set once the worker has been registered."""
         self.done = threading.Event()
@@ -105,14 +105,13 @@ class Engine:
         self._taking = threading.Lock()  # to heed a claim's answer, and to decide that none is heeded any more
         self._unenforced = UnenforcedRequests(has_processes=bool(options.processes))
         self._slots = self._open_slots(HeldShares(spec.get("resources", {})), recipe)
-        self._around = self._hooks.around_on(self._slots.loop)
         on_failure = self._hooks.failure_on(self._slots.loop)
         self._final_failures = FinalFailures(on_failure, options.slot_count, uses_sentry=options.sentry)
         self._cleanup.callback(self._final_failures.close, lambda: time.monotonic() < (self._stops_at or 0.0))
         for part in (self._schedules, *relays):
             if part is not None:
                 self._cleanup.callback(part.stop)
-        self._services = Services(
+        services = Services(
             self.ask,
             self.ask_soon,
             self._registration.fetch,
@@ -121,6 +120,15 @@ class Engine:
             self._registration.holds_leases,
             options.replay_always,
             JournalCache(options.journal_cache_bytes) if options.journal_cache_bytes else None,
+        )
+        self._host = Host(
+            tell=self._outbox.put,
+            read_inputs=self._registration.read_inputs,
+            around=self._hooks.around_on(self._slots.loop),
+            services=services,
+            settings=settings,
+            functions=self._functions,
+            uses_sentry=options.sentry,
         )
         renew_in_children(self)
 
@@ -135,7 +143,7 @@ class Engine:
                 sentry.flush_before_fork()
                 processes = Processes(self._functions, self._hooks, options, self._fail, recipe, gpus=self._gpus)
                 if processes.limits_memory:
-                    self._unenforced.warns_of_memory = False
+                    self._unenforced.note_memory_limits()
                     self._registration.offer.add_feature("memory_limits")
             holds = self._registration.holds_leases
             slots = Slots(options.slot_count, self._ended, options.prefetch_max, processes, shares, may_go_on=holds)
@@ -260,7 +268,7 @@ class Engine:
                 if self._registration.is_closed:
                     return  # with the session the node has taken back what came here
                 has_news = self._heed_claim(answer)
-                session.is_drained = bool(answer.get("is_draining"))
+                session.note_claimed(answer)
             if self.is_ending:
                 self._outbox.poke()
             if not has_news and time.monotonic() - asked_at < _NO_NEWS_SECONDS:
@@ -269,7 +277,7 @@ class Engine:
     def _stop_lost(self, kept: Set[str]) -> None:
         for run in list(self._held.values()):
             if run.name not in kept and not run.has_ended:
-                run.is_lost = True
+                run.note_lost()
                 self._slots.stop(run, CANCELED)
 
     def _log_start(self, url: str) -> None:
@@ -304,12 +312,9 @@ class Engine:
         arrived_at = time.monotonic()
         ready: List[Run] = []
         news = 0
-        tell, read_inputs, around = self._outbox.put, self._registration.read_inputs, self._around
         for assignment in answer["tasks"]:
             function = self._functions[assignment["spec"]["type"]]
-            run = Run(assignment, function, arrived_at, tell, read_inputs, around, self._services)
-            run.settings, run.functions = self._settings, self._functions
-            run.needs_sentry_event = self._options.sentry
+            run = Run(assignment, function, self._host, arrived_at)
             if run.name in self._held or run.name in self._released:
                 continue  # it came with the answer to a report while the claim was on its way
             news += 1
@@ -334,11 +339,11 @@ class Engine:
 
     def _ended(self, run: Run, report: Report, is_idle: bool = False) -> None:
         """On the thread that ran it. ``is_idle``: that thread's slot has no next task."""
-        run.has_ended = True
+        run.note_ended()
         if run.is_lost:  # a restored node can lease the same attempt number again, and must not get this outcome
             report = Report("returned", {"why": "the worker had lost this attempt", "is_workers_cause": True})
         elif self._imposed and (imposed := self._imposed.get(run.name)):
-            imposed.usage, report = report.usage, imposed
+            report = imposed.replace(usage=report.usage)
         elif report.kind == "suspended":
             run.node_link().cache_entries(report)
         self._outbox.put_quietly(Queued(run, "end", report.encode(run.name), None, report))
@@ -406,7 +411,7 @@ class Engine:
                 continue
             if run.stop_reason:
                 if run.began_at and now - run.stop_asked_at > self._options.kill_grace:
-                    run.is_overdue = True
+                    run.note_overdue()
                     self._slots.force_stop(run)
             elif run.seconds_over > _OVERTIME_SECONDS:
                 self._slots.stop(run, TIMED_OUT)
@@ -449,7 +454,7 @@ class Engine:
                 self._final_failures.add(run, was_bug=report.end is not None and report.end.kind == "parked")
             self._release(run)
         elif report.kind == "confirm":
-            run.arrived_at = time.monotonic()
+            run.note_confirmed()
             self._slots.add([run])
 
     def _heed_refusal(self, report: Queued, item: Mapping[str, Any]) -> None:
@@ -472,7 +477,7 @@ class Engine:
 
     def _release(self, run: Run) -> None:
         """The node has answered the attempt's end."""
-        run.failure = None  # its traceback holds the function's variables
+        run.forget_failure()
         self._released.add(run.name)
         self._held.pop(run.name, None)
         if self._imposed:

@@ -12,7 +12,7 @@ import threading
 import time
 from collections import deque
 from contextlib import nullcontext, suppress
-from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Set, Tuple
 
 from ..authoring.tasks import TaskFunction
 from ..base import framework
@@ -275,18 +275,16 @@ class Processes:
         was_killed = self._release(run)
         # Version 1 of cgroups kills only the largest process, and the function may not have noticed.
         if report and group and not run.was_stopped(report) and (why := group.describe_kill()):
-            usage, report = report.usage, run.crashed(why)
-            report.usage = usage
+            report = run.crashed(why).replace(usage=report.usage)
         elif report and not was_killed and not run.was_stopped(report):
             process.descendants = None  # a task that ends by itself may leave a daemon behind
         code = self._end(process, run, _STOP_HOOKS_SECONDS if report else 0.0)
         if report:
             # Under cgroup v1, the kernel may have killed only a subprocess, such as one command of a pipe.
             if report.kind == "completed" and group and (kill := group.describe_kill()):
-                completed, report = report, run.crashed(kill)
-                report.usage, report.journal = completed.usage, completed.journal
+                report = run.crashed(kill).replace(usage=report.usage, journal=report.journal)
             if report.usage and group and (peak_bytes := group.peak_bytes()):
-                report.usage["peak_memory_bytes"] = peak_bytes
+                report = report.replace(usage={**report.usage, "peak_memory_bytes": peak_bytes})
             return report
         if was_killed or run.stop_reason:
             return run.stopped()
@@ -388,7 +386,10 @@ class Processes:
             while True:
                 kind, *details = marshal.loads(process.tasks.recv_bytes())
                 if kind == END:
-                    return _take_end(run, process, details)
+                    end, is_last = details
+                    if is_last:
+                        process.is_spent = True
+                    return run.unpack_end(end)
                 if kind == LOG:
                     run.log(*details)
                 elif kind == PROGRESS:
@@ -401,7 +402,7 @@ class Processes:
                         raise EOFError
                     if relay is None:
                         relay = Relay(run.node_link(), process.reply, functools.partial(process.notify, run.name))
-                        run.note_cancel = relay.note_cancel
+                        run.relay_cancels(relay.note_cancel)
                     relay.serve(*details)
         finally:
             if relay is not None:
@@ -423,20 +424,6 @@ class Processes:
             self._fail(InternalError(str(failure)))
         time.sleep(_BROKEN_PAUSE_SECONDS)
         return Report("returned", {"why": "the worker could not start a process", "is_workers_cause": True})
-
-
-def _take_end(run: Run, process: _Process, details: Sequence[Any]) -> Report:
-    packed, is_last, is_failure_final, needs_sentry_event, failure = details
-    report = Report.unpack(packed)
-    run.needs_sentry_event = needs_sentry_event  # the node can also fail a task that was stopped
-    if is_last:
-        process.is_spent = True
-    if report.kind in ("failed", "parked"):
-        run.failure_message = report.body["message"]
-        run.is_failure_final = is_failure_final
-        if failure is not None:
-            run.remote_failure = (failure, report.body.get("error", {}).get("traceback", ""))
-    return report
 
 
 def _warn_of_threads() -> None:

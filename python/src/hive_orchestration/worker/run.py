@@ -11,7 +11,7 @@ import threading
 import time
 from collections.abc import Coroutine
 from contextlib import AsyncExitStack, ExitStack, suppress
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..context import Context, TaskError, TaskStoppedError
 from ..durable import branches
@@ -29,6 +29,7 @@ from ..reports.failures import as_message, failure_report, printable, sendable, 
 from . import sentry
 from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, enter_hooks, enter_hooks_async
+from .remote_failures import pack_failure
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
@@ -55,16 +56,30 @@ Tell = Callable[["Run", str, bytes], None]
 """Takes a report on its way: the run, what kind of report, and its JSON."""
 
 
+class Host(NamedTuple):
+    """What the runs of one worker or child process share. The defaults are for a run without a node."""
+
+    tell: Tell = lambda *_: None
+    read_inputs: ReadInputs = lambda _: []
+    around: Sequence[Around] = ()
+    services: Optional[Services] = None
+    settings: Optional[Settings] = None
+    """How the worker reaches its node, for files."""
+    functions: Mapping[str, TaskFunction[Any, Any, Any]] = {}
+    """All functions of the worker, by type."""
+    uses_sentry: bool = True
+
+
 class Run(Context):
     """An assignment and what becomes of it."""
 
     __slots__ = (
         "_around",
         "_files",
+        "_host",
         "_link",
         "_log_bytes",
         "_log_lock",
-        "_read_inputs",
         "_services",
         "_tell",
         "arrived_at",
@@ -72,7 +87,6 @@ class Run(Context):
         "failure",
         "failure_message",
         "function",
-        "functions",
         "has_ended",
         "has_grant",
         "is_failure_final",
@@ -90,15 +104,8 @@ class Run(Context):
     )
     _durable: Optional[Front]
 
-    def __init__(  # noqa: PLR0917 - one is made for every task, and keywords are slower
-        self,
-        assignment: Mapping[str, Any],
-        function: TaskFunction[Any, Any, Any],
-        arrived_at: float,
-        tell: Tell,
-        read_inputs: ReadInputs,
-        around: Sequence[Around] = (),
-        services: Optional[Services] = None,
+    def __init__(
+        self, assignment: Mapping[str, Any], function: TaskFunction[Any, Any, Any], host: Host, arrived_at: float = 0.0
     ) -> None:
         self._assign(assignment)
         self.function = function
@@ -116,24 +123,21 @@ class Run(Context):
         self.task: Optional[asyncio.Task[Any]] = None
         """Of an async function, while it runs."""
         self.thread_id = 0
-        self._tell: Optional[Tell] = tell
-        self._read_inputs = read_inputs
-        self._around = around
+        self._tell: Optional[Tell] = host.tell
+        self._host = host
+        self._around = host.around
         self.failure: Optional[BaseException] = None
         """The exception with which the attempt has failed, if it was raised in this process."""
         self.failure_message = ""
         self.is_failure_final = False
         """Whether the worker knew that the failure would not be retried, and has logged it as an error."""
-        self.needs_sentry_event = True
+        self.needs_sentry_event = host.uses_sentry
         """False if the worker's events are turned off, or if the program has reported this attempt's failure."""
         self.remote_failure: Optional[Tuple[bytes, str]] = None
         """For the failure hooks: the pickled exception of a child process, and its traceback."""
         self._files: Optional[AttemptFiles] = None
-        self.settings: Optional[Settings] = None
-        """How the worker reaches its node, for files."""
-        self.functions: Mapping[str, TaskFunction[Any, Any, Any]]
-        """All functions of the worker, by type. Set together with ``settings``."""
-        self._services = services
+        self.settings = host.settings
+        self._services = host.services
         self._link: Optional[NodeLink] = None
         self.note_cancel: Optional[Callable[[int], None]] = None
         """Tells the function's journal that a cancel is pending; None while it uses none."""
@@ -161,7 +165,8 @@ class Run(Context):
             report = self._finish(None, failure)
         if self._has_files(report):
             report = self._with_files(report)
-        report.source_hash = self._source_hash()
+        if source_hash := self._source_hash():
+            report = report.replace(source_hash=source_hash)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
             os._exit(0 if report.kind == "completed" else 1)
         return report
@@ -189,7 +194,8 @@ class Run(Context):
             self.task = None
         if self._has_files(report):
             report = await asyncio.to_thread(self._with_files, report)
-        report.source_hash = self._source_hash()
+        if source_hash := self._source_hash():
+            report = report.replace(source_hash=source_hash)
         return report
 
     def _function_code(self) -> FunctionCode:
@@ -228,7 +234,7 @@ class Run(Context):
     def _download(self) -> None:
         self.complete_assignment()
         if self.settings is not None:
-            self._assignment = with_empty_bytes(self._assignment, self.functions, self.settings)
+            self._assignment = with_empty_bytes(self._assignment, self._host.functions, self.settings)
         if self._declares_files() and (files := self.attempt_files()):
             files.stage_inputs()
         self.await_leases()
@@ -245,14 +251,13 @@ class Run(Context):
         """Adds the attempt's files to its last report, and removes its folder. Does not raise."""
         try:
             if files := self.attempt_files():
-                files.add_to(report)
+                return files.added_to(report)
             return report
         except BaseException as failure:
-            failed = self.failed(failure)
-            failed.journal = report.journal
+            failed = self.failed(failure).replace(journal=report.journal)
             with suppress(Exception):
                 if self._files is not None:
-                    self._files.add_to(failed)
+                    return self._files.added_to(failed)
             return failed
         finally:
             if self._files is not None:
@@ -296,7 +301,7 @@ class Run(Context):
         link, options = self._new_link(), self.function.durable
         rules = Rules.local(options) if link.is_local else Rules.of(self._assignment, options)
         journal = Journal(self, link, page, rules._replace(foreseen=self.function.no_retry_on))
-        self.function.has_used_journal = self.function.may_use_journal = True
+        self.function._note_journal_use()
         self._watch_for_stalls()
         front = self._durable = Front(journal, self.function.signature, self.thread_id)
         front.main = self.task
@@ -367,7 +372,7 @@ class Run(Context):
     def complete_assignment(self) -> Mapping[str, Any]:
         """The assignment, with the inputs that did not come with it, and with the run time that is left now."""
         if self._lacks_inputs():
-            self._assignment = {**self._assignment, "inputs": self._read_inputs(self), "inputs_omitted": 0}
+            self._assignment = {**self._assignment, "inputs": self._host.read_inputs(self), "inputs_omitted": 0}
         self._complete_journal()
         if self._ends_at is None:
             return self._assignment
@@ -565,8 +570,53 @@ class Run(Context):
     def _noted(self, report: Report) -> Report:
         """A process that was killed sends no note, but the node must know that its steps may have used their keys."""
         if self.note_cancel is not None and "step_key_prefix" in self._assignment:
-            report.journal = {"taken_signals": []}
+            return report.replace(journal={"taken_signals": []})
         return report
+
+    def note_confirmed(self) -> None:
+        """The node has confirmed the start, so the wait for a slot begins only now."""
+        self.arrived_at = time.monotonic()
+
+    def note_begun(self) -> None:
+        """A slot has taken the attempt."""
+        self.began_at = time.monotonic()
+
+    def note_lost(self) -> None:
+        """A new session of the worker has not kept the attempt."""
+        self.is_lost = True
+
+    def note_overdue(self) -> None:
+        """The function has not stopped within the kill grace."""
+        self.is_overdue = True
+
+    def note_ended(self) -> None:
+        """The last report is on its way."""
+        self.has_ended = True
+
+    def relay_cancels(self, note_cancel: Callable[[int], None]) -> None:
+        """The function uses its journal in a child process, which ``note_cancel`` tells of a pending cancel."""
+        self.note_cancel = note_cancel
+
+    def pack_end(self, report: Report, *, with_failure: bool) -> Tuple[Any, ...]:
+        """In a child process: the last report and what is known of the failure, for :meth:`unpack_end`."""
+        failure = pack_failure(self.failure) if with_failure and self.failure is not None else None
+        return report.pack(), self.is_failure_final, self.needs_sentry_event, failure
+
+    def unpack_end(self, end: Tuple[Any, ...]) -> Report:
+        """In the worker's process: takes over how the attempt has ended in a child, and returns its last report."""
+        packed, is_failure_final, needs_sentry_event, failure = end
+        report = Report.unpack(packed)
+        self.needs_sentry_event = needs_sentry_event  # the node can also fail a task that was stopped
+        if report.kind in ("failed", "parked"):
+            self.failure_message = report.body["message"]
+            self.is_failure_final = is_failure_final
+            if failure is not None:
+                self.remote_failure = (failure, report.body.get("error", {}).get("traceback", ""))
+        return report
+
+    def forget_failure(self) -> None:
+        """Frees the function's variables, which the exception's traceback holds."""
+        self.failure = None
 
     def describe(self) -> str:
         """The task, for the worker's log."""

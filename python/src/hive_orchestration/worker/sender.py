@@ -191,7 +191,7 @@ class Sender:
                     report.run.describe(),
                     item["status"].get("message"),
                 )
-            end.body = {name: value for name, value in end.body.items() if name != key}
-            return [report._replace(text=end.encode(report.run.name))]
+            end = end.replace(body={name: value for name, value in end.body.items() if name != key})
+            return [report._replace(text=end.encode(report.run.name), end=end)]
         self._worker.heed_answer(report, {**item, "advice": advice})
         return []

@@ -80,6 +80,10 @@ class Session:
         body = f'{{"max":{most},"running":{held_text(running)}}}'.encode()
         return _read_claim(self._send(self._post(f"/claim?wait={wait:g}s", body), wait))
 
+    def note_claimed(self, answer: Mapping[str, Any]) -> None:
+        """Call once the worker holds the tasks of a claim's answer. Any sooner, it could end without them."""
+        self.is_drained = bool(answer.get("is_draining"))
+
     def report_request(self, reports: Sequence[bytes], prefetch: int, claim: int) -> Request:
         """Reports, and how many tasks beyond its slots the worker wants. The answer has the outcome of each report in
         ``items``, and up to ``claim`` new ``tasks``. Release 1.0.0 ignores ``claim``."""

@@ -250,7 +250,7 @@ class Slots:
 
     def _note_start(self, run: Run) -> None:
         current.set(run)
-        run.began_at = time.monotonic()
+        run.note_begun()
         self.begun.append(run)
 
     def _note_end(self, run: Run, report: Report, *, may_block: bool) -> None:
