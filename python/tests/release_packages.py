@@ -18,18 +18,22 @@ ROOT = Path(__file__).resolve().parents[2]
 @dataclass(frozen=True)
 class Packages:
     checkout: Path
+    interpreter: tuple = ()
+    """The command that runs programs, in place of this Python or of Node.js."""
 
-    def start(self, program, language, arguments, url, log):
-        """Starts PROGRAM.py or PROGRAM.mjs. The latter imports the module that ``PACKAGE`` names."""
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
-        environment["HIVE_URL"] = url
+    def invocation(self, program, language):
+        """The command and variables for PROGRAM.py or PROGRAM.mjs, which imports the module that ``PACKAGE`` names."""
         if language == "typescript":
             _build_typescript(self.checkout)
-            environment["PACKAGE"] = (self.checkout / "typescript/dist/index.js").as_uri()
-            command = ["node", f"{program}.mjs"]
-        else:
-            environment["PYTHONPATH"] = str(self.checkout / "python/src")
-            command = [sys.executable, f"{program}.py"]
+            variables = {"PACKAGE": (self.checkout / "typescript/dist/index.js").as_uri()}
+            return [*(self.interpreter or ["node"]), f"{program}.mjs"], variables
+        variables = {"PYTHONPATH": str(self.checkout / "python/src")}
+        return [*(self.interpreter or [sys.executable]), f"{program}.py"], variables
+
+    def start(self, program, language, arguments, url, log):
+        command, variables = self.invocation(program, language)
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
+        environment |= {**variables, "HIVE_URL": url}
         with open(log, "ab") as output:
             return subprocess.Popen([*command, *map(str, arguments)], env=environment, stdout=output, stderr=output)
 

@@ -38,6 +38,7 @@ class Verdict:
 
 
 Report = Callable[[Scenario, dict[str, Verdict], float], None]
+Observe = Callable[[Scenario, Subject], None]
 
 
 def group_by_stage(scenarios: list[Scenario]) -> Iterator[list[Scenario]]:
@@ -50,7 +51,9 @@ def group_by_stage(scenarios: list[Scenario]) -> Iterator[list[Scenario]]:
 class Stage:
     """Nodes and workers start when a scenario first needs them, and are replaced after a failure."""
 
-    def __init__(self, scenarios: list[Scenario], drivers: list[Driver]) -> None:
+    def __init__(self, scenarios: list[Scenario], drivers: list[Driver], observe: Observe | None = None) -> None:
+        """`observe` is called for each driver after a scenario that all have passed, before its tasks are canceled."""
+        self._observe = observe
         self._scenarios = scenarios
         self._drivers = drivers
         self._has_link = any(name in ("link", "lose_response") for one in scenarios for name, _ in one.steps)
@@ -120,4 +123,6 @@ class Stage:
                 return
         if playing == subjects:  # otherwise everything is replaced
             for subject in subjects:
+                if self._observe:
+                    self._observe(scenario, subject)
                 subject.end()
