@@ -1,0 +1,90 @@
+"""The runtimes, and the commands that install them and run workers and tests under them."""
+
+import os
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+TOOL = ROOT / "scripts/dev/setup/tool"
+TEST_PYTHON = ROOT / "scripts/dev/suites/test-python"
+
+# Test files by the start of their names, in both packages.
+TEST_FILES = (
+    *("changed_arguments", "cut_short", "deployments", "direct", "durable", "entit", "journal_cache", "rehearsal"),
+    *("replayed_", "requests", "saved_journals", "streams", "typed_errors", "workflow_"),
+)
+
+Command = list[str | Path]
+
+
+def _output_of(*command: str | Path) -> str:
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+
+
+@dataclass(frozen=True)
+class Python:
+    """`version`: empty for the default Python. `library`: its name for scripts/dev/setup/tool."""
+
+    version: str = ""
+    library: str = ""
+    folder = ROOT / "python"
+
+    def install(self) -> dict[str, str]:
+        """Returns the environment variables that the commands need."""
+        libraries = [_output_of(TOOL, self.library)] if self.library else []
+        return {"PYTHONPATH": os.pathsep.join([str(HERE), str(ROOT / "python/src"), *libraries])}
+
+    def drivers(self) -> dict[str, Command]:
+        python = _output_of(*self._test_python(), "--path")
+        return {mode: [python, HERE / "python_runtime.py", mode] for mode in ("threads", "async", "processes")}
+
+    def tests(self, files: list[str], jobs: int, report: Path) -> Command:
+        paths = sorted({path for start in files for path in self.folder.glob(f"tests/test_{start}*.py")})
+        options = ["-q", "-p", "python_runtime", f"--numprocesses={jobs}", f"--junitxml={report}"]
+        options += ["-c", "pyproject.toml"]
+        return [*self._test_python(), *options, *paths, HERE / "inside_workflow_test.py"] if paths else []
+
+    def _test_python(self) -> Command:
+        return [TEST_PYTHON, "--python", self.version] if self.version else [TEST_PYTHON]
+
+
+@dataclass(frozen=True)
+class JavaScript:
+    """`tool`: its name for scripts/dev/setup/tool. `options` stand before the name of a script."""
+
+    tool: str
+    options: tuple[str, ...] = ()
+    folder = ROOT / "typescript"
+
+    def install(self) -> dict[str, str]:
+        """Returns the environment variables that the commands need."""
+        subprocess.run([ROOT / "scripts/dev/setup/build-typescript"], check=True)
+        return {"DENO_NO_UPDATE_CHECK": "1", "DO_NOT_TRACK": "1"}  # Deno and Bun would contact their makers
+
+    def drivers(self) -> dict[str, Command]:
+        return {"typescript": [*self._program(), HERE / "javascript_driver.mjs"]}
+
+    def tests(self, files: list[str], jobs: int, report: Path) -> Command:
+        paths = sorted({path for start in files for path in self.folder.glob(f"tests/{start}*.test.ts")})
+        options = [f"--config={HERE / 'vitest.config.mjs'}", f"--minWorkers={jobs}", f"--maxWorkers={jobs}"]
+        options += ["--reporter=dot", "--reporter=junit", f"--outputFile={report}"]
+        return [*self._program(), "node_modules/vitest/vitest.mjs", "run", *options, *paths] if paths else []
+
+    def _program(self) -> Command:
+        return [_output_of(TOOL, self.tool), *self.options]
+
+
+Runtime = Python | JavaScript
+
+RUNTIMES: dict[str, Runtime] = {
+    "uvloop": Python(library="uvloop-path"),
+    "sentry": Python(library="sentry-path"),
+    "python-3.9": Python("3.9"),
+    "python-3.14": Python("3.14"),
+    "node-24": JavaScript("node-24-path"),
+    "bun": JavaScript("bun-path", ("--bun", "--no-install")),
+    "deno-2.5": JavaScript("deno-2.5-path", ("run", "--allow-all")),
+    "deno-2.8": JavaScript("deno-2.8-path", ("run", "--allow-all")),
+}
