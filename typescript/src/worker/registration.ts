@@ -15,6 +15,11 @@ const TOO_SLOW_MS = 55_000; // a node stops reading a request after 60 s
 /** With less idle time, a task has blocked the event loop, and that may have held up the request. */
 const TOO_SLOW_IDLE_MS = 5000;
 
+/** Bun and Deno do not measure this, so a request never counts as too slow there. */
+function loopIdleMs(): number {
+  return performance.nodeTiming?.idleTime ?? 0;
+}
+
 interface PostOptions {
   query?: Query;
   /** How long the node may hold the request. */
@@ -57,7 +62,7 @@ export class Session {
     const answerMs = this.#answerMs.get(kind) ?? ANSWER_MS;
     this.#answerMs.set(kind, Math.min(2 * answerMs, ANSWER_MS_MAX));
     const sentNs = clockNs();
-    const idleMs = performance.nodeTiming.idleTime;
+    const idleMs = loopIdleMs();
     try {
       const answer = await this.connection.once<Body>(this.url, request, waitMs + answerMs);
       this.#answerMs.delete(kind);
@@ -66,7 +71,7 @@ export class Session {
       if (hasCode(error, "not_found") && error.field === "session_id") this.onUnknown();
       // If the node has answered heartbeats all the while, then it is the link that is too slow.
       const lastedMs = Number(this.heartbeatNs() - sentNs) / 1e6;
-      const wasIdle = performance.nodeTiming.idleTime - idleMs >= TOO_SLOW_IDLE_MS;
+      const wasIdle = loopIdleMs() - idleMs >= TOO_SLOW_IDLE_MS;
       if (lastedMs < TOO_SLOW_MS || !wasIdle || !(error instanceof HiveError)) throw error;
       const text = `a request has failed after ${Math.round(lastedMs / 1000)} s, although the node answers heartbeats`;
       this.connection.logger.warn(`${text}; the worker's link may be too slow for it: ${error.message}`);
@@ -106,7 +111,8 @@ export class Registration {
   constructor(connection: Connection, worker: Pick<ThreadData, "spec" | "retiresAt">, listener: SessionListener) {
     this.#connection = connection;
     this.#listener = listener;
-    const workerData: ThreadData = { ...worker, settings: connection.settings, memory: this.#shared.memory };
+    const started = { ns: clockNs(), wallMs: Date.now() };
+    const workerData: ThreadData = { ...worker, settings: connection.settings, memory: this.#shared.memory, started };
     // The thread needs none of the program's loaders and preloaded modules.
     const options = { workerData, execArgv: [], env: { ...process.env, NODE_OPTIONS: "" } };
     this.#thread = new Thread(SESSION_THREAD_SOURCE, { ...options, eval: true });

@@ -11,8 +11,21 @@ const NUMBERS_BYTES = 16;
 const HEADER_BYTES = NUMBERS_BYTES + 8;
 const ATTEMPT_BYTES_MAX = 64;
 
-/** Nanoseconds of a monotonic clock that all threads share. */
+/** Nanoseconds of this thread's monotonic clock. Shared times are those of the worker's thread. */
 export const clockNs = (): bigint => process.hrtime.bigint();
+
+/** One moment, by {@link clockNs} and by `Date.now()`. */
+interface Moment {
+  ns: bigint;
+  wallMs: number;
+}
+
+/** The clock of the thread that has started this one. In Bun and Deno, each thread's own clock begins at 0. */
+export function clockOfParent(started: Moment): () => bigint {
+  if (clockNs() >= started.ns) return clockNs;
+  const offsetNs = started.ns + BigInt(Date.now() - started.wallMs) * 1_000_000n - clockNs();
+  return () => clockNs() + offsetNs;
+}
 
 /** Shared memory. Unlike a message, it wakes no thread, and a thread that was blocked sees its newest state at once. */
 export class Shared {
@@ -66,6 +79,7 @@ export interface ThreadData {
   /** The end of the worker's lifetime, by `Date.now()`. */
   retiresAt: number | undefined;
   memory: SharedArrayBuffer;
+  started: Moment;
 }
 
 export type ThreadMessage =

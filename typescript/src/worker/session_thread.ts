@@ -10,13 +10,14 @@ import { nodeSender } from "../http/send.js";
 import { Raw } from "../base/json.js";
 import { Offer } from "./offer.js";
 import { Routing } from "./routing.js";
-import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
+import { clockOfParent, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
 
 const ANSWER_MS = 5000;
 const WARN_AFTER_MS = 3000;
 const UPGRADE_CHECK_MS = 5000;
 
-const { settings, spec, retiresAt, memory } = workerData as ThreadData;
+const { settings, spec, retiresAt, memory, started } = workerData as ThreadData;
+const clockNs = clockOfParent(started);
 const shared = new Shared(memory);
 const worker = parentPort as MessagePort;
 const tell = (message: ThreadMessage) => worker.postMessage(message);
