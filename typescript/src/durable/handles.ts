@@ -4,7 +4,7 @@ import { invalid } from "../base/errors.js";
 import { encodeJson } from "../base/values.js";
 import { Call, type Caller, type Request } from "./caller.js";
 import { checkName, cutName, isCancel, stepOutcome } from "./entries.js";
-import { type Activity, type Branch, Scope } from "./scope.js";
+import { type Activity, adopt, type Branch, Scope } from "./scope.js";
 import type { Wait } from "./waits.js";
 import { Send } from "./work.js";
 
@@ -130,6 +130,7 @@ checkMethods("started", Started, { result: takes(), cancel: takes(), id: takes()
 /** The handle of a promise. Its failure counts as unhandled until `result()` is called. */
 export function startPromise<Value>(activity: Activity, promise: Promise<Value>, cancel?: () => void): Started<Value> {
   let isHandled = false;
+  adopt(promise);
   promise.catch((error) => {
     if (!isHandled && !isCancel(error)) activity.noteRejection(promise, error);
   });

@@ -165,6 +165,11 @@ export class Journal {
     };
   }
 
+  noteHiddenTimer(): void {
+    if (this.#roots.size + this.#queue.size + this.tries.size === 0) return;
+    this.#judge.warnOfUncertainWork("a timer outside steps has fired during a journal call, and may not in a replay");
+  }
+
   // Endings
 
   /** Decides how the attempt ends. The first decision counts. */

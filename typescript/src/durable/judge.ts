@@ -7,6 +7,7 @@ import type { Job } from "./outside.js";
 
 const PATIENCE_MS = 10_000;
 const STRICT_PATIENCE_MS = 60_000;
+const UNCERTAIN_PATIENCE_MS = 5000;
 const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
 const WARNINGS_MAX = 20; // of one attempt, because changed arguments can affect every call
 const STEP_ADVICE = "move it into a step, or use ctx.sleep";
@@ -22,6 +23,9 @@ export class Judge {
   #waitsSince: number | undefined;
   #hasLeftWork = false;
   #hasRunOut = false;
+  #uncertainSince: number | undefined;
+  #hasWarnedOfUncertain = false;
+  #hasLeftUncertain = false;
   /** The timers that were pending when the divergence showed. */
   #suspects: Set<Job> | undefined;
 
@@ -103,12 +107,33 @@ export class Judge {
       this.#hasLeftWork = true;
     }
     this.#waitsSince = undefined;
+    return this.#waitsForUncertainWork(delaysCalls);
+  }
+
+  /** The function may not be waiting for such work at all, so the wait is short, and its end is never a bug. */
+  #waitsForUncertainWork(delaysCalls: boolean): boolean {
+    const jobs = this.#link.activity.outside.uncertain();
+    if (jobs.length === 0 || this.#hasLeftUncertain) return false;
+    const now = performance.now();
+    this.#uncertainSince ??= now;
+    const endsAt = this.#uncertainSince + (delaysCalls && this.#isPlain ? PAUSE_MS_MAX : UNCERTAIN_PATIENCE_MS);
+    const job = jobs.find((one) => (one.dueAt?.() ?? 0) < endsAt);
+    if (!job) return false;
+    if (now < endsAt) return true;
+    this.#hasLeftUncertain = true;
+    this.warnOfUncertainWork(`${job.what} outside steps is still open, and the function goes on without it`);
     return false;
+  }
+
+  /** This goes only to the log, because it must not fail a rehearsal. */
+  warnOfUncertainWork(message: string): void {
+    if (!this.#hasWarnedOfUncertain) this.#link.reporter.log(`hive: ${message}; ${STEP_ADVICE}`, "stderr");
+    this.#hasWarnedOfUncertain = true;
   }
 
   /** The function has received a result, so a later wait for outside work begins anew. */
   noteProgress(): void {
-    this.#waitsSince = this.#suspects = undefined;
+    this.#waitsSince = this.#uncertainSince = this.#suspects = undefined;
   }
 }
 

@@ -1,96 +1,169 @@
-// Outside work: the timers, thread jobs and I/O requests that function code starts outside steps. A function that
-// awaits such work only seems to be at rest.
-//
-// Node.js has no public way to ask whether a resource is still pending, and its `destroy` hook would slow down every
-// promise. So this reads a few of the resources' fields. If one is missing, the work counts as finished.
-import { createHook } from "node:async_hooks";
+// Outside work: the timers, thread jobs and I/O that function code starts outside steps. A function that awaits such
+// work only seems to be at rest.
+import { AsyncResource, createHook, executionAsyncId } from "node:async_hooks";
+import * as internals from "./internals.js";
+import type { Resource } from "./internals.js";
 
-/** The fields that are read, of all kinds of resource. */
-interface Resource {
-  hasRef?(): boolean;
-  _destroyed?: boolean;
-  _idleTimeout?: number;
-  _repeat?: number | null;
-  ondone?: unknown;
-  buffer?: unknown;
-  req?: { destroyed: boolean; res?: { complete: boolean } | null };
-  completed?: boolean;
-  aborted?: boolean;
-}
+const PRUNE_SIZE_MIN = 256;
 
 export interface Job {
   /** For messages. */
   readonly what: string;
-  isPending(): boolean;
   /** Only a timer has this. It gives the time by `performance.now()`, or Infinity if the timer repeats. */
   dueAt?(): number;
 }
 
-const REQUESTS = /^(FSREQ|FILEHANDLECLOSEREQ|GET(ADDR|NAME)INFO|QUERYWRAP|(TCP|PIPE)CONNECTWRAP|PROCESSWRAP)/;
-const PRUNE_SIZE_MIN = 256;
+/**
+ * - `pending`: the work is under way, and will end.
+ * - `uncertain`: the resource is open, but nothing shows whether the function is waiting for it.
+ * - `idle`: the function is not held up for the resource, which is still watched.
+ */
+type State = "pending" | "uncertain" | "idle" | "ended";
 
-/** The ids of the requests that end with a single callback, until that has run. */
-const uncalled = new Set<number>();
-const callbacks = createHook({ after: forget });
-
-function forget(asyncId: number): void {
-  if (uncalled.delete(asyncId) && uncalled.size === 0) callbacks.disable();
+interface Watched extends Job {
+  readonly asyncId?: number;
+  state(): State;
+  /** The resource's first callback has settled a promise. */
+  onSettle?(): void;
 }
 
-function isLive(timer: Resource): boolean {
-  return timer._destroyed === false && timer.hasRef?.() === true;
+/** The resources whose first callback has not ended yet, by id. The hook is enabled only while there are any. */
+const uncalled = new Map<number, Watched>();
+let callbacks: ReturnType<typeof createHook> | undefined;
+
+function awaitCallback(asyncId: number, job: Watched): void {
+  // A hook that is enabled from inside another hook is not told of promises.
+  if (uncalled.set(asyncId, job).size === 1) queueMicrotask(watchCallbacks);
+}
+
+function watchCallbacks(): void {
+  callbacks ??= createHook({ after: forget, promiseResolve: () => uncalled.get(executionAsyncId())?.onSettle?.() });
+  if (uncalled.size > 0) callbacks.enable();
+}
+
+function forget(asyncId: number): void {
+  if (uncalled.delete(asyncId) && uncalled.size === 0) callbacks?.disable();
 }
 
 /** The outside work of one attempt. */
 export class OutsideWork {
-  #jobs: (Job & { asyncId?: number })[] = [];
+  readonly #onHiddenTimer: () => void;
+  #jobs: Watched[] = [];
   #prunesAt = PRUNE_SIZE_MIN;
+  /** The state of sockets and unreferenced timers. An HTTP client keeps both after its request, for the next one. */
+  #background: "uncertain" | "idle" = "uncertain";
+
+  /** `onHiddenTimer` is called when an unreferenced timer, as in `AbortSignal.timeout`, settles a promise. */
+  constructor(onHiddenTimer: () => void) {
+    this.#onHiddenTimer = onHiddenTimer;
+  }
 
   /** Takes in a resource that function code has created. It is not fully constructed yet. */
   addResource(asyncId: number, type: string, resource: Resource): void {
-    if (type === "Timeout") {
-      const began = performance.now();
-      const dueAt = () => (resource._repeat ? Number.POSITIVE_INFINITY : began + (resource._idleTimeout ?? 0));
-      this.#add({ what: "a timer", isPending: () => isLive(resource), dueAt });
-    } else if (type === "Immediate") {
-      this.#add({ what: "a setImmediate callback", isPending: () => isLive(resource) });
-    } else if (type === "ZLIB") {
-      this.#add({ what: "a zlib job", isPending: () => Boolean(resource.buffer) });
-    } else if (type === "HTTPCLIENTREQUEST") {
-      const { req } = resource;
-      this.#add({ what: "an HTTP request", isPending: () => req?.destroyed === false && !req.res?.complete });
-    } else if (REQUESTS.test(type)) {
-      this.#addRequest(asyncId, "an I/O request or child process", () => resource.hasRef?.() ?? true);
-    } else if (type.endsWith("REQUEST")) {
-      this.#addRequest(asyncId, "a crypto job", () => Boolean(resource.ondone)); // a synchronous one has no callback
+    const isUncalled = () => uncalled.has(asyncId);
+    const isReferenced = () => !resource.hasRef || resource.hasRef() === true;
+    switch (internals.kindOf(type)) {
+      case "timer":
+        this.#addTimer(asyncId, resource);
+        break;
+      case "immediate":
+        this.#addKnown("a setImmediate callback", () => internals.isScheduled(resource) && isReferenced());
+        break;
+      case "zlib":
+        this.#addKnown("a zlib job", () => internals.isCompressing(resource));
+        break;
+      case "http":
+        this.#addHttp(() => internals.awaitsResponse(resource));
+        break;
+      case "request":
+        this.#addKnown("an I/O request or child process", () => isUncalled() && isReferenced(), asyncId);
+        break;
+      case "crypto":
+        this.#addKnown("a crypto job", () => isUncalled() && internals.hasCallback(resource), asyncId);
+        break;
+      case "socket":
+        this.#addSocket(resource);
+        break;
+      case "unknown":
+        this.#addUnknown(asyncId, type, resource);
+        break;
+      case "passive":
+        break;
     }
   }
 
-  /** Takes in a request of `fetch`, which creates no resource on a pooled connection. */
   addFetch(request: Resource): void {
-    this.#add({ what: "an HTTP request", isPending: () => request.completed === false && !request.aborted });
+    this.#addHttp(() => internals.isFetching(request));
   }
 
+  /** The work that is known to be under way. */
   pending(): readonly Job[] {
-    if (this.#jobs.length > 0) this.#keep((job) => job.isPending());
-    return this.#jobs;
+    return this.#select("pending");
+  }
+
+  /** The open resources that the function may be waiting for. */
+  uncertain(): readonly Job[] {
+    return this.#select("uncertain");
   }
 
   clear(): void {
     this.#keep(() => false);
   }
 
-  #addRequest(asyncId: number, what: string, isAwaited: () => boolean): void {
-    this.#add({ what, asyncId, isPending: () => uncalled.has(asyncId) && isAwaited() });
-    if (uncalled.add(asyncId).size === 1) callbacks.enable();
+  #addKnown(what: string, isPending: () => boolean, asyncId?: number): void {
+    this.#add({ what, asyncId, state: () => (isPending() ? "pending" : "ended") });
   }
 
-  #add(job: Job & { asyncId?: number }): void {
-    if (this.#jobs.length >= this.#prunesAt) this.#prunesAt = Math.max(2 * this.pending().length, PRUNE_SIZE_MIN);
+  #addHttp(isPending: () => boolean): void {
+    this.#background = "idle";
+    this.#addKnown("an HTTP request", isPending);
+  }
+
+  #addTimer(asyncId: number, timer: Resource): void {
+    const began = performance.now();
+    const dueAt = () => began + internals.delayMsOf(timer);
+    const isHidden = () => !timer.hasRef?.() && Number.isFinite(dueAt()) && uncalled.has(asyncId);
+    const state = (): State => {
+      if (!internals.isScheduled(timer)) return "ended";
+      if (timer.hasRef?.()) return "pending";
+      return isHidden() ? this.#background : "ended";
+    };
+    const onSettle = () => {
+      if (isHidden()) this.#onHiddenTimer();
+    };
+    this.#add({ what: "a timer", asyncId, dueAt, state, onSettle });
+  }
+
+  #addSocket(socket: Resource): void {
+    const isOpen = () => socket.hasRef?.() && !internals.isStandardStream(socket);
+    this.#add({ what: "a connection", state: () => (isOpen() ? this.#background : "ended") });
+  }
+
+  /** A handle counts while it keeps the process alive, and anything else until its callback. */
+  #addUnknown(asyncId: number, type: string, resource: Resource): void {
+    if (resource instanceof AsyncResource) return; // it only carries a context, as for the callback of a queue or lock
+    const isOpen = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));
+    this.#add({ what: `a resource of the type ${type}`, asyncId, state: () => (isOpen() ? "uncertain" : "ended") });
+  }
+
+  #add(job: Watched): void {
+    if (this.#jobs.length >= this.#prunesAt) this.#prune();
     this.#jobs.push(job);
+    if (job.asyncId) awaitCallback(job.asyncId, job);
   }
 
-  #keep(isKept: (job: Job) => boolean): void {
+  #select(state: State): readonly Job[] {
+    if (this.#jobs.length === 0) return [];
+    this.#prune();
+    return this.#jobs.filter((job) => job.state() === state);
+  }
+
+  #prune(): void {
+    this.#keep((job) => job.state() !== "ended");
+    this.#prunesAt = Math.max(2 * this.#jobs.length, PRUNE_SIZE_MIN);
+  }
+
+  #keep(isKept: (job: Watched) => boolean): void {
     this.#jobs = this.#jobs.filter((job) => {
       if (isKept(job)) return true;
       if (job.asyncId) forget(job.asyncId);

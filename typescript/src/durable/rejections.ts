@@ -2,14 +2,14 @@
 // background branch on a cancel, and to a branch that fails before the function gets to await it. Every replay would
 // repeat the crash, and take the other tasks of that worker with it.
 import { failedNumber, isCancel } from "./entries.js";
-import { partlyFollowed, scopeOf } from "./scope.js";
+import { adopt, partlyFollowed, scopeOf } from "./scope.js";
 
 let holders = 0;
 
 function onRejection(reason: unknown, promise: object): void {
   if (isCancel(reason)) return;
-  const scope = scopeOf(promise);
-  const [suspect] = partlyFollowed;
+  const scope = adopt(promise);
+  const suspect = [...partlyFollowed].find(({ owner }) => owner.isFunction);
   if (scope && !scope.step && scope.activity.owner.isFunction) scope.activity.noteRejection(promise, reason);
   else if (!scope && suspect) suspect.owner.logBranchError(reason);
   else if (failedNumber(reason, true) === 0) handleAsUsual(reason);

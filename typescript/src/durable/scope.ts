@@ -1,76 +1,109 @@
 // Tells which function, shield, branch or step the running code belongs to.
 //
-// This works like AsyncLocalStorage, but the same hook also finds outside work, and a rejected promise keeps its scope.
-// The hook slows down all promises of the process, so it is enabled only while it is needed.
-import { AsyncResource, createHook, executionAsyncResource } from "node:async_hooks";
+// An AsyncLocalStorage carries the scope, so step keys and shields work in every runtime. A hook adds what only Node.js
+// shows: outside work, and the scope of a rejected promise. Both slow down all promises of a Node.js process, so they
+// are enabled only while they are needed.
+import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { Logger } from "../base/logger.js";
 import type { TaskRef } from "../base/target.js";
+import { FETCH_CHANNEL } from "./internals.js";
 import { OutsideWork } from "./outside.js";
 import { Restarting } from "./restart.js";
 
 const SCOPE = Symbol("hive.scope");
-const FETCH_CHANNEL = "undici:request:create";
 const IDLE_MS = 1000; // switching the hook for every attempt would cost more than it saves
 
 type Carrier = { [SCOPE]?: Scope };
 
+const storage = new AsyncLocalStorage<Scope | undefined>();
+/** Set while scopes are followed. */
+let hook: { disable(): void } | undefined;
+/** Whether the hook has seen a promise. Other runtimes accept a hook, and call it rarely or never. */
+let isHookWorking = false;
+let hasWarnedOfHook = false;
 let holders = 0;
-let isEnabled = false;
-let isMuted = false;
 let idleTimer: NodeJS.Timeout | undefined;
 
-const hook = createHook({
-  init(asyncId, type, _trigger, resource) {
-    const scope = currentScope();
-    if (!scope || isMuted) return;
-    (resource as Carrier)[SCOPE] = scope;
-    if (type !== "PROMISE") scope.outside?.addResource(asyncId, type, resource);
-  },
-});
+function onResource(asyncId: number, type: string, _trigger: number, resource: object): void {
+  const scope = storage.getStore();
+  if (type === "PROMISE") {
+    isHookWorking = true;
+    if (scope) (resource as Carrier)[SCOPE] = scope;
+  } else {
+    scope?.outside?.addResource(asyncId, type, resource);
+  }
+}
 
 function onFetch(message: unknown): void {
-  currentScope()?.outside?.addFetch((message as { request: object }).request);
+  storage.getStore()?.outside?.addFetch((message as { request: object }).request);
+}
+
+function enableHook(): { disable(): void } {
+  try {
+    const created = createHook({ init: onResource });
+    created.enable();
+    void Promise.resolve(); // shows whether the hook works
+    return created;
+  } catch {
+    return { disable() {} }; // the runtime has no hooks
+  }
 }
 
 function disableIfIdle(): void {
-  if (holders > 0 || !isEnabled) return;
-  isEnabled = false;
-  hook.disable();
+  if (holders > 0) return;
+  hook?.disable();
+  hook = undefined;
+  storage.disable();
   unsubscribe(FETCH_CHANNEL, onFetch);
 }
 
 /** Keeps scopes following the code, until {@link releaseScopes} is called as often. */
 export function holdScopes(): void {
   holders++;
-  if (isEnabled) return;
-  isEnabled = true;
-  hook.enable();
+  if (hook) return;
+  hook = enableHook();
   subscribe(FETCH_CHANNEL, onFetch);
 }
 
 export function releaseScopes(): void {
-  if (--holders > 0) return;
-  idleTimer = idleTimer?.refresh() ?? unscoped(() => setTimeout(disableIfIdle, IDLE_MS).unref());
+  if (--holders === 0) disableLater();
+}
+
+/** Without a working hook, promises are not slowed down, so there is nothing to save. */
+function disableLater(): void {
+  if (!isHookWorking) return;
+  idleTimer = unscoped(() => idleTimer?.refresh() ?? setTimeout(disableIfIdle, IDLE_MS).unref());
+}
+
+/** Says once per process which checks this runtime cannot offer. */
+export function warnIfHookIsMissing(logger: Logger): void {
+  if (!hook || isHookWorking || hasWarnedOfHook) return;
+  hasWarnedOfHook = true;
+  logger.warn(
+    "this runtime does not fully support async_hooks.createHook, so the worker can miss timers and I/O outside steps, " +
+      "and errors of promises that nobody awaits; keep such work in steps, and start branches with ctx.start",
+  );
 }
 
 export function currentScope(): Scope | undefined {
-  return (executionAsyncResource() as Carrier | undefined)?.[SCOPE];
+  return storage.getStore();
 }
 
-/** The scope in which a promise was created. */
+/** The scope in which a promise was created, if that is known. */
 export function scopeOf(promise: object): Scope | undefined {
   return (promise as Carrier)[SCOPE];
 }
 
+/** The same, but without a working hook the promise gets the scope of the running code. */
+export function adopt(promise: object): Scope | undefined {
+  if (!isHookWorking) (promise as Carrier)[SCOPE] ??= storage.getStore();
+  return scopeOf(promise);
+}
+
 /** Runs code of the SDK that function code has called. What it starts belongs to no scope. */
 export function unscoped<Value>(run: () => Value): Value {
-  const wasMuted = isMuted;
-  isMuted = true;
-  try {
-    return run();
-  } finally {
-    isMuted = wasMuted;
-  }
+  return storage.getStore() ? storage.run(undefined, run) : run();
 }
 
 /** The current async context, with the program's AsyncLocalStorage values. */
@@ -120,9 +153,8 @@ export class Scope {
   }
 
   run<Value>(code: () => Value): Value {
-    const resource = captureContext();
-    (resource as Carrier)[SCOPE] = this;
-    return resource.runInAsyncScope(code);
+    if (holders === 0) disableLater(); // code that has outlived its attempt enables the storage again
+    return storage.run(this, code);
   }
 
   /** Whether a `cancel()` in that scope reaches the calls of this one. */
@@ -133,13 +165,13 @@ export class Scope {
   }
 }
 
-/** The attempts whose code began, or went on, while it was not followed. */
+/** The attempts that may have promises without a scope. */
 export const partlyFollowed = new Set<Activity>();
 
 /** All that one attempt's code does beside its journal calls. */
 export class Activity {
   readonly root: Scope = new Scope(this);
-  readonly outside = new OutsideWork();
+  readonly outside = new OutsideWork(() => this.owner.noteHiddenTimer());
   /** The errors of branches that nobody has handled so far, by their promises. */
   readonly unhandled = new Map<object, unknown>();
   isFollowed = false;
@@ -161,6 +193,8 @@ export class Activity {
       isFailedCleanup(error: unknown): boolean;
       /** A restart has ended a branch that nobody awaits. */
       noteStrayRestart(): void;
+      /** An unreferenced timer has settled a promise. */
+      noteHiddenTimer(): void;
     },
   ) {}
 
@@ -174,8 +208,8 @@ export class Activity {
   follow(isLate: boolean): void {
     if (this.isFollowed || this.#hasEnded) return;
     this.isFollowed = true;
-    if (isLate) partlyFollowed.add(this);
     holdScopes();
+    if (isLate || !isHookWorking) partlyFollowed.add(this);
   }
 
   unfollow(): void {

@@ -314,6 +314,10 @@ export class Attempt implements Link {
     return this.#journal?.unwinding?.isFailedCleanup(error) ?? false;
   }
 
+  noteHiddenTimer(): void {
+    this.#journal?.noteHiddenTimer();
+  }
+
   noteStrayRestart(): void {
     if (this.#invokedAt > 0) this.#caller?.restart.force("ctx.restart has ended a branch that nobody awaits");
   }

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { tolerateJournalErrors } from "../durable/rejections.js";
 import { JOURNAL_LEVEL } from "../durable/link.js";
+import { warnIfHookIsMissing } from "../durable/scope.js";
 import { HiveError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
@@ -302,6 +303,7 @@ export class Engine implements Services {
     executing.count++;
     const report = await (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
     executing.count--;
+    if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.assignment.journal_level >= JOURNAL_LEVEL) {
       report.suspended.cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.ledger);
     }

@@ -1,0 +1,70 @@
+// All that the runtime knows of Node.js beyond its documented API. tests/internals.test.ts checks each item.
+//
+// Node.js has no public way to ask whether an async resource is still pending, and its `destroy` hook would slow down
+// every promise. So these functions read a few of the resources' fields.
+
+/** What an `init` hook gets, or a request of `fetch`. Each kind has only some of these fields. */
+export interface Resource {
+  hasRef?(): boolean;
+  _destroyed?: boolean;
+  _idleTimeout?: number;
+  _repeat?: number | null;
+  ondone?: unknown;
+  buffer?: unknown;
+  fd?: number;
+  req?: { destroyed: boolean; res?: { complete: boolean } | null };
+  completed?: boolean;
+  aborted?: boolean;
+}
+
+/** Announces the requests of `fetch`, which create no resource on a pooled connection. */
+export const FETCH_CHANNEL = "undici:request:create";
+
+/** The kinds of resource by their type names. The first match counts. */
+const KINDS = [
+  ["timer", /^Timeout$/],
+  ["immediate", /^Immediate$/],
+  ["zlib", /^ZLIB$/],
+  ["http", /^HTTPCLIENTREQUEST$/],
+  ["request", /^(FSREQ|FILEHANDLECLOSEREQ|GET(ADDR|NAME)INFO|QUERYWRAP|(TCP|PIPE)CONNECTWRAP|PROCESSWRAP)/],
+  ["crypto", /REQUEST$/],
+  ["socket", /^(TCP|PIPE)WRAP$/],
+  // These end before the function comes to rest, or do their work through other resources.
+  ["passive", /^(TickObject|Microtask|(FILE|DIR)HANDLE|DNSCHANNEL|(TLS|TTY|SIGNAL)WRAP|HTTPINCOMINGMESSAGE)$/],
+] as const;
+
+export function kindOf(type: string): (typeof KINDS)[number][0] | "unknown" {
+  return KINDS.find(([, pattern]) => pattern.test(type))?.[0] ?? "unknown";
+}
+
+/** Whether a timer or an immediate has yet to fire. */
+export function isScheduled(timer: Resource): boolean {
+  return timer._destroyed === false;
+}
+
+/** Infinity for a timer that repeats. */
+export function delayMsOf(timer: Resource): number {
+  return timer._repeat ? Number.POSITIVE_INFINITY : (timer._idleTimeout ?? 0);
+}
+
+export function isCompressing(zlib: Resource): boolean {
+  return Boolean(zlib.buffer);
+}
+
+/** False for a synchronous crypto job. */
+export function hasCallback(job: Resource): boolean {
+  return Boolean(job.ondone);
+}
+
+/** Node.js opens these pipes on their first use, which may be a function's `console.log`. */
+export function isStandardStream(socket: Resource): boolean {
+  return socket.fd === 1 || socket.fd === 2;
+}
+
+export function awaitsResponse({ req }: Resource): boolean {
+  return req?.destroyed === false && !req.res?.complete;
+}
+
+export function isFetching(request: Resource): boolean {
+  return request.completed === false && !request.aborted;
+}
