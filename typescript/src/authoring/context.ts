@@ -127,7 +127,7 @@ export class Context extends DurableCalls {
   /** In a plan, the results of the needed steps by name. */
   get inputs(): Record<string, unknown> {
     const { spec, reporter, inputs } = this.#attempt;
-    if (spec.cache?.source_hash?.startsWith(UNREAD_INPUTS)) reporter.sourceHash = READ_INPUTS;
+    if (spec.cache?.source_hash?.startsWith(UNREAD_INPUTS)) reporter.replaceSourceHash(READ_INPUTS);
     return inputs;
   }
 

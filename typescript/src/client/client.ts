@@ -118,17 +118,15 @@ export class Client {
     const logger = options.logger ?? consoleLogger;
     checkArguments("new Client", arguments, takes(CLIENT_OPTIONS), () => logger);
     const settings = readSettings(options);
-    const direct = new Connection(settings, logger, nodeSender(settings.tls));
-    this.#connection = settings.tls ? direct : new Connection(settings, logger, sendWithFetch);
+    const renewFiles = (body: string, connection: Connection) => {
+      const due = dueIn(body, connection);
+      return due.length > 0 ? Files.renew(this.files, due) : undefined;
+    };
+    const direct = new Connection(settings, logger, nodeSender(settings.tls), renewFiles);
+    this.#connection = settings.tls ? direct : new Connection(settings, logger, sendWithFetch, renewFiles);
     this.#creator = new Creator(direct); // fetch would add about a sixth to the time until a task starts
     this.#waiter = new Waiter(this.#connection);
     this.files = new Files(this.#connection);
-    for (const connection of [direct, this.#connection]) {
-      connection.prepare = (body) => {
-        const due = dueIn(body, connection);
-        return due.length > 0 ? Files.renew(this.files, due) : undefined;
-      };
-    }
   }
 
   /** For workers, which connect as their client does. */

@@ -35,6 +35,11 @@ export function remember(file: FileRef, upload: Upload): void {
   collected.register(upload, upload.tree);
 }
 
+export function noteRenewal(upload: Upload, beganAt: number, caller: Settings): void {
+  upload.renewedAt = beganAt;
+  upload.renewedBy = caller;
+}
+
 export function hasUploads(): boolean {
   return byTree.size > 0;
 }

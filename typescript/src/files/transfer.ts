@@ -7,7 +7,7 @@ import type * as Api from "../generated/api.js";
 import { type Connection, jsonOf, pause, type Query, type Request } from "../http/connection.js";
 import { type FileRef, isFileRef } from "../base/values.js";
 import { checkListing, checkPath, isSingleFile, listLocal } from "./listing.js";
-import { isDue, remember, type Upload } from "./renewal.js";
+import { isDue, noteRenewal, remember, type Upload } from "./renewal.js";
 
 const PIECE_BYTES = 4 << 20;
 /** A node of release 1.1.0 takes this many pieces in one announcement. */
@@ -148,8 +148,7 @@ export class Files {
           await files.#putAgain(upload);
           hasUploaded = true;
         }
-        upload.renewedAt = beganAt;
-        upload.renewedBy = caller;
+        noteRenewal(upload, beganAt, caller);
       });
     }
   }

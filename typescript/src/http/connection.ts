@@ -192,13 +192,13 @@ export class Connection {
   #current = 0;
   /** Once a request has succeeded, a proxy's refusal counts as an outage. */
   #wasAccepted = false;
-  /** Gets each JSON body before its first try, which waits for the promise, if there is one. */
-  prepare: ((body: string) => Promise<void> | undefined) | undefined;
 
   constructor(
     readonly settings: Settings,
     readonly logger: Logger,
     send: Send,
+    /** Gets each JSON body before its first try, which waits for the promise, if there is one. */
+    readonly prepare?: (body: string, connection: Connection) => Promise<void> | undefined,
   ) {
     this.#send = send;
     this.#tokenOfFile = watchedFile(settings.token ? undefined : settings.tokenFile, "tokenFile");
@@ -229,7 +229,7 @@ export class Connection {
     const { waitMs = 0, isRepeatable = asked.method === "GET", onWait } = asked;
     const request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
     const body = this.#bodyOf(request);
-    const prepared = typeof body === "string" && this.prepare?.(body);
+    const prepared = typeof body === "string" && this.prepare?.(body, this);
     if (prepared) await prepared;
     const endsAt = onWait ? Number.POSITIVE_INFINITY : performance.now() + this.settings.timeoutMs + waitMs;
     let warnsAt = performance.now() + WARN_AFTER_MS + waitMs;

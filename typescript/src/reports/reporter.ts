@@ -38,8 +38,13 @@ export class Reporter {
     readonly outbox: Outbox,
     readonly onLost: () => void,
     /** The hash of the handler, if the node wants it. */
-    public sourceHash?: string,
+    private sourceHash?: string,
   ) {}
+
+  /** Later reports carry this hash. */
+  replaceSourceHash(hash: string): void {
+    this.sourceHash = hash;
+  }
 
   put(kind: Report["kind"], body: Body, onAnswer: (answer: Answer) => void = (answer) => this.#check(answer)): Report {
     const text = this.#text(this.sourceHash ? { ...body, source_hash: this.sourceHash } : body);

@@ -43,8 +43,6 @@ export class Attempt implements Link {
   arrivedAt = performance.now();
   beganAt = 0;
   phase: "waiting" | "running" | "ended" = "waiting";
-  /** Whether it had ended when a new session did not keep it. */
-  isLost = false;
   stopReason: StopReason | undefined;
   payload: Payload = NO_PAYLOAD;
   readonly #uploaded: FileRef[] = [];
@@ -76,10 +74,12 @@ export class Attempt implements Link {
     readonly assignment: Api.TaskAssignment,
     readonly task: TaskRef,
     readonly services: Services,
+    reporter?: Reporter,
   ) {
     this.spec = assignment.spec;
     this.#attemptsLeft = assignment.attempts_left;
-    this.reporter = new Reporter(name, services.outbox, () => this.stop("canceled"), sourceHashFor(this.spec, task));
+    this.reporter =
+      reporter ?? new Reporter(name, services.outbox, () => this.stop("canceled"), sourceHashFor(this.spec, task));
   }
 
   /** Until the run timeout; negative after it. */
@@ -176,6 +176,15 @@ export class Attempt implements Link {
     if (this.#attemptsLeft && !this.#journal?.willResetFailures) return this.#attemptsLeft === 1;
     const most = this.spec.retry?.max_attempts || 1;
     return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
+  }
+
+  /** The node has confirmed the start, from which the run timeout counts. */
+  noteConfirmed(): void {
+    this.arrivedAt = performance.now();
+  }
+
+  end(): void {
+    this.phase = "ended";
   }
 
   begin(): void {

@@ -10,7 +10,8 @@ import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
 import type { Answer } from "../reports/advice.js";
 import { failureOf } from "../reports/failures.js";
-import type { Body } from "../reports/reporter.js";
+import type { Outbox } from "../reports/outbox.js";
+import { type Body, Reporter } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { Audience } from "./direct_audience.js";
 import type { Clock } from "./direct_clock.js";
@@ -34,6 +35,24 @@ export interface Given extends DirectOptions {
   itemCount?: number;
 }
 
+/** Passes the log and the progress to the call's hooks. */
+class DirectReporter extends Reporter {
+  constructor(
+    outbox: Outbox,
+    readonly hooks: DirectOptions,
+  ) {
+    super("", outbox, () => {});
+  }
+
+  override log(text: string, stream: "stdout" | "stderr"): void {
+    this.hooks.onLog?.(text, stream);
+  }
+
+  override progress(fraction: number, message: string): void {
+    this.hooks.onProgress?.(fraction, message);
+  }
+}
+
 export class DirectAttempt extends Attempt implements Host {
   readonly memory: MemoryJournal = new MemoryJournal(this);
   /** The entries that the function has last waited for. */
@@ -55,14 +74,12 @@ export class DirectAttempt extends Attempt implements Host {
       item_count: itemCount,
       journal: page as Api.JournalPage,
     });
-    const connection = () => Client.connectionOf(getClient());
-    super("", assignment, task, servicesOf(task, connection));
+    const services = servicesOf(task, () => Client.connectionOf(getClient()));
+    super("", assignment, task, services, new DirectReporter(services.outbox, given));
     (assignment.journal as Api.JournalPage).entries = this.memory.closed;
     this.#family = family;
     this.#given = given;
     this.#audience = new Audience(given, page.step_key_prefix);
-    this.reporter.log = (text, stream) => given.onLog?.(text, stream);
-    this.reporter.progress = (fraction, message) => given.onProgress?.(fraction, message);
   }
 
   /** Returns the last report, and what the handler has thrown. */
@@ -84,7 +101,7 @@ export class DirectAttempt extends Attempt implements Host {
   }
 
   #leave(): void {
-    this.phase = "ended";
+    this.end();
     this.memory.stopChildren();
     this.#family.attempts.delete(this);
     this.#family.clock.noteEnded(this);

@@ -15,7 +15,7 @@ import { DirectAttempt, type Family } from "./direct_attempt.js";
 import { Clock } from "./direct_clock.js";
 import type { Child } from "./direct_journal.js";
 import { Run } from "./direct_run.js";
-import { executing } from "./executing.js";
+import { isExecuting } from "./executing.js";
 
 const SKIPS_MAX = 10_000;
 const CHILD_ADVICE = "use ctx.call(task, input) for a child, or task.handler(input, ctx) to share this task's journal";
@@ -121,7 +121,7 @@ class DirectCall implements Family {
       this.fail(refusal(`${message}, which is not allowed on a worker`, nextStep));
       return false;
     }
-    if (!this.#hasWarned && executing.count > 0) {
+    if (!this.#hasWarned && isExecuting()) {
       this.#hasWarned = true;
       consoleLogger.warn(`${message} while this process runs real tasks; ${nextStep}`);
     }

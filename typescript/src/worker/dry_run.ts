@@ -110,7 +110,7 @@ export class DryRun extends Attempt {
     });
     this.begin();
     const { completed, restarted, suspended } = await Promise.race([this.execute(), late]).finally(() => {
-      this.phase = "ended";
+      this.end();
       clearTimer();
       clearInterval(ticker);
       release();

@@ -11,7 +11,7 @@ import { Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../base/target.js";
 import { Attempt } from "./attempt.js";
-import { executing } from "./executing.js";
+import { countExecuting } from "./executing.js";
 import { Bell } from "../reports/bell.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
@@ -22,7 +22,7 @@ import { Outbox, type Report } from "../reports/outbox.js";
 import { Registration, type Session } from "./registration.js";
 import { type Body, nameOf } from "../reports/reporter.js";
 import type { Around, Services } from "./services.js";
-import { clockNs, RUNNING_MAX } from "./session_protocol.js";
+import { RUNNING_MAX } from "./session_protocol.js";
 import { Slots } from "./slots.js";
 
 const CLAIM_MAX = 1000;
@@ -77,6 +77,8 @@ export class Engine implements Services {
   readonly #released = new Set<string>();
   /** Attempts that were lost before they ended. A restored node can lease their numbers again, to run them anew. */
   readonly #abandoned = new WeakSet<Attempt>();
+  /** Attempts that had ended when a new session did not keep them. */
+  readonly #lostAfterEnd = new WeakSet<Attempt>();
   readonly #begun = new Queue<Attempt>();
   readonly #startedAt = performance.now();
   #busyAt = this.#startedAt;
@@ -181,7 +183,7 @@ export class Engine implements Services {
       this.#stopsAt = Math.min(now + ms, this.#stopsAt ?? Number.POSITIVE_INFINITY);
     }
     const isEnding = this.#stopsAt !== undefined;
-    if (isEnding && session && !session.isDraining) this.#drain(session);
+    if (isEnding) session?.drain();
     for (const attempt of this.#slots.takeWaiting(isEnding ? "all" : "late")) this.#giveBack(attempt);
     this.#slots.resume();
     for (const attempt of this.#held.values()) {
@@ -191,20 +193,13 @@ export class Engine implements Services {
     }
   }
 
-  #drain(session: Session): void {
-    session.isDraining = true;
-    session.post("/drain", {}).catch(() => {
-      session.isDraining = false;
-    });
-  }
-
   // Taking tasks
 
   #onOpened(kept: Api.TaskAttempt[]): void {
     const names = new Set(kept.map(nameOf));
     const lost = [...this.#held.values()].filter(({ name }) => !names.has(name));
     // Of an attempt that has ended, only the answer to its report tells whether the node has the result.
-    for (const attempt of lost) attempt.isLost = attempt.phase === "ended";
+    for (const attempt of lost) if (attempt.phase === "ended") this.#lostAfterEnd.add(attempt);
     const unfinished = lost.filter(({ phase }) => phase !== "ended");
     this.#warnOfLoss(unfinished.length, "tasks");
     for (const attempt of unfinished) {
@@ -236,10 +231,8 @@ export class Engine implements Services {
       this.#released.clear();
       this.#registration.setHeld(body.running.text);
       try {
-        const claim = await session.post<Api.Claim>("/claim", body, { query: { wait: `${waitMs}ms` }, waitMs });
-        this.#accept(session, claim.tasks);
+        const claim = await session.claim(body, waitMs, ({ tasks }) => this.#accept(session, tasks));
         this.#heedCancels(claim.cancel.map(nameOf));
-        session.isDrained = claim.is_draining;
         if (claim.is_draining) this.#changed.ring();
         // The next claim can wait until the tasks that have just begun have had their first turn.
         if (claim.tasks.length > 0) await new Promise(setImmediate);
@@ -280,7 +273,7 @@ export class Engine implements Services {
   #confirm(attempt: Attempt): void {
     attempt.reporter.put("other", { started: {} }, ({ advice }) => {
       if (attempt.phase === "ended") return;
-      attempt.arrivedAt = performance.now();
+      attempt.noteConfirmed();
       if (advice && advice.action !== "drop") this.#end(attempt, { canceled: {} });
       else this.#slots.add(attempt);
     });
@@ -300,9 +293,9 @@ export class Engine implements Services {
     this.#begun.push(attempt);
     this.#startTimer ??= setTimeout(() => this.#reportStarts(), START_MS);
     const hasRequest = attempt.assignment.grant || attempt.spec.resources || attempt.spec.resource_variants;
-    executing.count++;
+    countExecuting(1);
     const report = await (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
-    executing.count--;
+    countExecuting(-1);
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.assignment.journal_level >= JOURNAL_LEVEL) {
       report.suspended.cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.ledger);
@@ -330,10 +323,11 @@ export class Engine implements Services {
 
   #end(attempt: Attempt, outcome: Body, isLastResort = false): void {
     const body: Body = this.#abandoned.has(attempt) ? LOST : outcome;
-    attempt.phase = "ended";
+    attempt.end();
     if (body.failed) attempt.warnOfFailure(body);
     attempt.reporter.put("end", body, ({ advice, state }) => {
-      if (attempt.isLost && attempt.beganAt > 0 && advice?.action === "stop_attempt") this.#lostResults++;
+      const hasLostResult = this.#lostAfterEnd.has(attempt) && attempt.beganAt > 0;
+      if (hasLostResult && advice?.action === "stop_attempt") this.#lostResults++;
       if (advice?.action === "fail_attempt" && !isLastResort) {
         this.#end(attempt, { failed: { message: advice.message, is_retryable: advice.is_retryable } }, true);
         return;
@@ -358,9 +352,7 @@ export class Engine implements Services {
     const reports = new Raw(`[${batch.map((report) => report.text).join(",")}]`);
     const body = { reports, prefetch: Math.min(this.#slots.tasksAhead, this.#options.prefetchMax) };
     const query = { claim: takesTasks ? CLAIM_MAX : undefined };
-    const sentNs = clockNs();
-    const { items, tasks } = await session.post<Api.ReportTasksResponse>("/reports", body, { query, isLarge });
-    if (sentNs > session.heardNs) session.heardNs = sentNs;
+    const { items, tasks } = await session.report(body, { query, isLarge });
     if (tasks) this.#accept(session, tasks);
     for (const { warning, journal, task_id } of items) {
       if (!warning || journal?.entry?.key?.count !== 1) continue;

@@ -33,12 +33,9 @@ export class Session {
   readonly #abort = new AbortController();
   /** The timeouts of the kinds of request whose last request has failed. */
   readonly #answerMs = new Map<string, number>();
-  /** Whether the node was asked for no new tasks. */
-  isDraining = false;
-  /** Whether the node has said that no new tasks will come. */
-  isDrained = false;
-  /** When the last reports that the node has answered were sent, by `clockNs`. */
-  heardNs = 0n;
+  #isDraining = false;
+  #isDrained = false;
+  #heardNs = 0n;
 
   constructor(
     readonly connection: Connection,
@@ -50,6 +47,40 @@ export class Session {
     /** Called when a node answers that it does not have this session. */
     readonly onUnknown: () => void = () => {},
   ) {}
+
+  /** Whether the node has said that no new tasks will come. */
+  get isDrained(): boolean {
+    return this.#isDrained;
+  }
+
+  /** When the last reports that the node has answered were sent, by `clockNs`. */
+  get heardNs(): bigint {
+    return this.#heardNs;
+  }
+
+  /** Waits up to `waitMs` for tasks. */
+  async claim(body: unknown, waitMs: number, onClaim: (claim: Api.Claim) => void): Promise<Api.Claim> {
+    const claim = await this.post<Api.Claim>("/claim", body, { query: { wait: `${waitMs}ms` }, waitMs });
+    onClaim(claim); // the last tasks must be held before the session counts as drained
+    this.#isDrained = claim.is_draining;
+    return claim;
+  }
+
+  async report(body: unknown, options: PostOptions): Promise<Api.ReportTasksResponse> {
+    const sentNs = clockNs();
+    const response = await this.post<Api.ReportTasksResponse>("/reports", body, options);
+    if (sentNs > this.#heardNs) this.#heardNs = sentNs;
+    return response;
+  }
+
+  /** Asks the node for no new tasks, unless that request has succeeded or is under way. */
+  drain(): void {
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    this.post("/drain", {}).catch(() => {
+      this.#isDraining = false;
+    });
+  }
 
   /**
    * A failure doubles the next timeout, or a request that is large for its link would be repeated for ever. Throws
