@@ -25,7 +25,10 @@ _TASK, *_, _WORKFLOW = TYPES
 
 @dataclass(frozen=True)
 class Program:
-    """`cancel_at` and `deploy_at` count the run's rests. With branches, a run gets only one message at each rest."""
+    """`cancel_at` and `deploy_at` count the run's rests. A wait for the signal "deploy" also brings the new code.
+
+    With branches, a run gets only one message at each rest.
+    """
 
     seed: int
     task_type: str
@@ -63,11 +66,14 @@ class _Generator:
 
     def program(self):
         top = _Place()
-        body = [*self._sequence(top), self._gate(), *self._sequence(top)]
+        branch = _Place(depth=1, is_branch=True)
+        body = [*self._sequence(top), self._branches(branch) if self._has_branches else self._gate(), self._node(top)]
         if self._theme == "cancel in a step":
             body.insert(self._chance.randint(1, len(body)), self._canceling_step())
         if self._theme == "edit":
-            body = [*self._edited(body), self._gate(), self._step()]
+            body = [*self._edited(body[-2:]), self._new("signal", name="deploy"), self._step()]
+        elif self._has_branches and self._maybe(0.5):
+            body.append(self._new("start", member=self._branch(branch), body=[self._prompt_call()], ends="leave"))
         body = [*body[: self._pick(0, 1)], self._entity()] if self._theme == "entity" else body + self._end()
         if self._maybe(0.6):
             body = [self._with_cleanup(body), self._step()]
@@ -82,7 +88,7 @@ class _Generator:
             has_limit=self._maybe(0.7),
             replays_always=self._replays_always,
             cancel_at={"cancel": self._pick(1, 1, 2, 3), "entity": 5}.get(self._theme, 0),
-            deploy_at=self._pick(1, 2, 2, 3) if self._theme == "edit" else 0,
+            deploy_at=self._pick(1, 2, 9, 9, 9) if self._theme == "edit" else 0,
         )
 
     def _pick(self, *choices):
@@ -165,7 +171,7 @@ class _Generator:
             makers.append(lambda: self._new("shield", body=self._sequence(inner)))
             makers.append(lambda: self._with_cleanup(self._sequence(inner)))
         if place.depth and self._has_branches:
-            makers += [lambda: self._branches(replace(inner, is_branch=True))] * 2 * place.depth
+            makers += [lambda: self._branches(replace(inner, is_branch=True))]
         return self._pick(*makers)()
 
     def _mostly_caught(self, node):
@@ -180,10 +186,11 @@ class _Generator:
         return self._new("try", body=body, rethrows=self._maybe(0.6), **{clause: cleanup})
 
     def _message(self):
+        quiet_ms = 1 if self._has_branches else NEVER_MS  # a short timer would race with the other signals of a burst
         return self._pick(
             self._mail,
             lambda: self._mail("request", ms=self._pick(None, NEVER_MS), body=[self._step()], rejects=self._maybe(0.3)),
-            lambda: self._mail("batch", size=self._pick(2, 3), quiet_ms=self._pick(None, 1)),
+            lambda: self._mail("batch", size=self._pick(2, 3), quiet_ms=self._pick(None, quiet_ms)),
             lambda: self._new("first", members=[self._mail(), self._gate()], cancels=self._maybe(0.3)),
         )()
 
@@ -212,19 +219,20 @@ class _Generator:
         child = self._child([self._new("try", body=[gate], on_cancel=cleanup, rethrows=True)], detach=self._maybe(0.2))
         return self._new("start", member=child, body=[self._gate()], ends=self._pick("signal", "cancel", "leave"))
 
-    def _branches(self, place):
-        def branch():
-            body = [self._gate(), *self._sequence(place)]
-            if self._maybe(0.2):
-                body.append(self._failure() if self._maybe(0.8) else self._restart())
-            return self._new("branch", body=[self._with_cleanup(body)] if self._maybe(0.4) else body)
+    def _branch(self, place):
+        body = [self._gate(), self._node(place)]
+        if self._maybe(0.3):
+            body.append(self._failure() if self._maybe(0.8) else self._restart())
+        return self._new("branch", body=[self._with_cleanup(body)] if self._maybe(0.4) else body)
 
+    def _branches(self, place):
         op = self._pick("gather", "gather", "group", "all", "first", "race", "start", "start", "start")
         if op == "start":
             body = [self._prompt_call(), self._gate()]
             ends = self._pick("await", "event", "cancel", "cancel", "leave", "leave")
-            return self._new(op, member=branch(), body=body, ends=ends)
-        node = self._new(op, members=[branch(), branch()], cancels=self._maybe(0.5), settles=self._maybe(0.3))
+            return self._new(op, member=self._branch(place), body=body, ends=ends)
+        members = [self._branch(place), self._branch(place)]
+        node = self._new(op, members=members, cancels=self._maybe(0.5), settles=self._maybe(0.3))
         return self._mostly_caught(node)
 
     def _restart(self):
@@ -245,11 +253,11 @@ class _Generator:
         if body[start]["op"] in ("try", "shield") and self._maybe(0.5):
             body[start]["body"] = self._edited(body[start]["body"])
             return body
-        old = body[start : start + self._pick(0, 1, 1, 2)]
+        old = body[start : start + self._pick(0, 1, 1, 1, 2)]
         if self._maybe(0.4):
             old = [self._step(name="pay"), self._step(name="pay", is_lost=self._maybe(0.3), emits=False)]
             body[start:start] = old
-        new = self._pick([], old[::-1], [self._step()], [self._prompt_call(), *old], [self._step(), *old[1:]])
+        new = self._pick([], old[1:], old[::-1], [self._step()], [self._prompt_call(), *old], [self._step(), *old[1:]])
         if self._maybe(0.4):
             new = [self._new("changed", new=new, old=old)]
         edit = self._new("edit", old=new, new=old) if self._maybe(0.15) else self._new("edit", old=old, new=new)

@@ -56,8 +56,10 @@ class Observation:
         return f"{status['state']} {_text({**fields, 'result': self._result})}"
 
     def journal(self):
+        """An open signal is left out, because it only shows that some attempt was suspended during that wait."""
         for entry in self.entries:
-            yield f"entry {_name_of(entry)} {_text({**entry, 'key': None})}"
+            if entry.get("outcome") or entry["key"]["kind"] != "signal":
+                yield f"entry {_name_of(entry)} {_text({**entry, 'key': None})}"
 
     def output(self):
         """The stream, and the runtime's warnings. Timing decides how many attempts repeat a warning."""

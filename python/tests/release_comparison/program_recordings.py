@@ -156,7 +156,7 @@ class _Run:
             return True
         if main.status["reason"] == "parked":
             return self._unpark()
-        if self._rests == self._program.deploy_at:
+        if not self._parkings and (self._rests == self._program.deploy_at or ("signal", "deploy", 1) in main.asked):
             self._lines.append("> deploy")
             self._deployed.touch()
         cancels = self._rests == self._program.cancel_at or not main.asked
