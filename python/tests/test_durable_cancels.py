@@ -142,7 +142,7 @@ def test_a_call_that_is_never_awaited_does_not_use_up_the_cancel(scene):
     def wait(ctx):
         ctx.step("stubborn", lambda: scene.note("running") and ctx.canceled.wait())
         ctx.start("nobody")
-        eventually(lambda: ctx._front().journal.ledger.canceled_number, "the call is canceled")
+        eventually(lambda: ctx._front().journal.machine.ledger.canceled_number, "the call is canceled")
         ctx.step("next", scene.note, "next")
 
     handle = undoing(scene, wait)

@@ -359,7 +359,7 @@ def test_a_test_node_skips_a_sleep_of_30_days():
 
 @pytest.mark.parametrize("is_canceled", [False, True], ids=["completed", "canceled"])
 def test_a_very_large_group_is_awaited_in_parts(scene, monkeypatch, is_canceled):
-    monkeypatch.setattr("hive_orchestration.durable.waits._ALL_AWAITED_MAX", 2)
+    monkeypatch.setattr("hive_orchestration.durable.machine.waits._ALL_AWAITED_MAX", 2)
 
     @task
     def elsewhere(number): ...

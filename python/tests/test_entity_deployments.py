@@ -8,7 +8,8 @@ from durable_scene import only_plain, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import TaskError
-from hive_orchestration.durable import entity_restarts, progress
+from hive_orchestration.durable.extensions import entity_restarts
+from hive_orchestration.durable.machine import progress
 
 # ruff: noqa: F811 - the fixture is imported
 

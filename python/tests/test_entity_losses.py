@@ -8,7 +8,8 @@ import pytest
 from durable_scene import only_async, only_plain, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration.durable import entity_restarts, progress
+from hive_orchestration.durable.extensions import entity_restarts
+from hive_orchestration.durable.machine import progress
 from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported

@@ -312,12 +312,14 @@ def test_the_error_of_a_branch_that_makes_no_call_counts_too(scene, makes_call):
 
     @scene.task
     async def plain():
-        return asyncio.get_running_loop().get_task_factory() is None
+        loop = asyncio.get_running_loop()
+        return id(type(loop)), id(loop.get_task_factory())
 
     scene.work()
+    untouched = plain.submit().result(SECONDS)
     ended = scene.ended(function.submit())
     assert (ended.state, ended.message) == ("failed", "forgotten")
-    assert plain.submit().result(SECONDS) is True
+    assert plain.submit().result(SECONDS) == untouched
 
 
 @groups
@@ -335,3 +337,90 @@ def test_an_exception_group_is_a_bug_only_if_it_holds_one(scene, in_group):
     scene.work()
     assert scene.ended(function.submit(False)).state == "failed"
     assert "ExceptionGroup" in scene.wait_parked(function.submit(True))
+
+
+def test_a_done_callback_does_not_make_a_step_the_loser_of_a_race(scene):
+    @scene.workflow
+    async def function(ctx):
+        async def mail():
+            await asyncio.to_thread(eventually, lambda: ctx._front().journal.machine.closing, "the end has begun")
+            scene.note("mailed")
+
+        background = {sending := asyncio.create_task(ctx.step("mail", mail))}
+        sending.add_done_callback(background.discard)
+        await ctx.step("save", int)
+
+    scene.work()
+    assert (scene.ended(function.submit()).state, scene.notes()) == ("completed", ["mailed"])
+
+
+async def gather_calls(ctx, _):
+    return await asyncio.gather(ctx.signal("paid"), ctx.signal("paid"), return_exceptions=True)
+
+
+async def gather_branches(_, branch):
+    return await asyncio.gather(branch(), branch(), return_exceptions=True)
+
+
+async def wait_for_branches(_, branch):
+    done, _ = await asyncio.wait([asyncio.create_task(branch()) for _ in range(2)])
+    return [task.exception() or task.result() for task in done]
+
+
+async def gather_throttled(_, branch):
+    slot, tasks = asyncio.Semaphore(), []
+    for _ in range(2):
+        await slot.acquire()
+        tasks.append(asyncio.create_task(branch()))
+        tasks[-1].add_done_callback(lambda _: slot.release())
+    return await asyncio.gather(*tasks, return_exceptions=True)
+
+
+@pytest.mark.parametrize("join", [gather_calls, gather_branches, wait_for_branches, gather_throttled])
+def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join):
+    resources = []
+
+    @scene.workflow
+    async def function(ctx):
+        async def branch():
+            resources.append("open")
+            try:
+                return await ctx.signal("paid")
+            finally:
+                for _ in range(20):
+                    await asyncio.sleep(0)
+                resources.pop()
+
+        scene.note(await join(ctx, branch))
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("paid", 1)
+    handle.signal("paid", 1)
+    assert (scene.ended(handle).state, scene.notes(), resources) == ("completed", ["[1, 1]"], [])
+
+
+@pytest.mark.parametrize("members", ["calls", "coroutines"])
+@pytest.mark.parametrize("in_branch", [False, True])
+def test_a_caught_gather_drops_the_failure_that_its_other_group_still_holds(scene, members, in_branch):
+    async def through(awaitable):
+        return await awaitable
+
+    @scene.workflow
+    async def function(ctx):
+        def group(name):
+            calls = [ctx.step(name, lambda: 1 / 0, max_attempts=1), ctx.signal(name)]
+            both = ctx.all(calls if members == "calls" else map(through, calls))
+            return through(both) if in_branch else both
+
+        try:
+            await asyncio.gather(group("first"), group("second"))
+        except StepFailed:
+            return "caught"
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("first")
+    assert handle.result(SECONDS) == "caught"

@@ -12,7 +12,7 @@ from durable_scene import as_async, as_plain, in_all_modes, only_plain, scene  #
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, InvalidArgumentError, RequestRejectedError, TaskError, Worker, workflow
-from hive_orchestration.durable import progress
+from hive_orchestration.durable.machine import progress
 from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
@@ -131,7 +131,7 @@ def test_an_idle_entity_returns_its_state_and_a_late_signal_goes_to_its_successo
 
 
 def test_a_warm_entity_answers_without_a_suspension(scene, monkeypatch):
-    monkeypatch.setattr("hive_orchestration.durable.patience.SIGNAL_LINGER_SECONDS", SECONDS)
+    monkeypatch.setattr("hive_orchestration.durable.machine.suspension.SIGNAL_LINGER_SECONDS", SECONDS)
 
     @scene.workflow
     def log(ctx, state):
@@ -152,7 +152,7 @@ def test_a_warm_entity_answers_without_a_suspension(scene, monkeypatch):
 
 @pytest.mark.parametrize("obstacle", ["", "a stream", "an earlier call", "a child"])
 def test_an_entity_that_replays_for_each_message_restarts_early_if_that_costs_nothing(scene, obstacle, monkeypatch):
-    monkeypatch.setattr("hive_orchestration.durable.entity_restarts._REPLAYED_MESSAGES_MAX", 2)
+    monkeypatch.setattr("hive_orchestration.durable.extensions.entity_restarts._REPLAYED_MESSAGES_MAX", 2)
 
     def add(ctx, state, value):
         if obstacle == "a child":

@@ -1,6 +1,7 @@
 """Timers, thread jobs, I/O and locks outside the steps of durable functions."""
 
 import asyncio
+import contextlib
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -8,11 +9,11 @@ from types import SimpleNamespace
 
 import anyio
 import pytest
-from durable_scene import in_all_modes, only_async, scene  # noqa: F401
+from durable_scene import in_all_modes, only_async, only_plain, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Worker
-from hive_orchestration.durable import outside, stalls
+from hive_orchestration.durable import activity, outside, stalls, turns
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -66,7 +67,15 @@ async def read_anyio_socket():
                 await stream.receive()
 
 
+async def ask_driver():
+    loop = asyncio.get_running_loop()
+    row = loop.create_future()
+    threading.Timer(PAUSE, loop.call_soon_threadsafe, [row.set_result, 1]).start()
+    await row
+
+
 OUTSIDE = {
+    "unknown driver": ask_driver,
     "sleep": lambda: asyncio.sleep(PAUSE),
     "to_thread": lambda: asyncio.to_thread(pause),
     "executor": in_own_executor,
@@ -81,7 +90,9 @@ OUTSIDE = {
 @only_async
 @pytest.mark.parametrize(("work", "on_change"), [*((work, "fail") for work in OUTSIDE), ("sleep", "warn")])
 @pytest.mark.sampled
-def test_a_suspension_and_a_replay_wait_for_outside_work(scene, work, on_change):
+def test_a_suspension_and_a_replay_wait_for_outside_work(scene, monkeypatch, work, on_change):
+    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", SECONDS)
+
     @scene.task(on_change=on_change)
     async def function(ctx):
         async def ask():
@@ -105,15 +116,24 @@ def test_a_suspension_and_a_replay_wait_for_outside_work(scene, work, on_change)
 def test_queues_locks_and_the_timers_of_steps_and_hooks_are_not_outside_work(scene, impatient):
     @scene.workflow
     async def function(ctx):
-        queue, future = asyncio.Queue(), asyncio.get_running_loop().create_future()
+        queue, event, found = asyncio.Queue(), asyncio.Event(), []
 
         async def produce():
             await ctx.all([ctx.step("nap", asyncio.sleep, PAUSE, step_timeout=HOUR), ctx.sleep("beside", 0)])
             await queue.put(await ctx.signal("item"))
-            future.set_result("set")
+            event.set()
+
+        async def words():
+            await event.wait()
+            yield "set"
 
         async def wait():
-            return await future
+            async with anyio.create_task_group() as group:
+                group.start_soon(read)
+            return found[0]
+
+        async def read():
+            found.extend([word async for word in words()])
 
         return (await asyncio.gather(produce(), queue.get(), wait()))[1:]
 
@@ -315,3 +335,66 @@ def test_under_strict_that_is_a_bug(impatient, scene):
     scene.note("unlocked")
     assert ended.state == "failed"
     assert "neither made nor awaited a journal call" in ended.message
+
+
+@only_async
+def test_an_unknown_wait_that_does_not_end_gives_one_warning_and_does_not_park(scene, monkeypatch):
+    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", PAUSE)
+
+    @scene.workflow
+    async def function(ctx):
+        await ctx.first(asyncio.Future(), ctx.signal("go"))
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("go")
+    assert scene.ended(handle).state == "completed"
+    assert scene.log(handle).count("has a wait for a future outside steps") == 1
+
+
+@only_async
+@pytest.mark.parametrize(
+    ("limit", "problem"),
+    [
+        (lambda ctx: asyncio.wait_for(ctx.signal("paid"), HOUR), "an asyncio timeout"),
+        (lambda ctx: asyncio.wait([asyncio.ensure_future(ctx.step("pay", int))], timeout=HOUR), "an asyncio timeout"),
+        (lambda ctx: ctx.first(ctx.signal("paid"), asyncio.sleep(HOUR)), "a timer, such as asyncio.sleep"),
+    ],
+)
+def test_timers_are_seen_on_a_loop_that_hides_them_as_uvloop_does(scene, monkeypatch, limit, problem):
+    for module in (activity, turns):
+        monkeypatch.setattr(module, "handles_of", lambda *_, **__: None)
+
+    @scene.workflow
+    async def function(ctx):
+        await ctx.step("first", int)
+        await limit(ctx)
+
+    scene.work()
+    assert problem in scene.wait_parked(function.submit())
+
+
+@only_plain
+def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_for(scene):
+    @scene.task
+    def function(ctx):
+        async def main():
+            loop, is_due = asyncio.get_running_loop(), asyncio.Event()
+            loops.append((loop, type(loop)))
+            loop.call_later(PAUSE, is_due.set)
+
+            async def ask():
+                await is_due.wait()
+                await ctx.step("ask", scene.note, "asked")
+
+            await asyncio.gather(ask(), ctx.signal("reply"))
+
+        with contextlib.closing(asyncio.SelectorEventLoop()) as own_loop:
+            own_loop.run_until_complete(main())
+
+    loops = []
+    scene.work()
+    scene.wait_suspended(function.submit())
+    assert scene.notes() == ["asked"]
+    assert [type(loop) is kind for loop, kind in loops] == [True]

@@ -28,6 +28,8 @@ _MOVES = {
     "durable.calls": "context.durable_calls",
     "durable.client_calls": "client.journal_calls",
     "durable.entries": "messages.entries",
+    "durable.ledger": "durable.machine.ledger",
+    "durable.waits": "durable.machine.waits",
     "eager": "worker.eager",
     "event_models": "messages.event_models",
     "event_stream": "transport.event_stream",

@@ -13,21 +13,20 @@ import weakref
 from types import FrameType
 from typing import Any, Optional
 
+from .interpreter import RUN_CALLBACK, frame_above, set_thread_loop, swap_current_task, thread_loop
+
 _AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
-_RUN_CALLBACK = asyncio.Handle._run.__code__
-# Since Python 3.14, asyncio keeps the current task for each thread, instead of for each loop.
-_swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None) if sys.version_info >= (3, 14) else None
 
 
 def running_loop() -> Optional[asyncio.AbstractEventLoop]:
     """The event loop that runs the calling code; None if there is none, or if it runs in another greenlet."""
-    loop = asyncio._get_running_loop()
+    loop = thread_loop()
     if loop is None or "greenlet" not in sys.modules:
         return loop
-    frame: Optional[FrameType] = sys._getframe(1)
+    frame: Optional[FrameType] = frame_above(1)
     while frame is not None:  # each greenlet has a stack of its own
         code = frame.f_code
-        if code.co_flags & _AWAITING or code is _RUN_CALLBACK:
+        if code.co_flags & _AWAITING or code is RUN_CALLBACK:
             return loop
         frame = frame.f_back
     # A loop that is written in C, such as uvloop, leaves no frame below its plain callbacks.
@@ -54,12 +53,12 @@ class _LoopState:
         self._task: Any = None
 
     def switch_to(self, other: _LoopState) -> None:
-        self._loop, self._generator_hooks = asyncio._get_running_loop(), sys.get_asyncgen_hooks()
-        if _swap_current_task is not None and self._loop is not None:
-            self._task = _swap_current_task(self._loop, None)
-        asyncio._set_running_loop(other._loop)
-        if _swap_current_task is not None and other._loop is not None:
-            _swap_current_task(other._loop, other._task)
+        self._loop, self._generator_hooks = thread_loop(), sys.get_asyncgen_hooks()
+        if swap_current_task is not None and self._loop is not None:
+            self._task = swap_current_task(self._loop, None)
+        set_thread_loop(other._loop)
+        if swap_current_task is not None and other._loop is not None:
+            swap_current_task(other._loop, other._task)
         sys.set_asyncgen_hooks(*other._generator_hooks)
 
 

@@ -105,7 +105,7 @@ class DurableCalls:
 
         In a workflow, a value that does not fit ``result_type`` is skipped and logged. A batch that is canceled, or
         loses :meth:`first`, takes no signal."""
-        return self._front().messaging.batch(
+        return self._front().batch(
             name, max_wait=max_wait, quiet=quiet, max_size=max_size, timeout=timeout, result_type=result_type
         )
 
@@ -129,7 +129,7 @@ class DurableCalls:
         also restarts it after so many messages, once it has handled those that were waiting when it woke.
 
         Returns the state after ``idle`` seconds without a message, and otherwise never."""
-        return self._front().messaging.serve(state, handlers, idle=idle, restart_every=restart_every)
+        return self._front().serve(state, handlers, idle=idle, restart_every=restart_every)
 
     def approval(self, name: str, *, prompt: str = "", by: Iterable[str] = (), timeout: Duration | None = None) -> Any:
         """Waits for a person's answer, and returns an :class:`Approval`. ``by``: who may answer; default: whoever may

@@ -1,148 +1,153 @@
-"""Journal calls in plain functions: the calling thread waits."""
+"""The driver for plain functions: the calling thread waits, and is at rest while it does."""
 
 from __future__ import annotations
 
 import threading
 from typing import Any, NoReturn
 
+from ..base.interpreter import has_gevent_timeouts, is_outer_gevent_timeout
 from ..context import TaskStoppedError
-from ..messages.entries import STEP
-from .closing import Closing
-from .forked import refuse_in_fork
-from .handles import Handle
-from .journal import Journal
-from .outside import GEVENT_TIMEOUT_TEXT, has_gevent_timeouts, is_outer_gevent_timeout
-from .restarts import NEEDS_SHIELD, StructuredRestart, branch_here
-from .waits import Agenda, CancelReached, Wait
-from .work import Call, Work
+from .bugs import GEVENT_TIMEOUT_TEXT
+from .function_end import FunctionEnd
+from .handles import Handle, Read
+from .journal import Chore, Journal
+from .machine.calls import Call, CancelReached, Wait
+from .machine.findings import OUTSIDE, USAGE
+from .machine.protocol import Deliver, End, Idle, Phase, Settled
+from .machine.waits import Agenda
+from .places import branch_here
+from .restarts import NEEDS_SHIELD, StructuredRestart
 
 
 class Started(Handle):
     """What ``ctx.start`` gives a plain function. Pass it to ``ctx.all`` or ``ctx.first``, or call :meth:`result`."""
 
-    def __init__(self, journal: Journal, call: Call) -> None:
+    def __init__(self, journal: Journal, wait: Wait, read: Read) -> None:
         self.journal = journal
-        self.call = call
-        self.wait = call.wait
+        self.wait = wait
+        self.read = read
 
     def result(self) -> Any:
         """Waits for the result. Raises as the blocking call does, or TaskCanceledError after :meth:`cancel`."""
-        refuse_in_fork(self.journal)
-        return result_of(self.journal, self.wait)
+        self.journal.refuse_in_fork()
+        self.journal.check_call("result of another entry")
+        return ThreadDriver(self.journal).result_of(self.wait, self.read)
 
     def cancel(self) -> None:
         """Cancels the step, wait or child, without waiting. If it ends first, :meth:`result` still gives its result."""
         journal = self.journal
-        refuse_in_fork(journal)
-        journal.rules.require_level("cancel() of a handle")
+        journal.refuse_in_fork()
+        journal.require_level("cancel() of a handle")
         with journal.lock:
             journal.check_call("cancel of another entry")
-            self._withdraw()
-        if journal.may_start_early:
-            journal.start_work()
+            self.withdraw()
+        journal.start_early()
 
 
-def result_of(journal: Journal, wait: Wait, call: Call | None = None) -> Any:
-    """Blocks until ``wait`` has its result. The tries of ``call`` run on this thread."""
-    with journal.lock:
-        journal.check_call("result of another entry")
-    if not wait.number:
+class ThreadDriver:
+    """Drives the machine on the calling thread, for one wait or for the function's end."""
+
+    _changed: threading.Condition | None = None  # most steps never need one
+    _is_woken = False
+
+    def __init__(self, journal: Journal) -> None:
+        self.agenda = Agenda(is_blocking=True)
+        self._journal = journal
+
+    def result_of(self, wait: Wait, read: Read, own: Call | None = None) -> Any:
+        """Blocks until ``wait`` has its result. The tries of the step ``own`` run on this thread."""
         try:
-            _drive(journal, wait, call)
+            if not wait.number:
+                self._drive(wait, own)
         except BaseException as failure:
-            if not journal.rules.is_strict or not is_outer_gevent_timeout(failure):
-                raise
-            journal.misuse(GEVENT_TIMEOUT_TEXT)
-            raise journal.unwinding() from None
-    try:
-        return wait.value()
-    except CancelReached:
-        raise TaskStoppedError from None
+            if is_outer_gevent_timeout(failure):
+                self._refuse_timeout()
+            raise
+        try:
+            return read()
+        except CancelReached:
+            raise TaskStoppedError from None
 
+    def finish(self, end: FunctionEnd) -> None:
+        """After the function's end: waits for its unfinished work, and for the records of that work."""
+        journal, agenda = self._journal, Agenda()
+        with journal as machine:
+            journal.subscribe(self._wake)
+            if machine.phase < Phase.CLOSING:
+                end.begin(agenda)
+        try:
+            while True:
+                journal.log_warnings()
+                with journal.lock:
+                    self._is_woken = False
+                    verdict = journal.at_rest(agenda, journal)
+                    journal.perform()
+                    if type(verdict) is End:
+                        return
+                    if type(verdict) is Settled:
+                        end.conclude()
+                    elif type(verdict) is Idle and not journal.warnings:
+                        self._sleep(verdict.seconds)
+        finally:
+            with journal.lock:
+                journal.unsubscribe(self._wake)
 
-def finish(journal: Journal, closing: Closing) -> None:
-    """After the function's end: waits for its unfinished work, and for the records of that work."""
-    changed = threading.Condition(journal.lock)
-    agenda = Agenda(changed.notify)
-    with journal.lock:
-        journal.agendas.add(agenda)
-        if journal.ending is None:
-            closing.begin()
-    try:
-        journal.log_warnings()
-        while taken := _last_work(journal, closing, agenda, changed):
-            journal.recorder.start(taken)
-    finally:
+    def _drive(self, wait: Wait, own: Call | None) -> None:
+        journal = self._journal
         with journal.lock:
-            journal.agendas.discard(agenda)
+            journal.subscribe(self._wake)
+            journal.machine.watch(wait, self.agenda)
+        try:
+            while not wait.number:
+                with journal.lock:
+                    chore = self._turn(wait, own)
+                if chore is not None and own is not None:
+                    journal.carry_out(chore, own)
+                elif journal.warnings:
+                    journal.log_warnings()
+        finally:
+            with journal.lock:
+                journal.unsubscribe(self._wake)
+                if self.agenda.watched:
+                    journal.machine.unwatch(wait, self.agenda)
 
-
-def _last_work(journal: Journal, closing: Closing, agenda: Agenda, changed: threading.Condition) -> list[Work]:
-    """Waits until there is work to start. Returns none once all work has ended."""
-    with changed:
-        while True:
-            if journal.ending is None and not journal.is_finishing:
-                if closing.advance(agenda):
-                    closing.conclude()
-                elif journal.hand_over(agenda):
-                    continue
-            if taken := journal.take_work(agenda):
-                return taken
-            seconds = journal.idle() if journal.ending is None and not journal.is_finishing else None
-            if journal.recorder.is_quiet() and (journal.is_finishing or journal.ending is not None):
-                return []
-            changed.wait(seconds)
-
-
-def _drive(journal: Journal, wait: Wait, call: Call | None) -> None:
-    changed = threading.Condition(journal.lock)
-    agenda = Agenda(changed.notify)
-
-    def listener(_: Wait) -> None:
-        """The loop below reads the number."""
-
-    with journal.lock:
-        if call is not None and call.work is not None:
-            call.work.agenda = agenda if call.wait.key.kind == STEP else None
-            journal.add_work(call)
-        journal.agendas.add(agenda)
-        journal.add_root(wait, listener, agenda)
-    try:
-        while taken := _next_work(journal, wait, agenda, changed):
-            journal.recorder.start(taken)
-    finally:
-        with journal.lock:
-            journal.agendas.discard(agenda)
-            journal.remove_root(wait, listener)
-        journal.log_warnings()
-
-
-def _end_barred_wait(journal: Journal, restart: StructuredRestart) -> NoReturn:
-    if restart.is_cleanup_here():
-        journal.misuse(NEEDS_SHIELD)
-    journal.check_call("result of another entry")
-    restart.ended_waits[branch_here()] += 1
-    raise TaskStoppedError
-
-
-def _next_work(journal: Journal, wait: Wait, agenda: Agenda, changed: threading.Condition) -> list[Work]:
-    """Waits until there is work for this thread. Returns none once ``wait`` has its result."""
-    with changed:
-        while not wait.number:
+    def _turn(self, wait: Wait, own: Call | None) -> Chore:
+        """Asks the machine once, and sleeps if there is nothing to do."""
+        journal, machine = self._journal, self._journal.machine
+        if machine.ending or journal.restart:
             journal.raise_if_over()
-            if isinstance(journal.restart, StructuredRestart) and journal.waits.is_barred(wait):
-                _end_barred_wait(journal, journal.restart)
-            if journal.hand_over(agenda):
-                continue
-            if taken := journal.take_work(agenda):
-                return taken
-            seconds = journal.idle() if journal.ending is None else None
-            journal.raise_if_over()
+            if isinstance(journal.restart, StructuredRestart) and machine.waits.is_barred(wait):
+                self._end_barred_wait(journal.restart)
+        self._is_woken = False
+        verdict = journal.at_rest(self.agenda, journal)
+        chore = journal.perform(own) if machine.actions else None
+        if chore is None and type(verdict) is not Deliver and not journal.warnings:
             try:
-                changed.wait(seconds)
+                self._sleep(verdict.seconds if type(verdict) is Idle else None)
             except Exception:  # a gevent timeout can raise any class
-                if journal.rules.is_strict and has_gevent_timeouts():
-                    journal.misuse(GEVENT_TIMEOUT_TEXT)
-                    journal.raise_if_over()
+                if has_gevent_timeouts():
+                    self._refuse_timeout()
                 raise
-        return []
+        return chore
+
+    def _sleep(self, seconds: float | None) -> None:
+        if not self._is_woken:
+            self._changed = self._changed or threading.Condition(self._journal.lock)
+            self._changed.wait(seconds)
+
+    def _wake(self) -> None:
+        self._is_woken = True
+        if self._changed is not None:
+            self._changed.notify()
+
+    def _refuse_timeout(self) -> None:
+        if OUTSIDE in self._journal.policy.bugs:
+            self._journal.note(USAGE, GEVENT_TIMEOUT_TEXT)
+            self._journal.raise_if_over()
+
+    def _end_barred_wait(self, restart: StructuredRestart) -> NoReturn:
+        if restart.is_cleanup_here():
+            self._journal.note(USAGE, NEEDS_SHIELD)
+        self._journal.check_call("result of another entry")
+        restart.note_ended_waits([branch_here()])
+        raise TaskStoppedError

@@ -1,79 +1,141 @@
-"""Finds the tasks that an async function creates, so that its end can tell whether one has failed unnoticed.
-
-A task factory sees them. It is set only while durable functions run on the loop, and never replaces another one. With
-another factory, only the tasks that make journal calls are known.
-"""
+"""The asyncio tasks of an async function, and the errors in them that nobody has handled."""
 
 from __future__ import annotations
 
 import asyncio
-from typing import Any
+from typing import Any, Callable
 
-from ..context import Context, current
-from .handler_scope import note_task
-from .places import in_hook, in_step
+from ..base.awaiters import awaited_by, chain_of, is_awaited
+from ..base.interpreter import unhandled_error_of
+from ..reports.failures import traceback_of
+from .activity import Activity
+from .bugs import is_mistake, text_of
+from .journal import Journal
+from .machine.findings import USAGE, Finding
+from .outcomes import Suspended
+from .places import note_task
+from .shields import HeldCancels, shield_here
+from .values import misfit_signal
 
-_KEPT_MIN = 64
-
-
-class _Branches:
-    __slots__ = ("kept_max", "tasks")
-
-    def __init__(self) -> None:
-        self.tasks: list[asyncio.Task[Any]] = []
-        self.kept_max = _KEPT_MIN
-
-    def add(self, task: asyncio.Task[Any]) -> None:
-        if len(self.tasks) >= self.kept_max:
-            self.tasks = [one for one in self.tasks if not one.done() or has_unhandled_error(one)]
-            self.kept_max = max(2 * len(self.tasks), _KEPT_MIN)
-        self.tasks.append(task)
+_TEXT = "a branch that nobody is awaiting has raised"
 
 
-class _Factory:
-    def __init__(self) -> None:
-        self.by_owner: dict[int, _Branches] = {}
+class Branches:
+    """For one event loop. Until the function's end, it reads errors without retrieving them."""
 
-    def __call__(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
-        task: asyncio.Task[Any] = asyncio.Task(coroutine, loop=loop, **options)
-        if in_step.get() is None and not in_hook.get() and (branches := self.by_owner.get(id(current.get(None)))):
-            branches.add(task)
-            note_task(task, current.get(None))
+    def __init__(
+        self, journal: Journal, activity: Activity, main: asyncio.Task[Any] | None, wake: Callable[[], None]
+    ) -> None:
+        self.main = main
+        """The task that runs the function, while the function has not ended."""
+        self.callers: dict[asyncio.Task[Any], bool] = {}
+        """The other tasks that have used the journal, with whether somebody was seen to await each."""
+        self.held_cancels = HeldCancels(wake)
+        self.errors_before_cancel: list[BaseException] = []
+        self._journal = journal
+        self._activity = activity
+        self._own_task = main
+        self._logged: set[object] = set()
+
+    def note_caller(self) -> asyncio.Task[Any] | None:
+        """Returns the task that makes or awaits a journal call, and remembers to end it with the attempt."""
+        task = asyncio.current_task()
+        if task is not self.main and task is not None:
+            self.callers[task] = self.callers.get(task) or is_awaited(task)
+            note_task(task, self._journal.context)
+            if (shield := shield_here(self._journal.machine)) is not None:
+                self.held_cancels.adopt(task, shield)
         return task
 
+    def note_end(self) -> None:
+        """The function has ended, in the current task."""
+        self.main, self._own_task = None, asyncio.current_task()
 
-def has_unhandled_error(task: asyncio.Task[Any]) -> bool:
-    """Whether the task has ended with an exception that nobody has retrieved."""
-    return bool(getattr(task, "_log_traceback", False))
+    def others(self) -> list[asyncio.Task[Any]]:
+        """The tasks beside the function's own, without some that have ended well."""
+        return [task for task in dict.fromkeys([*self._activity.tasks, *self.callers]) if task is not self._own_task]
+
+    def unfinished(self) -> list[asyncio.Task[Any]]:
+        """The tasks in which code of the function can still run."""
+        return [task for task in (self.main, *self.others()) if task is not None and not task.done()]
+
+    def cancel_main(self) -> None:
+        """Cancels the function's own task, unless the function has ended."""
+        if self.main is not None:
+            self.main.cancel()
+
+    def cancel_callers(self) -> None:
+        """The attempt is over, so shields no longer count."""
+        for task in self.unfinished():
+            if task in self.callers:
+                type(task).cancel(task)
+            task.add_done_callback(_retrieve if task in self.callers else _retrieve_suspension)
+        self.take_errors()  # the attempt has ended before the function, which may still handle them
+        self.callers.clear()
+
+    # ---- errors
+
+    def note_cancel(self) -> None:
+        """Call before the function receives the task's cancel."""
+        self.errors_before_cancel = list(self._unhandled().values())
+
+    def review_errors(self) -> None:
+        """Call whenever the code is at rest. Ends the attempt if a branch's signal must be rejected."""
+        machine = self._journal.machine
+        if machine.progress.position == machine.changes.suspended_position and not machine.progress.has_begun_work:
+            self._logged.update(self._unawaited())  # by the last suspension
+        if machine.signals.has_had_misfit and (error := next(filter(misfit_signal, self._unawaited().values()), None)):
+            self._journal.end_by(error)
+
+    def report_errors(self) -> list[Finding]:
+        """Call before a suspension. Logs new errors. A mistake is a bug, unless the function could go on at once,
+        or a cancel must get to its cleanup."""
+        journal, bugs = self._journal, []
+        must_go_on = journal.machine.is_withholding or journal.machine.ledger.has_cancel
+        for task, error in self._unawaited().items():
+            if task not in self._logged:
+                self._logged.add(task)
+                journal.warn(f"{_TEXT} an error\n{traceback_of(error)}")
+            if is_mistake(error, journal.foreseen) and not must_go_on:
+                message = f"{_TEXT} {text_of(error)}; if that is expected, catch it inside the branch"
+                bugs.append(journal.policy.finding(USAGE, message))
+        return bugs
+
+    def take_errors(self) -> list[BaseException]:
+        """Retrieves the unhandled errors."""
+        errors = [task.exception() for task in self.others() if unhandled_error_of(task) is not None]
+        return [error for error in errors if error is not None and not isinstance(error, Suspended)]
+
+    def dropped_errors(self) -> list[BaseException]:
+        """The unhandled errors on their way to a ``gather`` that has already raised another one, and would drop them.
+        A group holds such an error until all its members have ended."""
+        errors = self._unhandled()
+        left = (task for task in (self.unfinished() if errors else ()) if any(one.done() for one in chain_of(task)))
+        return [errors[member] for task in left for member in awaited_by(task) if member in errors]
+
+    def cause_of_stall(self) -> str:
+        """Names the first unhandled error, if there is one. For any thread."""
+        advice = "if the function waits for that branch through an event or a queue, await the branch too"
+        return next((f"a branch has raised {text_of(error)}; {advice}" for error in self._unhandled().values()), "")
+
+    def _unhandled(self) -> dict[object, BaseException]:
+        errors = ((task, unhandled_error_of(task)) for task in self.others())
+        return {task: error for task, error in errors if error is not None and not isinstance(error, Suspended)}
+
+    def _unawaited(self) -> dict[object, BaseException]:
+        """``gather`` and ``asyncio.wait`` can leave an error unretrieved until all their members have ended."""
+        errors = self._unhandled()
+        for task in self.unfinished() if errors else ():
+            for awaited in awaited_by(task):
+                errors.pop(awaited, None)
+        return errors
 
 
-def watch(context: Context, *, has_begun: bool = False) -> None:
-    """Call on the function's event loop. With ``has_begun``, this also finds its tasks that are about to start."""
-    loop: Any = asyncio.get_running_loop()
-    factory = loop.get_task_factory()
-    if factory is None:
-        loop.set_task_factory(factory := _Factory())
-    if not isinstance(factory, _Factory) or id(context) in factory.by_owner:
-        return
-    branches = factory.by_owner[id(context)] = _Branches()
-    for handle in list(getattr(loop, "_ready", ())) if has_begun else ():
-        task, variables = getattr(handle._callback, "__self__", None), handle._context
-        if isinstance(task, asyncio.Task) and variables.get(current) is context and not variables.get(in_hook):
-            branches.add(task)
+def _retrieve_suspension(task: asyncio.Future[Any]) -> None:
+    if isinstance(unhandled_error_of(task), Suspended):
+        task.exception()
 
 
-def tasks_of(context: Context, loop: asyncio.AbstractEventLoop | None = None) -> list[asyncio.Task[Any]]:
-    """The function's tasks, without some that have ended well."""
-    factory = (loop or asyncio.get_running_loop()).get_task_factory()
-    branches = factory.by_owner.get(id(context)) if isinstance(factory, _Factory) else None
-    return [] if branches is None else branches.tasks
-
-
-def forget(context: Context) -> None:
-    """Ends :func:`watch`."""
-    loop = asyncio.get_running_loop()
-    factory = loop.get_task_factory()
-    if isinstance(factory, _Factory):
-        factory.by_owner.pop(id(context), None)
-        if not factory.by_owner:
-            loop.set_task_factory(None)
+def _retrieve(task: asyncio.Future[Any]) -> None:
+    if not task.cancelled() and not isinstance(failure := task.exception(), (Suspended, type(None))):
+        task.get_loop().call_exception_handler({"message": "a task of a durable function failed", "exception": failure})

@@ -3,11 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-import enum
+from typing import Union
 
 from ..context import TaskError, TaskStoppedError
+from ..reports.failures import failure_report
 from .outcomes import Restarted
 from .values import failed_number, members_of
+
+Foreseen = Union[tuple[type[BaseException], ...], type[BaseException]]
+"""A function's ``no_retry_on``."""
+
+TIMEOUT_ADVICE = (
+    "and a replay cannot repeat it: move it into the step, pass timeout= to the signal or approval, or use"
+    " ctx.first(call, ctx.sleep(name, seconds))"
+)
+GEVENT_TIMEOUT_TEXT = f"a gevent timeout has interrupted a journal call, {TIMEOUT_ADVICE}"
 
 _MISTAKES = (
     NameError,
@@ -21,23 +31,21 @@ _MISTAKES = (
 )
 
 
-class Fate(enum.Enum):
-    """What follows for a task from the exception that ends its function."""
-
-    FINAL = enum.auto()
-    RETRIED = enum.auto()
-    PARKED = enum.auto()
+def text_of(failure: BaseException) -> str:
+    """An exception as a task's message shows it."""
+    message: str = failure_report(failure, "", None)["message"]
+    return message
 
 
-def is_mistake(failure: BaseException, foreseen: tuple[type[BaseException], ...] | type[BaseException]) -> bool:
+def is_mistake(failure: BaseException, foreseen: Foreseen) -> bool:
     """Whether an exception is a plain programming mistake, which the function is unlikely to handle later."""
     if isinstance(failure, foreseen) or vars(failure).get("_entry_number"):
         return False
     return type(failure) in _MISTAKES or any(is_mistake(member, foreseen) for member in members_of(failure))
 
 
-def is_bug(failure: BaseException, foreseen: tuple[type[BaseException], ...] | type[BaseException]) -> bool:
-    """Whether an uncaught exception is a bug. ``foreseen``: the function's ``no_retry_on``."""
+def is_bug(failure: BaseException, foreseen: Foreseen) -> bool:
+    """Whether an uncaught exception is a bug."""
     if isinstance(failure, (TaskError, TaskStoppedError, asyncio.CancelledError, Restarted, foreseen)):
         return False
     if members := members_of(failure):

@@ -11,7 +11,6 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from .digests import encodings, mutable_parts
-from .work import Call
 
 _IMMUTABLE = frozenset(map(id, (str, int, float, bool, bytes, type(None))))
 
@@ -37,10 +36,17 @@ class ChangedArguments:
         self._last_changed: dict[int, Argument] = {}
         self._fingerprints: dict[tuple[object, ...], bytes] = {}  # empty once two have differed
 
-    def note_call(self, call: Call, args: Sequence[Any], kwargs: Mapping[str, Any], texts: list[str]) -> list[Argument]:
-        """Decides whether the call records its digest, and returns the arguments that can change.
+    def note_call(
+        self,
+        subject: tuple[str, str],
+        fingerprint: bytes,
+        args: Sequence[Any],
+        kwargs: Mapping[str, Any],
+        texts: list[str],
+    ) -> tuple[bool, list[Argument]]:
+        """Returns whether the call records its digest, and the arguments that can change.
 
-        ``texts``: the :func:`encodings` of all its arguments."""
+        ``subject``: its kind and name. ``texts``: the :func:`encodings` of all its arguments."""
         names = sorted(kwargs)
         origins: list[object] = []
         mutable = []
@@ -50,11 +56,11 @@ class ChangedArguments:
                 origin = self._origin_of(value, state)
                 mutable.append(Argument(value, state, origin))
             origins.append(origin)
-        key = (call.wait.key.kind, str(call.wait.key.name), *names, *origins)
-        if mutable and self._fingerprints.setdefault(key, call.arguments) != call.arguments:
+        key = (*subject, *names, *origins)
+        if mutable and self._fingerprints.setdefault(key, fingerprint) != fingerprint:
             self._fingerprints[key] = b""
-            call.records_digest = False
-        return mutable
+            return False, mutable
+        return True, mutable
 
     def _origin_of(self, value: Any, state: int) -> object:
         if known := self._in_use.get(id(value)) or self._last_changed.get(id(value)):

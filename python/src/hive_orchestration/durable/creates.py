@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, cast
+from typing import Any
 
+from ..context import Context
 from ..context.creates import create_check
-from .findings import USAGE, Finding
-
-if TYPE_CHECKING:
-    from ..context import Context
-    from .front import Front
+from .machine.findings import USAGE, Finding
 
 
 class FunctionCode:
@@ -32,15 +29,15 @@ class FunctionCode:
     def _check(self, mistake: str) -> None:
         if not self._is_workflow and self._context._durable is None:
             return
-        front = cast("Front", self._context._front())
-        if front._step_here() is not None:
+        front: Any = self._context._front()
+        if front.is_in_step():
             return
         journal = front.journal
         if self._is_workflow:
-            journal.misuse(f"the workflow {mistake}")
-            raise journal.unwinding()
+            journal.note(USAGE, f"the workflow {mistake}")
+            journal.raise_if_over()
         warning = Finding(f"the function {mistake}", is_bug=False, kind=USAGE)
-        with journal.lock:
-            if warning not in journal.findings:
-                journal.note(warning)
+        with journal as machine:
+            if warning not in machine.findings:
+                machine.found(warning)
         journal.log_warnings()

@@ -14,14 +14,14 @@ from ..authoring.tasks import TaskFunction
 from ..context import Context
 from ..messages.entries import Key
 from ..reports.failures import text_of
-from . import branches
-from .bugs import Fate, is_bug
+from .bugs import is_bug
 from .creates import FunctionCode
-from .findings import EXCEPTION, Finding
 from .front import Front
 from .journal import Journal
 from .link import Item, in_background
 from .local import LocalLink
+from .machine.findings import EXCEPTION, Finding
+from .machine.protocol import Ending, Fate
 from .places import in_step
 from .rules import Rules
 
@@ -47,6 +47,10 @@ class DryRun:
 
 class _SilentContext(Context):
     __slots__ = ()
+
+    def attach(self, front: Front) -> Front:
+        self._durable = front
+        return front
 
     def log(self, text: str, stream: str = "stdout") -> None:
         """A replay logs nothing."""
@@ -86,37 +90,34 @@ def dry_run(
     guard beyond the last entry is not answered."""
     page = assignment.get("journal", {})
     context = _SilentContext({"spec": {}, **assignment})
-    rules = Rules.of(assignment, function.durable)._replace(has_level=True, parks=False, foreseen=function.no_retry_on)
+    rules = Rules.of(assignment, function.durable, function.no_retry_on, dry=True, stop_at_guards=stops_at_guards)
     journal = Journal(context, _DryLink(page), {**page, "last_number": 0}, rules)
-    journal.is_dry, journal.stops_at_guards = True, stops_at_guards
     variables = contextvars.copy_context()
     attempt: Future[tuple[Any, BaseException | None]] = Future()
 
     def run() -> None:
         try:
-            attempt.set_result(variables.run(_attempt, function, journal, arguments))
+            attempt.set_result(variables.run(_attempt, function, context, journal, arguments))
         except BaseException as failure:
             attempt.set_result((None, failure))
 
     in_background("hive-replay", run)  # this thread may be running an event loop
     result, failure = attempt.result()
-    kind, body = journal.ending or ("", {})
-    findings = journal.findings
+    kind, body, _ = journal.machine.ending or Ending("", {})
+    findings = list(journal.machine.findings)
     if kind:
         result = failure = None
     elif failure is not None and is_bug(failure, function.no_retry_on):
         findings.append(Finding(f"{type(failure).__name__}: {text_of(failure)}", is_bug=True, kind=EXCEPTION))
     following = tuple(dict.fromkeys(str(Key.of(key)) for key in body.get("awaited", ())))
     is_finished = kind in ("", "restarted", "canceled")
-    return DryRun(tuple(findings), is_finished, result, failure, following, tuple(journal.changes.passed_by()))
+    return DryRun(tuple(findings), is_finished, result, failure, following, tuple(journal.machine.changes.passed_by()))
 
 
 def _attempt(
-    function: TaskFunction[Any, Any, Any], journal: Journal, arguments: Arguments | None
+    function: TaskFunction[Any, Any, Any], context: _SilentContext, journal: Journal, arguments: Arguments | None
 ) -> tuple[Any, BaseException | None]:
     in_step.set(None)
-    context = journal.context
-    front = context._durable = Front(journal, function.signature)
 
     def call() -> Any:
         if arguments is not None:
@@ -127,23 +128,24 @@ def _attempt(
         if is_bug(failure, function.no_retry_on):
             return Fate.PARKED
         # Only a final failure lets unfinished branches ask for their recorded cleanup.
-        has_cleanup = any(entry.fields.get("is_shielded") for entry in journal.unasked.values())
+        has_cleanup = any(entry.fields.get("is_shielded") for entry in journal.machine.matcher.unasked.values())
         return Fate.FINAL if has_cleanup else Fate.RETRIED
 
     async def call_async() -> tuple[Any, BaseException | None]:
-        front.main = asyncio.current_task()
-        branches.watch(context)
+        front = context.attach(Front(journal, function.signature, asyncio.current_task()))
+        front.caller.driver()  # it must see all that the function starts
         try:
             result = await call()
         except BaseException as failure:
-            return None, await front.finish_async(failure, fate_of)
-        return result, await front.finish_async(None, fate_of)
+            return None, await front.caller.finish_async(failure, fate_of)
+        return result, await front.caller.finish_async(None, fate_of)
 
     with context, FunctionCode(context, function.durable.is_workflow):
         if function.is_async:
             return asyncio.run(call_async())
+        front = context.attach(Front(journal, function.signature))
         try:
             result = call()
         except BaseException as failure:
-            return None, front.finish(failure, fate_of)
-        return result, front.finish(None, fate_of)
+            return None, front.caller.finish(failure, fate_of)
+        return result, front.caller.finish(None, fate_of)

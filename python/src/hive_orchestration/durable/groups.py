@@ -1,4 +1,4 @@
-"""``ctx.all`` and ``ctx.first``."""
+"""``ctx.all`` and ``ctx.first`` over coroutines of the function's own, which the machine does not know."""
 
 from __future__ import annotations
 
@@ -6,43 +6,14 @@ import asyncio
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from ..messages.entries import CANCELED
-from . import values
+from ..base.awaiters import Join
 from .outcomes import Suspended
 from .pending import Pending
-from .waits import CancelReached, Group, Single
 
 if TYPE_CHECKING:
     _Future = asyncio.Future[Any]
 else:
     _Future = asyncio.Future
-
-
-def all_values(return_exceptions: bool, group: Group) -> list[Any]:
-    """The outcome of ``ctx.all`` over handles."""
-    results: list[Any] = []
-    failures: list[Exception] = []
-    for member in group.members:  # a cancel passes, and goes before any failure
-        try:
-            results.append(member.value())
-        except Exception as failure:
-            results.append(failure)
-            failures.append(failure)
-    if failures and not return_exceptions:
-        values.note_earliest(failures)
-        raise failures[0]
-    return results
-
-
-def winner_of(handles: Sequence[Any], group: Group) -> Any:
-    """The outcome of ``ctx.first`` over handles."""
-    winner = group.winner
-    if isinstance(winner, Single) and winner.entry is not None and winner.entry.outcome == CANCELED:
-        raise CancelReached
-    handle = next(handle for handle in handles if handle.wait is winner)
-    if isinstance(handle, Pending):
-        handle.resolve()
-    return handle
 
 
 def gathered(futures: Sequence[asyncio.Future[Any]], return_exceptions: bool) -> asyncio.Future[list[Any]]:
@@ -59,14 +30,14 @@ def gathered(futures: Sequence[asyncio.Future[Any]], return_exceptions: bool) ->
     return asyncio.ensure_future(gather())
 
 
-class Race(_Future):
+class Race(Join, _Future):
     """``ctx.first`` over coroutines of the function's own. Results come one at a time, so a replay has the same
     winner."""
 
-    def __init__(self, futures: Sequence[asyncio.Future[Any]], *, is_structured: bool) -> None:
+    def __init__(self, futures: Sequence[asyncio.Future[Any]], *, cancels_members: bool) -> None:
         super().__init__(loop=futures[0].get_loop())
-        self._children = futures  # as asyncio's gather names them
-        self._is_structured = is_structured
+        self.children = futures
+        self._cancels_members = cancels_members
         self._is_canceling = False
         for future in futures:
             future.add_done_callback(self._settle)
@@ -74,10 +45,10 @@ class Race(_Future):
 
     def cancel(self, msg: Any = None) -> bool:
         """In a structured function, cancels all members, and ends when they have."""
-        if not self._is_structured or self.done():
+        if not self._cancels_members or self.done():
             return super().cancel(msg)
         self._is_canceling = True
-        for future in self._children:
+        for future in self.children:
             future.cancel(msg)
         return False
 
@@ -89,11 +60,11 @@ class Race(_Future):
             self.set_exception(failure)
         elif not self._is_canceling:
             self.set_result(ended)
-        elif all(future.done() for future in self._children):
+        elif all(future.done() for future in self.children):
             super().cancel()
 
     def _release(self, _: object) -> None:
-        for future in self._children:
+        for future in self.children:
             future.remove_done_callback(self._settle)
 
 

@@ -2,51 +2,84 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Sequence
+from typing import Any, Callable, NamedTuple
 
 from ..errors import InvalidArgumentError
-from ..messages.entries import CALL
-from .waits import Wait
-from .work import Call
+from ..messages.entries import CALL, CANCELED
+from .journal import Journal
+from .machine.calls import Call, CancelReached, Group, Wait
+from .shields import shields_here
+from .values import note_earliest
 
-if TYPE_CHECKING:
-    from .journal import Journal
+Read = Callable[[], Any]
+"""Gives a delivered result as the function sees it. Raises its failure, or CancelReached."""
+
+
+class Member(NamedTuple):
+    """A handle as it was when it joined a group."""
+
+    handle: Handle
+    wait: Wait
+    read: Read
 
 
 class Handle:
-    """Stands for one call, or for the ``members`` of ``ctx.all`` or ``ctx.first``."""
+    """Stands for one call, or for the members of ``ctx.all`` or ``ctx.first``."""
 
     journal: Journal
     wait: Wait
-    call: Call | None = None
-    members: Sequence[Handle] = ()
+    read: Read
 
     def id(self) -> Any:
         """The id of the child. This is recorded as a step, which an ``async def`` awaits."""
-        return self._front().send(self._child("id"), None, None)
+        return self._send("id", None, None)
 
     def signal(self, name: str, value: Any = None) -> Any:
         """Sends a signal to the child, exactly once. This is recorded as a step, which an ``async def`` awaits. Raises
         StepFailed if the child has ended."""
-        return self._front().send(self._child("signal"), name, value)
+        return self._send("signal", name, value)
 
-    def _front(self) -> Any:
-        return self.journal.context._front()
+    def as_member(self) -> Member:
+        """What a new group waits for."""
+        return Member(self, self.wait, self.read)
 
-    def _child(self, method: str) -> Call:
-        if self.call is None or self.call.wait.key.kind != CALL:
+    def resolve(self) -> None:
+        """Takes the result that the machine has delivered."""
+
+    def withdraw(self) -> None:
+        """Cancels the calls, except those whose shield the caller is outside of."""
+        with self.journal as machine:
+            machine.cancel(self.wait, shields_here(machine))
+
+    def _send(self, method: str, signal: str | None, value: Any) -> Any:
+        if not isinstance(self.wait, Call) or self.wait.key.kind != CALL:
             raise InvalidArgumentError(f"must be the handle of a child to have {method}()", field="handle")
-        return self.call
+        front: Any = self.journal.context._front()
+        return front.send(self.wait, signal, value)
 
-    def _calls(self) -> Iterator[Call]:
-        if self.call is not None:
-            yield self.call
-        for member in self.members:
-            yield from member._calls()
 
-    def _withdraw(self) -> None:
-        """Cancels the calls, except those whose shield the caller is outside of. Needs the journal's lock."""
-        for call in self._calls():
-            if not call.is_marker and (call.shield is None or call.shield.is_around_caller()):
-                self.journal.withdraw(call)
+def all_values(return_exceptions: bool, members: Sequence[Member], _: Group) -> list[Any]:
+    """The result of ``ctx.all`` over handles."""
+    results: list[Any] = []
+    failures: list[Exception] = []
+    for member in members:  # a cancel passes, and goes before any failure
+        try:
+            results.append(member.read())
+        except Exception as failure:
+            results.append(failure)
+            failures.append(failure)
+    if failures and not return_exceptions:
+        note_earliest(failures)
+        raise failures[0]
+    return results
+
+
+def winner_of(members: Sequence[Member], race: Group) -> Handle:
+    """The result of ``ctx.first`` over handles."""
+    winner = race.winner
+    if isinstance(winner, Call) and winner.entry is not None and winner.entry.outcome == CANCELED:
+        raise CancelReached
+    handle = next(member.handle for member in members if member.wait is winner)
+    handle.resolve()
+    return handle

@@ -7,12 +7,17 @@ it. A branch that awaits anything else, such as a queue or a ``TaskGroup``, gets
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable
 from typing import Any
 
+from ..base.awaiters import children_of, parts_of, variables_of
+from ..base.interpreter import waiter_of
+from ..messages.entries import STEP
 from .groups import Race
-from .journal import Journal
-from .pending import Pending
+from .machine.calls import Call
+from .machine.findings import described
+from .outcomes import Suspended
+from .pending import Listeners, Pending
 from .places import in_step
 from .shields import shield_here
 
@@ -22,57 +27,71 @@ _ROUNDS_MAX = 100  # a branch can answer each cancel by starting another branch
 class Leftovers:
     """Call the methods when the code is at rest, so that every replay does the same. They need the journal's lock."""
 
-    def __init__(self, journal: Journal, tasks: Iterable[asyncio.Task[Any]]) -> None:
-        """``tasks``: the unfinished branches."""
-        self._journal = journal
-        self._waiters = {task: _waiter_of(task) for task in tasks}
-        self._awaited = {part for waiter in self._waiters.values() for part in parts_of(waiter)}
+    def __init__(self, listeners: Listeners) -> None:
+        self._listeners = listeners
+        self._journal = listeners.journal
+        self._waiters = {task: waiter_of(task) for task in listeners.branches.unfinished()}
         inner = set(self._waiters.values())
         self._outermost = [task for task in self._waiters if task not in inner and self._is_exposed(task)]
         self._canceled: set[asyncio.Task[Any]] = set()
         self._rounds = 0
 
-    def wants(self, pending: Pending) -> bool:
-        """Whether a branch wants this result, rather than a ``gather`` that the function itself has left."""
-        return pending in self._awaited or pending.listener in self._waiters
+    def warn_of_surprise(self) -> None:
+        """Canceling the loser of a race is expected. Canceling a branch that nobody has awaited may be a surprise."""
+        for task, was_awaited in self._listeners.branches.callers.items():
+            waiter = None if was_awaited else waiter_of(task)
+            call = waiter.wait if isinstance(waiter, Pending) else None
+            if not isinstance(call, Call) or call.key.kind != STEP or call.shield:
+                continue
+            if not self._journal.machine.is_unawaited(call):
+                self._journal.warn(f"the function has ended, so its branch is canceled at {described(call.key)}")
+                return
 
-    def cancel(self, tasks: Iterable[asyncio.Task[Any]]) -> bool:
-        """Cancels the branches that no outcome will reach, each only once. Returns whether there were any."""
+    def cancel_all(self) -> bool:
+        """Begins the cancel. Returns whether that may have woken a branch."""
+        awaited = {part for waiter in self._waiters.values() for part in parts_of(waiter)}
+        for pending in self._listeners.unshielded():
+            if pending not in awaited and pending.listener not in self._waiters:  # the function has left its gather
+                self._listeners.remove(pending)
+        return self._cancel(self._listeners.unshielded(), self._waiters)
+
+    def cancel_late(self) -> bool:
+        """The same for what the branches have begun to await since."""
+        late = self._listeners.take_late()
+        if self._listeners.awaited:  # looking at all branches before each result would take quadratic time
+            return self._cancel(late, [pending.listener for pending in late if pending.listener])
+        return self._cancel(late, self._listeners.branches.unfinished())
+
+    def errors(self) -> list[BaseException]:
+        """How the branches have ended. A ``gather`` that has already raised would hide their errors."""
+        errors = (task.exception() for task in self._outermost if task.done() and not task.cancelled())
+        return [error for error in errors if error is not None and not isinstance(error, Suspended)]
+
+    def _cancel(self, futures: list[Pending], tasks: Iterable[asyncio.Task[Any]]) -> bool:
+        """Cuts the futures short, and cancels the tasks that no outcome will reach, each only once."""
+        for pending in futures:
+            pending.cut_short()
         known = dict.fromkeys(tasks if self._rounds < _ROUNDS_MAX else ())
         exposed = (task for task in known if task not in self._canceled and self._is_exposed(task))
-        stuck = [task for task in exposed if not _passes_outcome(_waiter_of(task), known)]
+        stuck = [task for task in exposed if not _passes_outcome(waiter_of(task), known)]
         self._canceled.update(stuck)
         self._rounds += bool(stuck)
         for task in stuck:
             task.cancel()
-        return bool(stuck)
-
-    def errors(self) -> list[BaseException | None]:
-        """How the branches have ended. A ``gather`` that has already raised would hide their errors."""
-        return [task.exception() for task in self._outermost if task.done() and not task.cancelled()]
+        self._listeners.take_late()  # a future that was cut short has begun to wait anew
+        return bool(futures or stuck)
 
     def _is_exposed(self, task: asyncio.Task[Any]) -> bool:
-        """Whether the task waits outside all shields and steps. Before Python 3.12, only its waiter has its context."""
-        for wake, variables in getattr(_waiter_of(task), "_callbacks", None) or ():
-            if getattr(wake, "__self__", None) is task:
-                return variables.get(in_step) is None and variables.run(shield_here, self._journal) is None
-        return False
-
-
-def _waiter_of(task: asyncio.Task[Any]) -> object:
-    return getattr(task, "_fut_waiter", None)
-
-
-def parts_of(waiter: object) -> Iterator[object]:
-    """A future, and the members of the ``gather`` or race that it may be."""
-    yield waiter
-    for child in getattr(waiter, "_children", ()):
-        yield from parts_of(child)
+        """Whether the task waits outside all shields and steps."""
+        variables = variables_of(task)
+        if variables is None or variables.get(in_step) is not None:
+            return False
+        return variables.run(shield_here, self._journal.machine) is None
 
 
 def _passes_outcome(waiter: object, branches: Container[object]) -> bool:
     """False for a race, in which a withdrawn call would count as the winner."""
-    if children := getattr(waiter, "_children", ()):
+    if children := children_of(waiter):
         unfinished = (child for child in children if not asyncio.Future.done(child))
         return not isinstance(waiter, Race) and all(_passes_outcome(child, branches) for child in unfinished)
     return isinstance(waiter, Pending) or waiter in branches

@@ -123,10 +123,11 @@ class NodeLink:
         """Whether :meth:`whole` has to ask the node."""
         return bool(first.get("next_page_token")) or self._has_missed(first)
 
-    def cache_entries(self, suspended: Report) -> None:
-        """Keeps the closed entries for the next attempt, and says so in the report."""
+    def cache_entries(self, suspended: Report) -> Report:
+        """Keeps the closed entries for the next attempt, and returns a report that says so."""
         if self._collector is not None and (number := self._collector.keep()):
-            suspended.body = {**suspended.body, "cached_number": number}
+            return suspended.replace(body={**suspended.body, "cached_number": number})
+        return suspended
 
     def check_cancel(self, undo: Callable[[int], object], stop: Callable[[], None]) -> None:
         """Asks the node what a cancel notice means, without waiting. Calls ``undo`` with the journal's last number if

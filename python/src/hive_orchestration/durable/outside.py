@@ -1,208 +1,167 @@
 """Outside work: the timers, thread jobs and I/O that an async function starts outside its steps.
 
-Such work can still lead to journal calls, so the function is not at rest while it lasts. It is found on the event loop,
-by private attributes of asyncio. What a loop does not show is not waited for.
+Such work can still lead to journal calls, so the machine's decisions wait for it, up to a time limit.
 """
 
 from __future__ import annotations
 
 import asyncio
-import sys
 import time
-from collections.abc import Iterator
-from types import FrameType
-from typing import TYPE_CHECKING, Any
+import weakref
+from typing import Any
 
+from ..base.awaiters import awaiters_of
+from ..base.interpreter import callbacks_of, gathered_by, is_timeout
 from . import stalls
-from .findings import OUTSIDE, Finding
-from .places import in_hook
-from .turns import Survey
+from .activity import Activity, Timer
+from .bugs import TIMEOUT_ADVICE
+from .machine.findings import OUTSIDE, UNASKED, USAGE, Finding
+from .machine.protocol import Decision, Objection
+from .outside_waits import OutsideWait, OutsideWaits
+from .pending import Listeners
 
-if TYPE_CHECKING:
-    from .journal import Journal
-
+UNKNOWN_WAIT_SECONDS = 5.0
 _POLL_SECONDS = 0.01
-_SURVEYED_PER_RESULT = 100  # so that a replay stays linear on a loop with very many tasks
+_READ_PER_RESULT = 100  # so that the replay of a function with very many tasks or timers stays linear
 
-_TIMEOUT_CALLBACKS = (  # of asyncio's wait, wait_for, timeout and as_completed, in several versions
-    "_release_waiter",
-    "Timeout._on_timeout",
-    "as_completed.<locals>._on_timeout",
-    "_AsCompletedIterator._handle_timeout",
-)
-_GATHER_CALLBACKS = ("gather.<locals>._done_callback", "_gather.<locals>._done_callback")  # the second in Python 3.9
-_THREAD_JOB_CALLBACK = "_chain_future.<locals>._call_check_cancel"
-_IO_MODULES = (
-    "asyncio.base_events",
-    "asyncio.base_subprocess",
-    "asyncio.proactor_events",
-    "asyncio.selector_events",
-    "asyncio.streams",
-    "asyncio.unix_events",
-    "aiohttp.",
-    "asyncpg.",
-    "httpcore.",
-    "psycopg.",
-    "websockets.",
-)
-_TIMEOUT_ADVICE = (
-    "and a replay cannot repeat it: move it into the step, pass timeout= to the signal or approval, or use"
-    " ctx.first(call, ctx.sleep(name, seconds))"
-)
-GEVENT_TIMEOUT_TEXT = f"a gevent timeout has interrupted a journal call, {_TIMEOUT_ADVICE}"
+
+class _Patience:
+    """The time limit for one kind of outside work. Once a wait has used it up, that kind is no longer waited for."""
+
+    def __init__(self) -> None:
+        self._began_at = 0.0
+        self._has_given_up = self._has_warned = False
+
+    def reset(self) -> None:
+        """There is no such work now."""
+        self._began_at = 0.0
+
+    def objection(self, what: str, limit: float, *, ends_in: float = 0.0, is_bug: bool = False) -> Objection | None:
+        """``ends_in``: the work lasts at least so many more seconds."""
+        if self._has_given_up:
+            return None
+        now, has_waited = time.monotonic(), self._began_at > 0
+        self._began_at = self._began_at or now
+        if now + ends_in < self._began_at + limit:
+            return Objection(_POLL_SECONDS * (1 + min(now - self._began_at, 1) * 9))
+        self._began_at, self._has_given_up = 0.0, has_waited
+        if self._has_warned:
+            return None
+        self._has_warned = True
+        message = (
+            f"the function has {what} outside steps that does not end within {limit:g} s, and a replay or a suspension"
+            " does not wait for it: move it into a step, or use ctx.sleep"
+        )
+        return Objection(0.0, [Finding(message, is_bug, OUTSIDE)])
 
 
 class OutsideWork:
     """Watches one function on one event loop. The caller holds the journal's lock."""
 
-    def __init__(self, journal: Journal, owner: int) -> None:
-        """``owner``: as :func:`.turns.owner_of` gives it for the function's code."""
-        self._journal = journal
-        self._owner = owner
-        self._began_at = 0.0
-        self._has_given_up = self._has_warned = False
-        self._results_to_skip = 0
-        self._racers: list[tuple[Any, Any]] = []
+    def __init__(self, listeners: Listeners, activity: Activity) -> None:
+        self._listeners = listeners
+        self._machine = listeners.journal.machine
+        self._activity = activity
+        self._known, self._unknown = _Patience(), _Patience()
+        self._call_count = 0
+        self._matches_to_skip = self._races_to_skip = 0
+        self._racers: list[tuple[Timer, Any]] = []
 
-    def check_timers(self, survey: Survey) -> None:
-        """Ends the attempt if the function awaits a journal call beside a timer that it must not have."""
-        journal = self._journal
-        timers = survey.timers.get(self._owner)
-        if not timers or (journal.link.is_local and not journal.is_dry and not journal.rules.is_strict):
-            return
-        if any(getattr(timer._callback, "__qualname__", "") in _TIMEOUT_CALLBACKS for timer in timers):
-            journal.misuse(f"the function uses an asyncio timeout outside a step, {_TIMEOUT_ADVICE}")
-        elif journal.rules.is_strict and self._timers(survey):
-            message = (
-                f"a timer, such as asyncio.sleep, is pending outside steps during a journal call, {_TIMEOUT_ADVICE}"
-            )
-            journal.note(Finding(message, is_bug=True, kind=OUTSIDE))
+    def objection(self, decision: Decision) -> Objection | None:
+        """See :class:`Host`."""
+        if decision is Decision.PROCEED:
+            return self._check_timers() if self._activity.timers and self._listeners.awaited else None
+        if decision is not Decision.MATCH:
+            return self.hold(delays_calls=decision is not Decision.SUSPEND)
+        if self._matches_to_skip:  # this decision can precede every result of a replay
+            self._matches_to_skip -= 1
+            return None
+        if (objection := self.hold()) is None:
+            self._matches_to_skip = (len(self._activity.tasks) + len(self._activity.timers)) // _READ_PER_RESULT
+        return objection
 
-    def hold(self, survey: Survey, *, delays_calls: bool = True) -> float | None:
-        """The seconds after which to ask again, while outside work may still lead to journal calls; otherwise None.
+    def hold(self, *, delays_calls: bool = True) -> Objection | None:
+        """Objects while outside work may still lead to journal calls.
 
         ``delays_calls``: the function's calls cannot proceed meanwhile, so they would miss a deadline of its own."""
-        if self._has_given_up:
-            return None
-        timers = self._timers(survey)
-        what = next(filter(None, map(_outside_wait_of, survey.waiting_tasks.get(self._owner, ()))), "")
-        if not timers and not what:
-            self._began_at = 0.0
-            return None
-        if delays_calls and self._journal.rules.is_plain:
-            timers = [timer for timer in timers if _is_gathered(_sleeper_of(timer))]
-            tasks = survey.waiting_tasks.get(self._owner, ())
-            waits = (_outside_wait_of(task, with_sleeps=_is_gathered(task)) for task in tasks)
-            what = next(filter(None, waits), "")
-            if not timers and not what:
-                return None
-        is_strict, now = self._journal.rules.is_strict, time.monotonic()
-        has_waited = self._began_at > 0
-        self._began_at = self._began_at or now
+        listeners, timers = self._listeners, self._timers()
+        kinds = OutsideWaits(listeners.branches.unfinished(), listeners.awaited.values(), timers).kinds()
+        known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers, delays_calls=delays_calls)
+        if OutsideWait.UNKNOWN not in kinds or self._call_count != self._machine.matcher.call_count:
+            self._unknown.reset()
+            self._call_count = self._machine.matcher.call_count
+        if OutsideWait.UNKNOWN not in kinds or (known and known.seconds):
+            return known
+        unknown = self._unknown.objection(OutsideWait.UNKNOWN.value, UNKNOWN_WAIT_SECONDS)
+        return (
+            Objection(unknown.seconds, [*known.findings, *unknown.findings]) if known and unknown else known or unknown
+        )
+
+    def _hold_for_known(self, kinds: set[OutsideWait], timers: list[Timer], *, delays_calls: bool) -> Objection | None:
+        policy = self._machine.policy
+        if not timers and not kinds:
+            self._known.reset()
+        elif delays_calls and policy.allows_deadlines:
+            timers = list(filter(_is_pause, timers))
+        is_strict = OUTSIDE in policy.bugs
         limit = stalls.STRICT_WAIT_SECONDS if is_strict else stalls.WAIT_SECONDS
-        left = self._began_at + limit - now
-        if left > 0 and (what or min(timer.when() for timer in timers) < asyncio.get_running_loop().time() + left):
-            return _POLL_SECONDS * (1 + min(now - self._began_at, 1) * 9)
-        self._began_at, self._has_given_up = 0.0, has_waited
-        if not self._has_warned:
-            self._has_warned = True
-            message = (
-                f"the function has {what or 'a timer'} outside steps that does not end within {limit:g} s, and a replay"
-                " or a suspension does not wait for it: move it into a step, or use ctx.sleep"
-            )
-            self._journal.note(Finding(message, is_strict, OUTSIDE))
-        return None
-
-    def hold_result(self, survey: Survey) -> float | None:
-        """:meth:`hold`, for a decision that can precede every result of a replay."""
-        if self._results_to_skip:
-            self._results_to_skip -= 1
+        if kind := next((kind for kind in OutsideWait if kind in kinds), None):
+            return self._known.objection(kind.value, limit, is_bug=is_strict and kind is not OutsideWait.DRIVER)
+        if not timers:
             return None
-        seconds = self.hold(survey)
-        if seconds is None:
-            self._results_to_skip = survey.size // _SURVEYED_PER_RESULT
-        return seconds
+        ends_in = max(min(timer.when for timer in timers) - asyncio.get_running_loop().time(), 0.0)
+        return self._known.objection("a timer", limit, ends_in=ends_in, is_bug=is_strict)
 
-    def note_racers(self, survey: Survey) -> None:
-        """Call before a recorded result is handed over. Remembers the timers that the function is waiting for."""
-        if self._results_to_skip:
-            self._results_to_skip -= 1
-            return
-        sleepers = ((timer, _sleeper_of(timer)) for timer in self._timers(survey))
-        self._racers = [(timer, task) for timer, task in sleepers if task is None or task._callbacks]
-        self._results_to_skip = survey.size // _SURVEYED_PER_RESULT
-
-    def check_racers(self) -> None:
-        """Call when the code has come to rest. A timer for which it no longer waits has lost against the result."""
-        if not self._racers:
+    def watch_races(self) -> None:
+        """Call before each recorded result. A timer for which the code no longer waits has lost against the last one.
+        That only matters where a divergence is otherwise just a warning."""
+        if UNASKED in self._machine.policy.bugs or not (self._racers or self._activity.timers):
             return
         now = asyncio.get_running_loop().time()
         for timer, task in self._racers:
-            if timer.when() > now and (timer.cancelled() or (task is not None and not task._callbacks)):
-                self._journal.changes.has_lost_timer = True
+            if timer.when > now and (timer.handle.cancelled() or (task is not None and not callbacks_of(task))):
+                self._machine.changes.note_lost_timer()
         self._racers = []
+        if self._races_to_skip:
+            self._races_to_skip -= 1
+            return
+        sleepers = [(timer, _sleeper_of(timer)) for timer in self._timers()]
+        self._racers = [(timer, task) for timer, task in sleepers if task is None or callbacks_of(task)]
+        self._races_to_skip = len(sleepers) // _READ_PER_RESULT
 
-    def _timers(self, survey: Survey) -> list[Any]:
-        timers = survey.timers.get(self._owner, ())
-        return [timer for timer in timers if not timer._context.get(in_hook) and not _closes_idle_connections(timer)]
+    def _check_timers(self) -> Objection | None:
+        """Finds the timers that a function must not have while it awaits a journal call. One that is due is as good as
+        over."""
+        policy, now = self._machine.policy, asyncio.get_running_loop().time()
+        is_strict = OUTSIDE in policy.bugs
+        if policy.is_local and not is_strict:
+            return None
+        if any(timer.when > now and is_timeout(timer.callback) for timer in self._activity.pending_timers()):
+            finding = policy.finding(USAGE, f"the function uses an asyncio timeout outside a step, {TIMEOUT_ADVICE}")
+        elif is_strict and any(timer.when > now for timer in self._timers()):
+            problem = "a timer, such as asyncio.sleep, is pending outside steps during a journal call"
+            finding = policy.finding(OUTSIDE, f"{problem}, {TIMEOUT_ADVICE}")
+        else:
+            return None
+        return Objection(0.0, [finding])
+
+    def _timers(self) -> list[Timer]:
+        return [timer for timer in self._activity.pending_timers() if not timer.is_hooks and not _is_weak(timer)]
 
 
-def _closes_idle_connections(timer: Any) -> bool:
-    """aiohttp leaves such a timer after a request, such as ``submit_async``. It never wakes the function."""
-    return getattr(timer._callback, "__qualname__", "") == "_weakref_handle"
+def _is_weak(timer: Timer) -> bool:
+    """A timer that holds its subject only weakly keeps nothing going. A connection pool leaves one after a request."""
+    subject = timer.args[0] if timer.args else None
+    return type(subject[0] if type(subject) is tuple and subject else subject) is weakref.ref
 
 
-def has_gevent_timeouts() -> bool:
-    """Whether the program can use ``gevent.Timeout``."""
-    return "gevent.timeout" in sys.modules
-
-
-def is_outer_gevent_timeout(failure: BaseException) -> bool:
-    """Whether this is a ``gevent.Timeout`` whose ``with`` block has not been left yet."""
-    module: Any = sys.modules.get("gevent.timeout")
-    return module is not None and isinstance(failure, module.Timeout) and failure.timer is not module._FakeTimer
-
-
-def _sleeper_of(timer: Any) -> Any:
+def _sleeper_of(timer: Timer) -> Any:
     """The task whose ``asyncio.sleep`` has set this timer, if any."""
-    future = timer._args[0] if timer._args else None
-    tasks = (getattr(wake, "__self__", None) for wake, _ in getattr(future, "_callbacks", None) or ())
-    return next((task for task in tasks if isinstance(task, asyncio.Task)), None)
+    future = timer.args[0] if timer.args else None
+    awaiters = awaiters_of(future) if isinstance(future, asyncio.Future) else ()
+    return next((task for task in awaiters if isinstance(task, asyncio.Task)), None)
 
 
-def _is_gathered(task: Any) -> bool:
-    """Whether ``gather`` awaits this task, so that its sleep is a pause. Any other timer may be a deadline."""
-    callbacks = getattr(task, "_callbacks", None) or ()
-    return any(getattr(callback, "__qualname__", "") in _GATHER_CALLBACKS for callback, _ in callbacks)
-
-
-def _outside_wait_of(task: Any, *, with_sleeps: bool = True) -> str:
-    """What the task waits for, if that is outside work. Locks, queues and other tasks are not."""
-    waiter = task._fut_waiter
-    if any(map(_is_thread_job, getattr(waiter, "_children", None) or (waiter,))):
-        return "a thread job"
-    for frame in frames_of(task) if type(waiter) is asyncio.Future else ():
-        module, function = frame.f_globals.get("__name__", ""), frame.f_code.co_name
-        if module.startswith(_IO_MODULES):
-            return "an I/O request"
-        if module.startswith("anyio._backends"):
-            if function == "run_sync_in_worker_thread":
-                return "a thread job"
-            if "Socket" in type(frame.f_locals.get("self")).__name__:
-                return "an I/O request"
-        elif (module, function) == ("asyncio.tasks", "sleep") and not hasattr(task.get_loop(), "_scheduled"):
-            return "a timer" if with_sleeps else ""
-    return ""
-
-
-def _is_thread_job(future: Any) -> bool:
-    callbacks = future._callbacks if type(future) is asyncio.Future else None
-    return any(getattr(callback, "__qualname__", "") == _THREAD_JOB_CALLBACK for callback, _ in callbacks or ())
-
-
-def frames_of(task: Any) -> Iterator[FrameType]:
-    """The frames in which a task waits, from the outermost one."""
-    awaited = task.get_coro()
-    while (frame := getattr(awaited, "cr_frame", None) or getattr(awaited, "gi_frame", None)) is not None:
-        yield frame
-        awaited = getattr(awaited, "cr_await", None) or getattr(awaited, "gi_yieldfrom", None)
+def _is_pause(timer: Timer) -> bool:
+    """Whether it is the sleep of a task that ``gather`` awaits. Any other timer may be a deadline."""
+    return any(map(gathered_by, awaiters_of(_sleeper_of(timer))))

@@ -1,102 +1,165 @@
-"""The futures that journal calls give to async functions."""
+"""The futures that journal calls give to async functions. Awaiting one watches its call in the machine."""
 
 from __future__ import annotations
 
 import asyncio
 import contextvars
 import sys
-from types import FrameType
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Callable
 
-from .findings import USAGE, Finding, described
-from .handler_scope import in_handler
-from .handles import Handle
+from ..base.awaiters import is_awaited
+from ..base.interpreter import frame_above, module_of, on_ensure_future
+from .branches import Branches
+from .handles import Handle, Member, Read
+from .journal import Journal
+from .machine.calls import Call, CancelReached, Group, Wait
+from .machine.findings import CONDITION, USAGE, described
+from .machine.protocol import Phase
+from .machine.waits import Agenda
 from .outcomes import Suspended
-from .places import in_step
-from .shields import shield_here
+from .places import Scope, in_scope, in_step
+from .restarts import NEEDS_SHIELD, StructuredRestart
+from .shields import Shield, shield_here
 from .values import is_withdrawal
-from .waits import Agenda, CancelReached, Group, Wait
 
 if TYPE_CHECKING:
-    from .looping import LoopDriver
-    from .work import Call
-
     _Future = asyncio.Future[Any]
 else:
     _Future = asyncio.Future
 
-_BLOCKING = asyncio.Future.__dict__["_asyncio_future_blocking"]
 _is_done = asyncio.Future.done
+
+
+class Listeners:
+    """The futures that a function is awaiting on one event loop."""
+
+    def __init__(self, journal: Journal, branches: Branches, wake: Callable[[], None]) -> None:
+        self.journal = journal
+        self.branches = branches
+        self.agenda = Agenda(announces_cancel=True)
+        self.awaited: dict[Wait, Pending] = {}
+        self.is_spreading_cancel = False
+        self.last_canceler: Scope | None = None
+        """The scope that has made the latest cancel of a journal call."""
+        self._wake = wake
+        self._late: list[Pending] = []
+
+    def add(self, pending: Pending) -> None:
+        """The function awaits ``pending``."""
+        if pending.watched in self.awaited:
+            return
+        journal, machine = self.journal, self.journal.machine
+        self.awaited[pending.watched] = pending
+        pending.shield = shield_here(machine) if machine.shield_count else None
+        pending.listener = self.branches.note_caller() or pending.listener
+        if machine.closing is not None and pending.shield is None:
+            self._late.append(pending)
+        with journal.lock:
+            if isinstance(journal.restart, StructuredRestart):
+                journal.restart.note_caller()
+                if machine.waits.is_barred(pending.watched) and journal.restart.is_cleanup_here(self.branches.main):
+                    journal.note(USAGE, NEEDS_SHIELD)
+            machine.watch(pending.watched, self.agenda, is_background=pending.is_background)
+        self._wake()
+
+    def remove(self, pending: Pending) -> bool:
+        """Ends :meth:`add`. Returns whether the function was awaiting ``pending``."""
+        if self.awaited.pop(pending.watched, None) is None:
+            return False
+        with self.journal.lock:
+            self.journal.machine.unwatch(pending.watched, self.agenda)
+        return True
+
+    def deliver(self, waits: Iterable[Wait]) -> None:
+        """Resolves the futures of these waits."""
+        for wait in waits:
+            if (pending := self.awaited.pop(wait, None)) is not None:
+                pending.resolve()
+
+    def unshielded(self) -> list[Pending]:
+        """The futures that are awaited outside all shields."""
+        return [pending for pending in self.awaited.values() if pending.shield is None]
+
+    def take_late(self) -> list[Pending]:
+        """Those of them that were first awaited after the function's end, each only once."""
+        late, self._late = self._late, []
+        return [pending for pending in late if pending.watched in self.awaited]
+
+    def spread_cancel(self) -> None:
+        """Cancels the function's own task. ``TaskGroup`` and ``gather`` would swallow a cancel that only their branches
+        meet. Until :meth:`end_spreading`, journal calls keep waiting, so that children end before the cleanup."""
+        if self.branches.main is not None:
+            self.branches.note_cancel()
+            self.is_spreading_cancel = True
+            self.branches.cancel_main()
+
+    def end_spreading(self) -> None:
+        """The code has come to rest."""
+        self.is_spreading_cancel = False
 
 
 class Pending(Handle, _Future):
     """The result of a journal call in an async function."""
 
-    is_question = False
-    """It stands for an approval, a signal or a guard, whose answer the function is likely to test."""
     listener: asyncio.Task[Any] | None = None
     """The task that began to await it."""
-    _polls: Agenda | None = None
+    shield: Shield | None = None
+    """The shield in which it did."""
+    is_background = False
+    """Only a task that nobody awaits waits for it."""
+    is_withdrawn = False
+    """It has ended because the function canceled it."""
     _is_cut_short = False
+    _awaiters = 0
 
-    def __init__(self, driver: LoopDriver, wait: Wait) -> None:
-        super().__init__(loop=driver.loop)
-        self.journal = driver.journal
+    def __init__(self, listeners: Listeners, wait: Wait, read: Read, *, is_question: bool = False) -> None:
+        """``is_question``: it stands for an approval, a signal or a guard, whose answer the function may test."""
+        super().__init__()
+        self.journal = listeners.journal
         self.wait = wait
-        self.is_withdrawn = False
-        """It has ended because the function canceled it."""
-        self._driver = driver
-        self._awaiters = 0
+        self.read = read
+        self.watched = wait
+        """Differs from ``wait`` once the future only waits for canceled work to end."""
+        self._listeners = listeners
+        self._is_question = is_question
 
     def __bool__(self) -> bool:
         """Like any future it is true, so ``if ctx.approval(...)`` without ``await`` would approve everything."""
-        journal, call = self.journal, self.call
-        if self.is_question and call is not None and not self.wait.was_awaited and not journal.is_finishing:
-            self.is_question = False
-            what = f"ctx.changed({call.wait.key.name!r})" if call.is_marker else described(call.wait.key)
-            message = f"{what} is used as a condition without await, so it is always true"
-            advice = "await it, or compare the handle with None"
-            journal.note(Finding(f"{message}; {advice}", journal.rules.is_workflow, USAGE))
-            if journal.rules.is_workflow:
+        journal, machine, call = self.journal, self.journal.machine, self.wait
+        if self._is_question and isinstance(call, Call) and machine.phase <= Phase.CLOSING:
+            self._is_question = False
+            if not call.number and call not in machine.waits.ever_watched:
+                what = f"ctx.changed({call.key.name!r})" if call.is_marker else described(call.key)
+                message = f"{what} is used as a condition without await, so it is always true"
+                journal.note(CONDITION, f"{message}; await it, or compare the handle with None")
                 journal.raise_if_over()
         return True
 
     def done(self) -> bool:
         """In a workflow, a call that nobody awaits is done once the function has received a later result. A replay
         then gives the same answer."""
-        rules = self.journal.rules
-        is_unwatched = not (_is_done(self) or self.wait.listeners) and (rules.is_workflow or rules.is_structured)
+        if _is_done(self) or not self.journal.policy.peeks or in_step.get() is not None:
+            return _is_done(self)
         # asyncio.wait asks too, and must not take a signal that has lost its race.
-        is_asyncio = sys._getframe(1).f_globals.get("__name__", "").startswith("asyncio.")
-        if is_unwatched and not is_asyncio and in_step.get() is None:
-            with self.journal.lock:
-                self._poll()
+        if not module_of(frame_above(1)).startswith("asyncio."):
+            with self.journal as machine:
+                if not machine.waits.is_watched(self.watched) and machine.waits.peek(self.watched):
+                    self.resolve()
         return _is_done(self)
-
-    def _poll(self) -> None:
-        waits, progress = self.journal.waits, self.journal.progress
-        agenda = self._polls = self._polls or Agenda(lambda: None)
-        unawaited = [call.wait for call in self._calls() if not call.wait.was_awaited]
-        waits.listen(self.wait, self.resolve, agenda)
-        while (number := waits.next_number(agenda)) and number <= max(progress.position, progress.inserted_number):
-            if (entry := waits.hand_over(agenda)) is not None:
-                progress.receive(entry)
-        waits.withdraw(self.wait, self.resolve)
-        for wait in unawaited:
-            wait.was_awaited = bool(wait.number)
 
     def add_done_callback(self, callback: Callable[[Any], object], /, *, context: Any = None) -> None:
         """Every way of awaiting a future comes here."""
         super().add_done_callback(callback, context=contextvars.copy_context() if context is None else context)
         if not _is_done(self):
             self._awaiters += 1
-            self._driver.listen(self)
+            self._listeners.add(self)
 
     def remove_done_callback(self, callback: Callable[[Any], object], /) -> int:
         removed = super().remove_done_callback(callback)
         self._awaiters -= removed
         if self._awaiters <= 0:
-            self._driver.withdraw(self)
+            self._listeners.remove(self)
         return removed
 
     def cancel(self, msg: Any = None) -> bool:
@@ -104,39 +167,40 @@ class Pending(Handle, _Future):
         when the work has: with its result if that came first, and otherwise as canceled.
 
         In other functions it only stops waiting, and the work goes on."""
-        journal = self.journal
-        self._driver.last_canceler = in_handler.get()
-        if self._driver.is_spreading_cancel:
+        self._listeners.last_canceler = in_scope.get()
+        if self._listeners.is_spreading_cancel:
             return False  # asyncio then cancels the waiting task when the entry has closed
-        with journal.lock:
-            is_recorded = journal.rules.is_structured and journal.ending is None and not journal.is_finishing
-            if is_recorded and self._is_cut_short:
-                if shield_here(journal) is not None:  # only the cleanup can cancel what the end has spared
-                    self._withdraw()
-            elif is_recorded and not _is_done(self):
-                self._withdraw()
-                self._await_all_members()
-        if is_recorded:
-            return False
-        self._driver.withdraw(self)
-        return super().cancel(msg)
+        with self.journal as machine:
+            if not machine.policy.owns_work or machine.phase > Phase.CLOSING:
+                self._listeners.remove(self)
+                return super().cancel(msg)
+            if self._is_cut_short:
+                if shield_here(machine) is not None:  # only the cleanup can cancel what the end has spared
+                    self.withdraw()
+            elif not _is_done(self):
+                self.withdraw()
+                if self._is_open_race() and (calls := [call for call in self.wait.calls() if call.is_withdrawn]):
+                    self._cancel_after(calls)
+        return False
 
-    def cut_short(self, cut: Callable[[Call], bool]) -> None:
-        """The function has ended. ``cut`` deals with one call, and returns whether to wait for its outcome."""
+    def cut_short(self) -> None:
+        """The function has ended while a branch awaits this."""
         self._is_cut_short = True
-        calls = list(self._calls())
-        ending = [call for call in calls if cut(call)]
-        is_race = isinstance(self.wait, Group) and not self.wait.is_all
-        if (is_race or len(ending) < len(calls)) and not self.wait.number:
-            self._cancel_after(ending)
+        with self.journal as machine:
+            assert machine.closing is not None
+            ending = machine.closing.cut_short(self.wait)
+            if self._is_open_race() or (len(ending) < len(list(self.wait.calls())) and not self.watched.number):
+                self._cancel_after(ending)
 
-    def resolve(self, _: object = None) -> None:
-        """Takes the result that has been handed over."""
-        self._driver.withdraw(self)
+    def as_member(self) -> Member:
+        return Member(self, self.watched, self.read if self.watched is self.wait else _raise_cancel)
+
+    def resolve(self) -> None:
+        self._listeners.remove(self)
         if _is_done(self):
             return
         try:
-            self.set_result(self.wait.value())
+            self.set_result(self.read() if self.watched is self.wait else _raise_cancel())
         except CancelReached:
             self.reject(asyncio.CancelledError())
         except (Exception, Suspended) as failure:
@@ -148,25 +212,22 @@ class Pending(Handle, _Future):
 
     def reject(self, failure: BaseException) -> None:
         """Raises ``failure`` in whoever waits. The journal has it, so asyncio need not warn if nobody does."""
+        self._listeners.remove(self)
         self.set_exception(failure)
         self.exception()
 
-    def _await_all_members(self) -> None:
+    def _is_open_race(self) -> bool:
         """A canceled race ends when all its work has, and not with the first wait that closes."""
-        race = self.wait
-        if not isinstance(race, Group) or race.is_all or race.number:
-            return
-        if calls := [call for call in self._calls() if call.is_withdrawn]:
-            self._cancel_after(calls)
+        return isinstance(self.watched, Group) and not self.watched.is_all and not self.watched.number
 
     def _cancel_after(self, calls: list[Call]) -> None:
-        is_listening = self._driver.withdraw(self)
-        self.wait = Group([call.wait for call in calls], _raise_cancel, is_all=True)
+        is_listening = self._listeners.remove(self)
+        self.watched = Group(calls, is_all=True)
         if is_listening:
-            self._driver.listen(self)
+            self._listeners.add(self)
 
 
-def _raise_cancel(_: Group) -> None:
+def _raise_cancel() -> Any:
     raise CancelReached
 
 
@@ -179,39 +240,22 @@ class PendingCall(Pending):
         """Keeps no generator, because several tasks can wrap one call: before Python 3.10, ``gather`` makes one."""
         if not _is_done(self):
             self._has_task = True
-            self._driver.note_caller()
-            is_left_alone = not getattr(asyncio.current_task(), "_callbacks", True)
-            for call in self._calls() if is_left_alone else ():
-                call.is_forgotten = not call.wait.was_awaited
+            self.is_background = not is_awaited(self._listeners.branches.note_caller())
         return next(self.__await__())
 
     def throw(self, failure: Any, *_: Any) -> Any:
-        if not self._has_task and self.journal.rules.is_structured:  # its task was canceled before it began
+        if not self._has_task and self.journal.policy.owns_work:  # its task was canceled before it began
             self.cancel()
         raise failure
 
     def close(self) -> None:
         """Part of the coroutine protocol."""
 
-    if sys.version_info >= (3, 11) and not TYPE_CHECKING:
-
-        @property
-        def _asyncio_future_blocking(self) -> bool:
-            """``asyncio.wait`` refuses coroutines, even those that are futures. ``ensure_future`` returns a future as
-            it is, and only reads this attribute. So that is where this object stops being a coroutine."""
-            is_blocking = _BLOCKING.__get__(self)
-            if not is_blocking and not self._has_task and _is_ensuring(sys._getframe(1)):
-                self.__class__ = Pending
-            return is_blocking
-
-        @_asyncio_future_blocking.setter
-        def _asyncio_future_blocking(self, value: bool) -> None:
-            _BLOCKING.__set__(self, value)
+    def _become_future(self) -> None:
+        """``asyncio.wait`` refuses coroutines, even those that are futures."""
+        if not self._has_task:
+            self.__class__ = Pending  # type: ignore[assignment]
 
 
-def _is_ensuring(frame: FrameType | None) -> bool:
-    """Whether the program itself has called ``ensure_future``, rather than ``gather`` or the like."""
-    outermost = None
-    while frame is not None and frame.f_globals.get("__name__") in ("asyncio.base_futures", "asyncio.tasks"):
-        outermost, frame = frame.f_code, frame.f_back
-    return outermost is asyncio.ensure_future.__code__
+if sys.version_info >= (3, 11):
+    on_ensure_future(PendingCall, PendingCall._become_future)

@@ -8,17 +8,15 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from ..messages.entries import Entry
 from ..values.class_fields import fields_of
 from ..values.codec import Codec
 from ..values.value_types import is_model
-from .findings import RESULT, Finding, described
+from .journal import Journal
+from .machine.findings import RESULT, described
 from .values import step_outcome
-
-if TYPE_CHECKING:
-    from .journal import Journal
 
 
 class _Loss(NamedTuple):
@@ -48,7 +46,7 @@ def checked_outcome(journal: Journal, codec: Codec, entry: Entry) -> Any:
             f" {loss.kind.__name__} ignores, while {', '.join(loss.defaulted):.200} would get a default; keep the old"
             ' field until these runs have ended, or use on_change="fail" to accept the default'
         )
-        journal.note(Finding(message, journal.rules.is_strict, RESULT))
+        journal.note(RESULT, message)
         journal.raise_if_over()
     return value
 

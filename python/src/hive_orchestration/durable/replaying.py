@@ -7,7 +7,7 @@ from typing import Any, Callable
 
 from ..authoring.tasks import TaskFunction
 from .dry_run import dry_run
-from .findings import EXCEPTION
+from .machine.findings import EXCEPTION
 from .outcomes import DivergedError
 from .saved import page_of
 

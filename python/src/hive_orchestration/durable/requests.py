@@ -2,25 +2,25 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any, Callable, Optional
 
-from ..messages.entries import Entry
+from ..messages.entries import Entry, Key
 
-if TYPE_CHECKING:
-    from .messaging import Messaging
+Answer = Callable[[Key, bool, Any, Optional[str]], Any]
+"""Takes the request, whether it expects a reply, and the value or the rejection."""
 
 
 class Request:
     """A signal whose sender may be waiting for an answer. Answer it once, outside steps."""
 
-    def __init__(self, messaging: Messaging, entry: Entry, value: Any) -> None:
+    def __init__(self, answer: Answer, entry: Entry, value: Any) -> None:
         self.name: str = entry.key.name
         self.value = value
         self.by: str = entry.fields.get("by", "")
         """Who has sent it; empty if the node does not know."""
         self.expects_reply = bool(entry.fields.get("is_request"))
         """False for a plain signal. Its answer goes nowhere, and is not recorded."""
-        self._messaging = messaging
+        self._answer = answer
         self._entry = entry
         self._key = entry.key
 
@@ -30,8 +30,8 @@ class Request:
     def reply(self, value: Any = None) -> Any:
         """Gives the sender this value, of at most 1 MiB as JSON. It is recorded as a step, which an ``async def``
         awaits."""
-        return self._messaging.answer(self._key, self.expects_reply, value, None)
+        return self._answer(self._key, self.expects_reply, value, None)
 
     def reject(self, message: str) -> Any:
         """The same, but the sender gets RequestRejectedError with this message."""
-        return self._messaging.answer(self._key, self.expects_reply, None, str(message))
+        return self._answer(self._key, self.expects_reply, None, str(message))

@@ -5,14 +5,13 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import sys
-import threading
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterable
 from typing import Any
 
-from ..base.running_loop import running_loop
 from ..context import TaskStoppedError
 from .outcomes import Restarted
+from .places import branch_here
 from .shields import Shield
 from .values import members_of
 
@@ -27,8 +26,7 @@ _in_cleanup: contextvars.ContextVar[object] = contextvars.ContextVar("hive_resta
 class Restart:
     """Skips all further calls, except in shields that other branches have entered. Needs the journal's lock."""
 
-    def __init__(self, report: Mapping[str, Any], payload: Any) -> None:
-        self.report = report
+    def __init__(self, payload: Any) -> None:
         self.payload = payload
 
     def stops_caller(self, shield: Shield | None) -> bool:
@@ -46,12 +44,12 @@ class StructuredRestart(Restart):
     Nobody may be awaiting the branch that restarts. So when that branch has ended, each other one gets
     :class:`Restarted` once, and can clean up too."""
 
-    def __init__(self, report: Mapping[str, Any], payload: Any, main_thread: int) -> None:
-        super().__init__(report, payload)
+    def __init__(self, payload: Any, main_thread: int, tasks: Iterable[object]) -> None:
+        super().__init__(payload)
         self.origin = branch_here()
-        self.unreached: set[object] = set() if self.origin == main_thread else {main_thread}
-        """The tasks and threads that are still to be unwound."""
-        self.has_canceled_main = False
+        # The tasks and threads that are still to be unwound.
+        self._unreached = {*tasks} if self.origin == main_thread else {*tasks, main_thread}
+        self._has_canceled_main = False
         self.ended_waits: Counter[object] = Counter()
         """How many waits for signals the restart has ended in each branch."""
         self._main_thread = main_thread
@@ -61,7 +59,7 @@ class StructuredRestart(Restart):
         """Whether the caller has restarted, was started by such code, or is the function that the restart has unwound.
         ``main``: the task of an async function."""
         here = branch_here()
-        is_unwound = here == (main or self._main_thread) and self.is_spreading and here not in self.unreached
+        is_unwound = here == (main or self._main_thread) and self.is_spreading and here not in self._unreached
         return is_unwound or _in_cleanup.get() is self
 
     def has_cut_cleanup(self, failure: BaseException | None) -> bool:
@@ -73,24 +71,41 @@ class StructuredRestart(Restart):
         """Whether it is the turn of the other branches. A thread of a pool has no end to wait for."""
         return not isinstance(self.origin, asyncio.Task) or self.origin.done()
 
+    def expect(self, branches: set[object]) -> None:
+        """These are the branches to unwind, as of now."""
+        self._unreached = branches
+
+    def reach(self, branches: set[Any]) -> set[Any]:
+        """Returns those of the branches that were still to be unwound. The caller unwinds them."""
+        reached = branches & self._unreached
+        self._unreached -= reached
+        return reached
+
+    def reach_idle_main(self, main: object) -> bool:
+        """The same for the function's own task while it awaits no journal call. The caller cancels it."""
+        is_reached = main is not None and bool(self.reach({main}))
+        self._has_canceled_main |= is_reached
+        return is_reached
+
+    def note_ended_waits(self, branches: Iterable[object]) -> None:
+        """Counts one more of :attr:`ended_waits` for each."""
+        self.ended_waits.update(branches)
+
     def note_caller(self) -> None:
         """A branch that handles an exception now has got it from the one that restarts."""
         if self.is_spreading and sys.exc_info()[1] is not None:
-            self.unreached.discard(branch_here())
+            self._unreached.discard(branch_here())
 
     def stops_caller(self, shield: Shield | None) -> bool:
         self.note_caller()
-        if shield is not None or not self.is_spreading or branch_here() not in self.unreached:
+        if shield is not None or not self.is_spreading or branch_here() not in self._unreached:
             return False
-        self.unreached.remove(branch_here())
+        self._unreached.remove(branch_here())
         return True
 
     def explains(self, failure: BaseException) -> bool:
         if members := members_of(failure):
             return all(map(self.explains, members))
-        return self.has_canceled_main if isinstance(failure, asyncio.CancelledError) else isinstance(failure, Restarted)
-
-
-def branch_here() -> object:
-    """The calling asyncio task, or else the id of the calling thread."""
-    return threading.get_ident() if running_loop() is None else asyncio.current_task()
+        return (
+            self._has_canceled_main if isinstance(failure, asyncio.CancelledError) else isinstance(failure, Restarted)
+        )

@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import Any
 
 from ..base.forks import renew_in_children
-from .findings import OUTSIDE, Finding
 from .link import in_background
+from .machine.findings import OUTSIDE, Finding
 
 WAIT_SECONDS = 10.0
 STRICT_WAIT_SECONDS = 60.0
@@ -68,12 +68,13 @@ class Stalls:
 
     def _look_at(self, run: Any, watched: _Watched) -> None:
         journal = None if run._durable is None else run._durable.journal
-        progress = None if journal is None else (journal.call_count, journal.active_at)
-        if progress != watched.progress or (journal is not None and (journal.roots or journal.ending)):
+        machine = None if journal is None else journal.machine
+        progress = None if machine is None else (machine.matcher.call_count, machine.active_at)
+        if progress != watched.progress or (machine is not None and (machine.waits.roots or machine.ending)):
             watched.progress, watched.since = progress, time.monotonic()
             return
         seconds = time.monotonic() - watched.since
-        is_bug = seconds >= STRICT_WAIT_SECONDS and run.function.durable.on_change == "strict"
+        is_bug = seconds >= STRICT_WAIT_SECONDS and OUTSIDE in run.policy().bugs
         if not is_bug and (seconds < WAIT_SECONDS or watched.has_warned):
             return
         watched.has_warned = True
@@ -84,7 +85,8 @@ class Stalls:
             in_background("hive-stalls", lambda: run.log(f"hive: {message}", "stderr"))
         elif run in self._runs:
             front = run._front()
-            front.journal.note(Finding(message, is_bug, OUTSIDE))
+            with front.journal as machine:
+                machine.found(Finding(message, is_bug, OUTSIDE))
             in_background("hive-stalls", front.journal.log_warnings)
             if is_bug:
                 front.wake_main()

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import functools
 import threading
+from contextlib import suppress
 from typing import Any, Callable
 
 from ..errors import InvalidArgumentError
 from ..messages.exchange import milliseconds
-from . import keywords
+from ..values.hints import signature_of
 from .journal import Journal
 from .typed_errors import Classes, classes_of
 
@@ -36,14 +38,14 @@ class StepOptions:
         """The classes of ``raises``."""
         if (raises := self._take("raises", name, function, kwargs)) is None:
             return ()
-        self._journal.rules.require_level("raises=")
+        self._journal.require_level("raises=")
         return classes_of(raises)
 
     def _take(self, option: str, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Any:
         journal = self._journal
-        if keywords.declares(function, option):
+        if _declares(function, option):
             return None
-        if journal.rules.is_workflow or journal.rules.is_structured or not keywords.may_take_any(function):
+        if journal.policy.reserves_step_options or not _may_take_any(function):
             return kwargs.pop(option)
         if option not in self._passed_on and not journal.is_replaying:
             self._passed_on.add(option)
@@ -51,3 +53,25 @@ class StepOptions:
             problem = f"{option} {effect} the step {name!r}, because it goes to the function"
             journal.warn(f"{problem}; {purpose}, use @workflow or an undecorated function without **kwargs")
         return None
+
+
+def _declares(function: Callable[..., Any], name: str) -> bool:
+    """Whether the function, or the one that it wraps, has a parameter of this name."""
+    for follow_wrapped in (False, True):
+        with suppress(TypeError, ValueError):  # many built-in functions have no signature
+            if name in signature_of(function, follow_wrapped=follow_wrapped).parameters:
+                return True
+    return False
+
+
+def _may_take_any(function: Callable[..., Any]) -> bool:
+    """Whether the function may accept a keyword that it does not declare. A wrapper can use one for itself."""
+    while isinstance(function, functools.partial):
+        function = function.func
+    if hasattr(function, "__signature__"):  # hides the real parameters
+        return True
+    try:
+        parameters = signature_of(function, follow_wrapped=False).parameters
+    except (TypeError, ValueError):
+        return True
+    return any(one.kind is one.VAR_KEYWORD for one in parameters.values())

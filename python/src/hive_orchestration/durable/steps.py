@@ -1,9 +1,10 @@
-"""Runs the body of a step, and records how each try ended."""
+"""Runs the body of a step, and tells the machine how each try ended."""
 
 from __future__ import annotations
 
 import asyncio
 import contextvars
+import dataclasses
 import inspect
 import threading
 import time
@@ -11,47 +12,65 @@ from collections.abc import Awaitable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from types import FunctionType
-from typing import Any, Callable, NamedTuple
+from typing import Any, Callable
 
 from ..base import framework
 from ..base.framework import await_in_scope, call_in_scope
+from ..base.interpreter import is_outer_gevent_timeout
 from ..base.running_loop import running_loop
-from ..context import Context, TaskError, TaskStoppedError, looked_up_in
+from ..context import Context, TaskError, TaskStoppedError, current, looked_up_in
+from ..context.ownership import is_owned_by
 from ..errors import FailedPreconditionError, InvalidArgumentError
-from ..files.renewal import FileGoneError
+from ..files.renewal import FileGoneError, renew_for_journal
 from ..messages.entries import CANCELED, COMPLETED, FAILED
+from ..reports.encoding import to_json
 from ..reports.failures import failure_report, sendable, traceback_of, type_name
 from ..values.codec import Codec, MissingAnnotationError
-from .awaiters import is_owned_by
-from .changed_arguments import Argument, states_of
+from .bugs import GEVENT_TIMEOUT_TEXT
+from .changed_arguments import Argument, ChangedArguments, states_of
 from .digests import fingerprint
-from .findings import USAGE, Finding
-from .journal import Journal
+from .journal import Chore, Journal
 from .link import in_background
-from .outside import GEVENT_TIMEOUT_TEXT, is_outer_gevent_timeout
+from .machine.calls import Call
+from .machine.findings import MODIFIED, OUTSIDE, USAGE
 from .places import in_step
 from .renames import remark_on
 from .streaming import TryOutput
-from .turns import turns_of
+from .turns import Turns
 from .typed_errors import Classes, error_fields
 from .values import encoded
-from .work import WITHDRAW, Call, Work
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or its handle's cancel
 _STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
 
 
-class Body(NamedTuple):
-    """What all tries of a step share."""
+@dataclasses.dataclass
+class Body:
+    """What all tries of a step share. Make it where the step is called."""
 
+    journal: Journal
+    call: Call
     function: Callable[[], Any]
     codec: Codec | None
     retry: Mapping[str, int]
     timeout_seconds: float
-    variables: contextvars.Context
-    activate_locale: Callable[[], None] | None = None
-    raises: Classes = ()
-    mutable: Sequence[Argument] = ()
+    raises: Classes
+    given: tuple[Sequence[Any], Mapping[str, Any]] | None
+    """The arguments, while the function can change them before the first try."""
+    mutable: Sequence[Argument]
+    changed_arguments: ChangedArguments
+    turns: Turns | None
+    """Those of an async function's event loop."""
+
+    def __post_init__(self) -> None:
+        self.activate_locale = framework.installed.capture_locale() if framework.installed else None
+        self.variables = contextvars.copy_context()
+        if current not in self.variables:  # a direct call has not made its context the current one
+            self.variables.run(current.set, self.journal.context)
+
+    def new_try(self, number: int) -> Step:
+        """The try with this number, which has not begun."""
+        return Step(self, number) if self.turns is None else LoopStep(self, number)
 
     def call_on_own_thread(self) -> Any:
         """Calls the function with its caller's locale, and with connections of its own."""
@@ -60,42 +79,54 @@ class Body(NamedTuple):
         return call_in_scope(self.function)
 
 
-class Step(Work):
-    """One try of a step, which runs on the thread that starts it. Its flags need the journal's lock."""
+def step_here(journal: Journal) -> Step | None:
+    """The try whose body makes this call, if it belongs to ``journal``."""
+    step = in_step.get()
+    return step if isinstance(step, Step) and step.journal is journal else None
 
-    def __init__(self, journal: Journal, call: Call, step: Body) -> None:
-        super().__init__(journal, call, {"retry": step.retry} if step.retry else {})
-        # The node must also know of a shield before a cancel comes, and of a taken request before its effects.
-        must_open = journal.rules.opens_steps or call.shield is not None or journal.has_requests
-        self._must_open = must_open and not journal.link.is_local
+
+class Step:
+    """One try of a plain function's step. Its flags need the journal's lock."""
+
+    # Why it was asked to stop, if not by the function.
+    _is_canceled = _is_timed_out = False
+    _is_asked_to_stop = _is_abandoned = _has_ended = False
+    _is_async = _has_own_thread = _has_cut_output = False
+    _task: asyncio.Future[Any] | None = None
+    _stop: Context | None = None
+    _alarm: Any = None
+    _output: TryOutput | None = None
+
+    def __init__(self, step: Body, number: int) -> None:
+        self.journal = step.journal
+        self.call = step.call
+        self.key = step.call.key
         self._step = step
-        self._began_at = 0.0
-        self._is_canceled = self._is_timed_out = self._is_asked_to_stop = False
-        self._is_refused = self._has_ended = self._is_opening = self._is_opened = False
-        self._is_async = self._is_abandoned = False
-        self._task: asyncio.Future[Any] | None = None
-        self._stop: Context | None = None
-        self._alarm: Any = None
-        self._output: TryOutput | None = None
-        self._has_cut_output = False
+        self._number = number
 
-    def again(self) -> Work:
-        following = type(self)(self.journal, self.call, self._step)
-        following.agenda = self.agenda
-        return following
+    def launch(self) -> None:
+        """See :class:`Try`."""
+        self._has_own_thread = True
+        in_background("hive-step", lambda: self.journal.carry_out(self, self.call))
 
-    def start(self) -> None:
+    def run(self) -> Chore:
+        """See :class:`Try`."""
         if not self._begin(blocks=True):
-            return
+            return self._end(_STOPPED, blocks=True)
         try:
             value = self._step.variables.copy().run(self._call)
         except BaseException as failure:
-            self._end(self._failed(failure), blocks=True)
-        else:
-            self._end(self._completed(value), blocks=True)
+            return self._end(self._failed(failure), blocks=True)
+        return self._end(self._completed(value), blocks=True)
 
-    def records_at_start(self) -> bool:
-        return self._must_open and self.key not in self.journal.ledger.open
+    def stop(self, *, is_withdrawal: bool) -> None:
+        """See :class:`Try`."""
+        if is_withdrawal:
+            self._set_alarm(_ABANDON_SECONDS, self._abandon)
+        else:
+            self._is_canceled = True
+            self.journal.context._set_canceled()  # threads that the body has started see only this
+        self._ask_to_stop()
 
     def emit(self, value: bytes) -> None:
         """Appends a value's JSON to the stream. A try that is over gets an exception instead. Takes the lock."""
@@ -118,25 +149,10 @@ class Step(Work):
                     " or shares with other code, so the value may belong to another run",
                     next_step="call current_context() in the step's own code, and pass that context to the task",
                 )
-            output = self._output = self._output or TryOutput(journal, self.key, self._try_number())
+            output = self._output = self._output or TryOutput(journal, self.key, self._number)
             must_send = output.add(value)
         if must_send:
             output.send()
-
-    def go_on(self) -> bool:
-        journal, is_opening, self._is_opening = self.journal, self._is_opening, False
-        self._is_opened = is_opening and not (journal.is_halted or journal.ledger.has_closed(self.key))
-        return self._is_opened
-
-    def interrupt(self) -> None:
-        if not self._is_canceled:
-            self._is_canceled = True
-            self.journal.context._set_canceled()  # threads that the body has started see only this
-            self._ask_to_stop()
-
-    def withdraw(self) -> None:
-        self._ask_to_stop()
-        self._set_alarm(_ABANDON_SECONDS, self._abandon)
 
     def stop_flag(self) -> Context:
         """What ``ctx.is_canceled`` and ``ctx.canceled`` show inside the body. Takes the lock."""
@@ -144,8 +160,10 @@ class Step(Work):
         with journal.lock:
             if self._stop is None:
                 self._stop = Context()
-                is_canceled_by_hand = journal.context._is_canceled and not any(map(_is_canceled, journal.running))
-                if self._is_asked_to_stop or (is_canceled_by_hand and self.call.shield is None):
+                is_canceled_by_hand = journal.context._is_canceled and not any(
+                    map(_is_canceled, journal.running.values())
+                )
+                if self._is_asked_to_stop or (is_canceled_by_hand and not self.call.shield):
                     self._stop.cancel()
             return self._stop
 
@@ -159,14 +177,8 @@ class Step(Work):
 
     def show_cancel(self) -> None:
         """Passes on a call of :meth:`Context.cancel`."""
-        if self._stop is not None and self.call.shield is None:
+        if self._stop is not None and not self.call.shield:
             self._stop.cancel()
-
-    def after_refusal(self, message: str) -> Mapping[str, Any] | None:
-        if self._is_refused:
-            return None
-        self._is_refused, self._is_opening = True, False
-        return self._record(_final(message))
 
     def _ask_to_stop(self) -> None:
         if self._is_asked_to_stop:
@@ -193,7 +205,7 @@ class Step(Work):
         with self.journal.lock:
             if not self._has_ended:
                 self._is_timed_out = True
-                self.withdraw()
+                self.stop(is_withdrawal=True)
 
     def _abandon(self) -> None:
         self._is_abandoned = True
@@ -212,6 +224,8 @@ class Step(Work):
         return asyncio.run(await_in_scope(self._interruptible(value))) if inspect.isawaitable(value) else value
 
     def _call_function(self) -> Any:
+        if self._has_own_thread:
+            return self._step.call_on_own_thread()
         if framework.installed is None:
             return self._step.function()
         with framework.installed.inner_scope():
@@ -228,55 +242,42 @@ class Step(Work):
             self._task = None
 
     def _begin(self, *, blocks: bool) -> bool:
-        """Whether the body is to run. Otherwise the entry is closed by a cancel, or is still being opened."""
-        journal = self.journal
-        self._began_at = time.monotonic()
+        """Whether the body is still to run. A restart lets the steps run that were called before it."""
+        journal, step = self.journal, self._step
         with journal.lock:
-            is_stopped = self.call.is_withdrawn or journal.cancels(self.call)
-            may_run = not is_stopped and (not self._must_open or self.key in journal.ledger.open)
-            if may_run and self.call.given is not None:
-                self._check_arguments()
-            if may_run and blocks:
-                self._check_no_transaction()
-            if journal.ending is not None:
-                journal.release(None)
+            if self._is_asked_to_stop:
                 return False
-            if may_run:
-                journal.running.add(self)
-                if self._step.mutable:
-                    journal.matcher.changed_arguments.note_start(self._step.mutable)
-                if journal.has_waits:  # code that waits beside this step must now watch the node
-                    journal.wake()
-                if self._step.timeout_seconds:
-                    self._set_alarm(self._step.timeout_seconds, self._time_out)
-                return True
-        if is_stopped:
-            journal.recorder.send(self, WITHDRAW if self.call.is_withdrawn else self._record(_STOPPED))
-            return False
-        self._is_opening = True
-        journal.recorder.send(self, {"open": {}}, is_quiet=True, blocks=blocks)
-        return blocks and self._is_opened and self._begin(blocks=True)
+            if step.given is not None:
+                self._check_arguments()
+            if blocks and framework.installed is not None:
+                self._check_no_transaction(framework.installed)
+            if journal.machine.ending is not None and journal.machine.ending.kind != "restarted":
+                return False
+            if step.mutable:
+                step.changed_arguments.note_start(step.mutable)
+            if step.timeout_seconds:
+                self._set_alarm(step.timeout_seconds, self._time_out)
+        return True
 
     def _check_arguments(self) -> None:
         """Copying them at the call would break the programs that pass a list for the step to fill."""
-        given, self.call.given = self.call.given, None
-        if given is not None and fingerprint(*given) != self.call.arguments:
+        given, self._step.given = self._step.given, None
+        if given is not None and fingerprint(*given) != self.call.fingerprint:
             message = f"the arguments of the step {self.key} were modified between its call and its start; pass a copy"
-            self.journal.note(Finding(message, self.journal.rules.is_strict, USAGE))
+            self.journal.note(MODIFIED, message)
 
-    def _check_no_transaction(self) -> None:
+    def _check_no_transaction(self, installed: framework.Framework) -> None:
         """A local run is exempt, because it can share the transaction of a test."""
-        if framework.installed is None or self.journal.link.is_local:
-            return
-        if databases := framework.installed.open_transactions():
-            self.journal.misuse(
+        if self.journal.policy.has_node and (databases := installed.open_transactions()):
+            self.journal.note(
+                USAGE,
                 f"the step {self.key} is called inside a transaction on the database {min(databases)!r}, whose rollback"
-                " would undo a recorded step; open the transaction inside the step's function"
+                " would undo a recorded step; open the transaction inside the step's function",
             )
 
     def _completed(self, value: Any) -> Mapping[str, Any]:
         is_over = self._has_ended or self._has_cut_output  # a completed step has all its values in the stream
-        if is_over or (value is None and self._is_asked_to_stop and self._has_seen_stop()):
+        if is_over or (value is None and self.has_seen_stop()):
             return _STOPPED
         try:
             end = {"outcome": COMPLETED, **encoded(value, self._step.codec)}
@@ -284,11 +285,14 @@ class Step(Work):
             return _final(f"the result does not fit its annotation: {failure}")
         except Exception as failure:  # such as the upload of a file
             return self._failed(failure)
-        if self._step.codec is not None and self.journal.rules.is_structured:
+        if self._step.codec is not None and self.journal.policy.checks_renames:
             end.update(remark_on(end.get("value"), self._step.codec))
         return end
 
-    def _has_seen_stop(self) -> bool:
+    def has_seen_stop(self) -> bool:
+        """Whether it was asked to stop, and its code has noticed."""
+        if not self._is_asked_to_stop:
+            return False
         if self._stop is not None and self._stop._has_seen_stop():
             return True
         return self._is_canceled and self.journal.context._has_seen_stop()
@@ -299,16 +303,22 @@ class Step(Work):
             return self._end_by(failure)
         except Exception:  # an exception class can override anything
             name = type_name(type(failure))
-            return {"outcome": FAILED, "message": name, "error": {"type": name}, "is_retryable": True, **self.body}
+            return {
+                "outcome": FAILED,
+                "message": name,
+                "error": {"type": name},
+                "is_retryable": True,
+                **self._retry_fields(),
+            }
 
     def _end_by(self, failure: BaseException) -> Mapping[str, Any]:
         journal, context = self.journal, self.journal.context
-        if journal.rules.is_strict and not self._is_asked_to_stop and is_outer_gevent_timeout(failure):
-            journal.misuse(GEVENT_TIMEOUT_TEXT)
-        if self._is_asked_to_stop or journal.ending is not None:
+        if OUTSIDE in journal.policy.bugs and not self._is_asked_to_stop and is_outer_gevent_timeout(failure):
+            journal.note(USAGE, GEVENT_TIMEOUT_TEXT)
+        if self._is_asked_to_stop or journal.machine.ending is not None:
             return _STOPPED
-        if isinstance(failure, KeyboardInterrupt) and journal.link.is_local:
-            journal.end("stopped", {}, KeyboardInterrupt)
+        if isinstance(failure, KeyboardInterrupt) and not journal.policy.has_node:
+            journal.end_by(failure)
             return _STOPPED
         text = traceback_of(failure)
         context.log(f"hive: a try of the step {self.key} failed\n{text}", "stderr")
@@ -320,94 +330,88 @@ class Step(Work):
             report.update(fields)
             if remark:
                 context.log(f"hive: {remark}", "stderr")
-        return {"outcome": FAILED, **report, **self.body}
+        return {"outcome": FAILED, **report, **self._retry_fields()}
 
-    def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> None:
-        journal = self.journal
-        states = states_of(self._step.mutable) if self._step.mutable else None
+    def _retry_fields(self) -> Mapping[str, Any]:
+        return {"retry": self._step.retry} if self._step.retry else {}
+
+    def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> Chore:
+        """Ends the try, only once. With ``blocks``, the caller sends its record."""
+        journal, step = self.journal, self._step
+        states = states_of(step.mutable) if step.mutable else None
         with journal.lock:
             if states:
-                journal.matcher.changed_arguments.note_end(self._step.mutable, states)
+                step.changed_arguments.note_end(step.mutable, states)
             if self._has_ended:  # it was abandoned, or has ended just before that
-                return
+                return None
             self._has_ended = True
             self._clear_alarm()
-            journal.running.discard(self)
-            if self._is_canceled and journal.ending is None and not any(map(_is_canceled, journal.running)):
+            journal.remove_try(self.call)
+            is_over = journal.machine.ending is not None
+            if self._is_canceled and not is_over and not any(map(_is_canceled, journal.running.values())):
                 journal.context._forget_cancel()  # so that the steps that undo things can run
-            if journal.ending is not None and end["outcome"] != COMPLETED:
+            if is_over and end["outcome"] != COMPLETED:  # the machine will not record it
                 if self._output is not None:
                     self._output.drop_unsent()
-                journal.release(None)
-                return
+                journal.machine.step_ended(self.call, CANCELED, b"", time.monotonic())
+                return journal.perform()
         if warning:
             journal.warn(warning)
             journal.log_warnings()
         if self._output is not None and self._output.is_sending and not blocks:
             variables = contextvars.copy_context()
-            in_background("hive-step", lambda: variables.run(self._send_end, end, blocks=False))
-        else:
-            self._send_end(end, blocks=blocks)
+            in_background("hive-step", lambda: variables.run(self._report, end, blocks=False))
+            return None
+        return self._report(end, blocks=blocks)
 
-    def _send_end(self, end: Mapping[str, Any], *, blocks: bool) -> None:
+    def _report(self, end: Mapping[str, Any], *, blocks: bool) -> Chore:
         if (output := self._output) is not None:
             output.wait_until_sent()
             if output.refusal is not None and end["outcome"] == COMPLETED:
-                end = {"outcome": FAILED, **output.refusal, **self.body}
-        send = self.journal.recorder.send
+                end = {"outcome": FAILED, **output.refusal, **self._retry_fields()}
         try:
-            send(self, self._record(end), blocks=blocks)
+            outcome, details = self._encode(end)
         except FileGoneError as failure:  # a retry can store the file anew
-            send(self, self._record(self._failed(TaskError(str(failure)))))
+            outcome, details = self._encode(self._failed(TaskError(str(failure))))
         except (TypeError, ValueError, RecursionError) as failure:
             hint = ", or pass result_type= to the step" if isinstance(failure, MissingAnnotationError) else ""
-            send(self, self._record(_final(f"the result cannot be serialized as JSON: {failure}{hint}")))
+            outcome, details = self._encode(_final(f"the result cannot be serialized as JSON: {failure}{hint}"))
         except Exception as failure:  # such as the upload of a file in the result
-            send(self, self._record(self._failed(failure)))
+            outcome, details = self._encode(self._failed(failure))
+        with self.journal.lock:
+            self.journal.machine.step_ended(self.call, outcome, details, time.monotonic())
+            return self.journal.perform(self.call if blocks else None)
 
-    def _record(self, end: Mapping[str, Any]) -> Mapping[str, Any]:
-        if end is _STOPPED and self.call.is_withdrawn:
-            return WITHDRAW
-        if end is _STOPPED and self._is_timed_out and not self._is_canceled:
+    def _encode(self, end: Mapping[str, Any]) -> tuple[str, bytes]:
+        """The outcome, and the JSON of the other fields. This uploads and renews the files in a result."""
+        if end is _STOPPED and self._is_timed_out and not (self._is_canceled or self.call.is_withdrawn):
             message = f"StepTimeout: the try did not end within {self._step.timeout_seconds:g} s"
             self.journal.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
-            end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self.body}
-        ran_ms = int((time.monotonic() - self._began_at) * 1000)
-        return {"step": {**end, "try_number": self._try_number(), "ran_ms": ran_ms}}
-
-    def _try_number(self) -> int:
-        entry = self.journal.ledger.open.get(self.key)
-        return 1 if entry is None else int(entry.fields.get("tries", 0)) + 1
-
-
-class ThreadStep(Step):
-    """A step that runs beside the code that has asked for it."""
-
-    def start(self) -> None:
-        in_background("hive-step", super().start)
-
-    def records_at_start(self) -> bool:
-        return False
-
-    def _call_function(self) -> Any:
-        return self._step.call_on_own_thread()
+            end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self._retry_fields()}
+        fields = dict(end)
+        outcome = fields.pop("outcome")
+        details = to_json(fields) if fields else b""
+        if "value" in fields:
+            renew_for_journal(self.journal.context, details)
+        return outcome, details
 
 
 class LoopStep(Step):
-    """A step of an async function. A plain body runs on a thread, so that it does not hold up the event loop."""
+    """One try of an async function's step. A plain body runs on a thread, so that it does not hold up the loop."""
 
-    def start(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        if self._begin(blocks=False):
-            task = self._step.variables.copy().run(self._create_task)
-            _tasks.add(task)
-            task.add_done_callback(self._forget)
+    def launch(self) -> None:
+        assert self._step.turns is not None
+        self._loop = self._step.turns.loop
+        self._step.turns.add_start(self._start)
 
-    def go_on(self) -> bool:
-        if is_opened := super().go_on():
-            turns_of(self._loop).add(lambda _: self.start())
-        return is_opened
+    def _start(self) -> None:
+        if not self._begin(blocks=False):
+            self._end(_STOPPED, blocks=False)
+            return
+        task = self._step.variables.copy().run(self._create_task)
+        _tasks.add(task)
+        task.add_done_callback(self._forget)
 
     def _set_alarm(self, seconds: float, action: Callable[[], None]) -> None:
         if running_loop() is not self._loop:  # another thread has canceled the handle
@@ -468,8 +472,8 @@ def _is_async(function: Callable[[], Any]) -> bool:
     return bool(is_ordinary) or inspect.iscoroutinefunction(function)
 
 
-def _is_canceled(work: Work) -> bool:
-    return isinstance(work, Step) and work._is_canceled
+def _is_canceled(step: object) -> bool:
+    return isinstance(step, Step) and step._is_canceled
 
 
 def _final(message: str) -> Mapping[str, Any]:

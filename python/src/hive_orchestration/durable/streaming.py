@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..messages.entries import Key
 from ..reports.encoding import to_json
 from .asked import Asked
+from .journal import Journal
 from .link import answer_of
-
-if TYPE_CHECKING:
-    from .journal import Journal
 
 _VALUE_BYTES_MAX = 64 * 1024
 _GENERATION_BYTES_MAX = 64 * 1024 * 1024
@@ -33,7 +31,7 @@ class TryOutput:
         """The ``message`` and ``is_retryable`` of the try's failure, once the node has refused values."""
         self._journal = journal
         self._head = b'{%b,"emit":{"step":%b,"try_number":%d' % (
-            journal.recorder.name.encode(),
+            journal.name.encode(),
             to_json(step.json()),
             try_number,
         )
@@ -58,7 +56,7 @@ class TryOutput:
                     "the stream has reached its limit of 64 MiB",
                     next_step="emit fewer and larger values, or call ctx.restart earlier",
                 )
-            journal.stream_bytes += size
+            journal.add_stream_bytes(size)
             self._unsent.append(value)
             self._unsent_bytes += _ITEM_BYTES + len(value)
             was_sending, self.is_sending = self.is_sending, True

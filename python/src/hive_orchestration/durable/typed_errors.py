@@ -16,8 +16,7 @@ from ..errors import InvalidArgumentError
 from ..messages.entries import Entry
 from ..reports.failures import printable, sendable, text_of, type_name
 from .outcomes import StepFailed
-from .values import MARKS, slots_of, standing_for
-from .waits import Outcome
+from .values import MARKS, Outcome, slots_of, standing_for
 
 Classes = tuple[type[Exception], ...]
 _Class = TypeVar("_Class", bound=type)

@@ -8,21 +8,23 @@ import inspect
 import json
 from collections.abc import Iterator, Sequence
 from types import MemberDescriptorType
-from typing import TYPE_CHECKING, Any, Callable, NamedTuple, TypeVar, get_args, get_origin
+from typing import Any, Callable, NamedTuple, TypeVar, get_args, get_origin
 
 from ..errors import InvalidArgumentError, TaskCanceledError, TaskFailedError, cache_remedy
 from ..messages.answers import JSON_TYPE, Task, decoded
-from ..messages.entries import COMPLETED, FAILED, SIGNAL, Entry, Key
+from ..messages.entries import CANCELED, COMPLETED, FAILED, SIGNAL, WITHDRAWN, Entry, Key
 from ..messages.long_integers import UNREADABLE
 from ..messages.records import Id, Record
 from ..values.codec import Codec, encode_by_class
 from ..values.hints import Hints, signature_of
-from .findings import described
+from .machine.calls import Call, CancelReached
+from .machine.findings import described
 from .outcomes import Approval, StepFailed
 
-if TYPE_CHECKING:
-    from .journal import Journal
+Outcome = Callable[[Entry], Any]
+"""Gives the function's view of an entry, or raises its failure."""
 
+OTHER_ANSWER = "shows that the code now rejects a request that it had accepted, or accepts one that it had rejected"
 BINARY_TYPE = "application/octet-stream"
 REPLY_BYTES_MAX = 1024 * 1024
 MARKS = ("_entry_number", "_is_withdrawal", "_signal")
@@ -169,12 +171,26 @@ def rebuilt(entry: Entry, codec: Codec | None) -> Any:
     return value if codec is None or value is None else codec.decode_result(value)
 
 
+def result_of(call: Call, outcome: Outcome) -> Any:
+    """A call's delivered result. Raises its failure, or CancelReached."""
+    entry = call.entry
+    assert entry is not None
+    if entry.outcome == CANCELED:
+        raise CancelReached
+    if entry.outcome == WITHDRAWN:
+        raise withdrawal(entry)
+    return outcome(entry)
+
+
 def step_outcome(codec: Codec | None, entry: Entry) -> Any:
     """A step's value. Raises StepFailed."""
     if entry.outcome == FAILED:
         failure = StepFailed(entry.fields.get("message", ""), str(entry.key), entry.fields.get("error"))
         raise standing_for(entry, failure)
     return rebuilt(entry, codec)
+
+
+plain_outcome = functools.partial(step_outcome, None)
 
 
 def send_outcome(gives_id: bool, entry: Entry) -> Id | None:
@@ -202,15 +218,15 @@ def call_outcome(codec: Codec | None, entry: Entry) -> Any:
     raise standing_for(entry, (TaskCanceledError if state == "canceled" else TaskFailedError)(told, task))
 
 
-def signal_reader(journal: Journal, result_type: Any, default: Any) -> Callable[[Entry], Any]:
-    """The outcome of a wait for a signal. Only a workflow checks the value strictly."""
+def signal_reader(result_type: Any, default: Any, note_misfit: Callable[[Key], None], *, is_strict: bool) -> Outcome:
+    """The outcome of a wait for a signal."""
     if result_type is UNCHECKED:
         return functools.partial(signal_outcome, None, default)
-    codec = codec_for(result_type, is_strict=True) if journal.rules.is_workflow else None
+    codec = codec_for(result_type, is_strict=True) if is_strict else None
     if codec is not None and codec._unsupported:  # it would refuse every value
         codec = None
     outcome = functools.partial(signal_outcome, codec_for(result_type) if codec is None else None, default)
-    return functools.partial(_checked_signal_outcome, outcome, codec, journal.recorder.note_misfit)
+    return functools.partial(_checked_signal_outcome, outcome, codec, note_misfit)
 
 
 def signal_outcome(codec: Codec | None, default: Any, entry: Entry) -> Any:

@@ -10,6 +10,7 @@ from pydantic_ai import DeferredToolRequests, DeferredToolResults, RunContext, T
 from pydantic_ai.messages import ModelResponse, ToolCallPart
 
 from ..context import current_context
+from ..durable.extension import current_runtime
 from ..durable.outcomes import Approval
 from ..messages.durations import Duration
 from ..messages.entries import APPROVAL
@@ -88,10 +89,9 @@ class Approvals:
 
 
 def _is_answered(name: str) -> bool:
-    front: Any = current_context()._front()
-    ledger, wanted = front.journal.ledger, (APPROVAL, name)
-    with front.journal.lock:
-        return any(key[:2] == wanted for key in ledger.closed) and not any(key[:2] == wanted for key in ledger.open)
+    runtime, wanted = current_runtime(), (APPROVAL, name)
+    is_open = any(key[:2] == wanted for key in runtime.open_keys())
+    return not is_open and any(entry.key[:2] == wanted for entry in runtime.closed_entries())
 
 
 def _question(run: RunContext[Any], call: ToolCallPart) -> dict[str, str]:

@@ -29,6 +29,7 @@ from pydantic_ai.messages import ToolCallPart
 
 from ..context import current_context
 from ..durable.digests import fingerprint
+from ..durable.extension import current_runtime
 from ..errors import FailedPreconditionError
 from .inputs import DepsKey, SharedDeps, history_contents, run_instructions
 
@@ -158,11 +159,11 @@ def _local_id(run: RunContext[Any]) -> str:
 
 def _runs() -> _Runs:
     context = current_context()
-    front: Any = context._front()  # unlike the context, it can be a weak key
-    if front not in _runs_by_attempt:
+    runtime = current_runtime()  # unlike the context, it can be a weak key
+    if runtime not in _runs_by_attempt:
         # A direct call has no task id, but its history can be passed to another direct call.
-        _runs_by_attempt[front] = _Runs(f"{context.task_id or uuid.uuid4()}/{front.journal.generation}/")
-    return _runs_by_attempt[front]
+        _runs_by_attempt[runtime] = _Runs(f"{context.task_id or uuid.uuid4()}/{runtime.generation}/")
+    return _runs_by_attempt[runtime]
 
 
 def _plain(value: Any) -> Any:

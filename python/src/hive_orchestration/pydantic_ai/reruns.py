@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from ..context import current_context
 from ..durable.digests import digest, fingerprint
-from ..messages.entries import APPROVAL, Entry, Key
+from ..durable.extension import current_runtime
+from ..messages.entries import APPROVAL, Entry
 
 
 def is_step_kept(argument: object) -> bool:
@@ -22,12 +20,8 @@ def is_approval_kept(name: str) -> bool:
 
 def allow_unused_steps() -> None:
     """An earlier rerun has asked again. Its answer may have left kept steps unused, which is no change of the code."""
-    front: Any = current_context()._front()
-    with front.journal.lock:
-        front.journal.changes.note_repeatable(Key(APPROVAL, "", 0))
+    current_runtime().allow_unasked_copies()
 
 
 def _kept_ahead() -> list[Entry]:
-    front: Any = current_context()._front()
-    with front.journal.lock:
-        return [entry for entry in front.journal.unasked.values() if entry.fields.get("is_copied")]
+    return [entry for entry in current_runtime().unasked_entries() if entry.fields.get("is_copied")]

@@ -28,6 +28,7 @@ from pydantic_ai.durable_exec import (
 from pydantic_ai.usage import RunUsage
 
 from ..context import TaskError, current_context
+from ..durable.extension import current_runtime
 from ..reports.failures import text_of
 from .deps_changes import unchanged_deps
 from .identity import approved_arguments, arguments_suffix, entry_name, stable_arguments
@@ -38,6 +39,10 @@ from .tokens import emit_text
 
 _RETRY_AFTER_SECONDS_MAX = 3600.0
 _TRIES_MAX = 1000  # of a step
+_MISMATCH_ADVICE = (
+    "give the agent's run the same prompt, history and deps in every replay; if the deps hold something that varies,"
+    " such as a counter or a password, select the rest with HiveDurability(deps_key=...)"
+)
 
 # A capability's operation can raise these to steer the agent. Those of tools are recorded as results.
 _DECISIONS = (exceptions.ModelRetry, exceptions.ToolFailed, exceptions.ApprovalRequired, exceptions.CallDeferred)
@@ -94,9 +99,9 @@ class _BoundOperation:
             config = {"model": settings.model_steps, "tool": settings.tool_steps}.get(operation.config_role, {})
         name = self._name(params)
         body = _Body(operation, params, settings)
-        raises = [*_LIBRARY_ERRORS, *settings.raises]
+        options = {"raises": [*_LIBRARY_ERRORS, *settings.raises], **config}
         try:
-            record = await current_context().step(name, body.run, self._arguments(params), raises=raises, **config)
+            record = await current_runtime().step(name, body.run, self._arguments(params), options, _MISMATCH_ADVICE)
         finally:
             record_durable_unit(executed=body.tries > 0)
         if "usage" in record:
@@ -160,7 +165,7 @@ class _Body:
         with unchanged_deps(params.name, run.deps, self._deps_key):
             result = await self._await_tool(params)
         record = {"result": self._operation.result_codec.dump(result)}
-        if record["result"].get("result", True) is None and _has_seen_stop():
+        if record["result"].get("result", True) is None and current_runtime().has_step_seen_stop():
             return None  # the tool has given up, so its step is not complete
         if usage != before:
             record["usage"] = JSON_CODEC.dump(RunUsage, usage - before)
@@ -172,10 +177,3 @@ class _Body:
         if isinstance(params, DynamicToolsetCallToolParams):
             return await interrupted_outside_threads(call)
         return await (uninterrupted(call) if is_async is False else call())
-
-
-def _has_seen_stop() -> bool:
-    """Whether this try was asked to stop, and its code has noticed."""
-    front: Any = current_context()._front()
-    step = front._step_here()
-    return step is not None and step._is_asked_to_stop and step._has_seen_stop()

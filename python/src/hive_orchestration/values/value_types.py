@@ -6,6 +6,7 @@ import dataclasses
 import datetime
 import enum
 import sys
+import traceback
 import types
 from collections import abc
 from collections.abc import Callable, Iterator
@@ -138,3 +139,11 @@ def _children(hint: Any) -> list[Any]:
     except (NameError, TypeError):
         pass
     return []
+
+
+def is_refused_assignment(failure: BaseException) -> bool:
+    """Whether a model with ``validate_assignment`` has raised this for the new value of a field."""
+    if type(failure).__name__ != "ValidationError":
+        return False
+    frames = (frame for frame, _ in traceback.walk_tb(failure.__traceback__))
+    return any(one.f_code.co_name == "__setattr__" and "pydantic" in one.f_code.co_filename for one in frames)

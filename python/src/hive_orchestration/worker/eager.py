@@ -13,6 +13,7 @@ from typing import Any, Dict, Generator, Iterator, List, Mapping, Optional, cast
 
 from ..authoring.tasks import TaskFunction, submitting_to
 from ..base import framework
+from ..base.interpreter import thread_loop
 from ..base.running_loop import separate_loop
 from ..client.handles import Handle
 from ..context import Context
@@ -20,6 +21,7 @@ from ..durable.front import Front
 from ..durable.journal import Journal
 from ..durable.link import Link
 from ..durable.local import LocalLink
+from ..durable.rules import Rules
 from ..errors import InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task
 from ..messages.exchange import encode
@@ -93,13 +95,13 @@ async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Ha
 def local_front(context: Context, signals: Any = None, approvals: Any = None) -> Front:
     """The journal calls of a context that has no worker. Its children run in place."""
     link = LocalLink(signals, approvals, run_in_place=run_in_place)
-    return Front(Journal(context, link, link.page()))
+    return Front(Journal(context, link, link.page(), Rules()))
 
 
 def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
     """Runs all attempts of a task, and returns the ended task."""
     if function.is_async:
-        if framework.installed is not None and asyncio._get_running_loop() is None:
+        if framework.installed is not None and thread_loop() is None:
             run_blocking = framework.installed.to_blocking(_run_async)
             return cast(Task, contextvars.copy_context().run(run_blocking, function, spec))
         with ThreadPoolExecutor(1, initializer=separate_loop) as thread:  # this thread may be running an event loop

@@ -345,7 +345,7 @@ class Engine:
         elif self._imposed and (imposed := self._imposed.get(run.name)):
             report = imposed.replace(usage=report.usage)
         elif report.kind == "suspended":
-            run.node_link().cache_entries(report)
+            report = run.node_link().cache_entries(report)
         self._outbox.put_quietly(Queued(run, "end", report.encode(run.name), None, report))
         if is_idle:
             self._sender.send_here(keep=1)

@@ -13,12 +13,15 @@ from collections.abc import Coroutine
 from contextlib import AsyncExitStack, ExitStack, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
+from ..base.interpreter import unhandled_error_of
 from ..context import Context, TaskError, TaskStoppedError
-from ..durable import branches
-from ..durable.bugs import Fate, is_bug
+from ..durable.activity import Activity, watch
+from ..durable.bugs import is_bug
 from ..durable.creates import FunctionCode
 from ..durable.link import Link, NodeLink, Services
-from ..durable.rules import Rules, parks
+from ..durable.machine.policy import Policy
+from ..durable.machine.protocol import Ending, Fate
+from ..durable.rules import Rules
 from ..durable.stalls import stalls
 from ..durable.values import failed_number, members_of, misfit_signal, nearest_failed_number
 from ..errors import InvalidArgumentError
@@ -74,6 +77,7 @@ class Run(Context):
     """An assignment and what becomes of it."""
 
     __slots__ = (
+        "_activity",
         "_around",
         "_files",
         "_host",
@@ -123,6 +127,7 @@ class Run(Context):
         self.task: Optional[asyncio.Task[Any]] = None
         """Of an async function, while it runs."""
         self.thread_id = 0
+        self._activity: Optional[Activity] = None
         self._tell: Optional[Tell] = host.tell
         self._host = host
         self._around = host.around
@@ -208,7 +213,7 @@ class Run(Context):
     def _warn_of_swallowed(self, failure: BaseException) -> None:
         """The exceptions that stop or suspend a function do not count: its report does not depend on them."""
         journal = None if self._durable is None else self._durable.journal
-        is_suspended = journal is not None and bool(journal.ending or journal.restart)
+        is_suspended = journal is not None and bool(journal.machine.ending or journal.restart)
         if is_suspended or (self._is_canceled and isinstance(failure, STOPS)):
             return
         template = (
@@ -268,14 +273,16 @@ class Run(Context):
 
     def _attempts_left_by_node(self) -> int:
         """How many more attempts may fail, as the node last said. 0 if a node is older than 1.2.0."""
-        told = self._durable.journal.ledger.attempts_left if self._durable is not None else 0
+        told = self._durable.journal.machine.ledger.attempts_left if self._durable is not None else 0
         return int(told or self._assignment.get("attempts_left", 0))
 
     def _attempts_left(self) -> int:
         """The node's number, or else an estimate."""
         most = self._max_attempts()
-        if self._durable is not None and self._durable.journal.will_reset_failures():
-            return most
+        if self._durable is not None:
+            with self._durable.journal as machine:
+                if machine.will_reset_failures:
+                    return most
         if told := self._attempts_left_by_node():
             return told
         # A durable function's attempt number also counts its suspensions.
@@ -293,18 +300,24 @@ class Run(Context):
     def _new_link(self) -> Link:
         return self.node_link()
 
+    def policy(self) -> Policy:
+        """What the options of the function and its run mean, also before it has a journal."""
+        return Rules.of(self._assignment, self.function.durable, ()).policy
+
     def _new_front(self, *_: Any) -> Front:
         from ..durable.front import Front  # only durable functions need these
         from ..durable.journal import Journal
 
         page = self._assignment.get("journal", {})
-        link, options = self._new_link(), self.function.durable
-        rules = Rules.local(options) if link.is_local else Rules.of(self._assignment, options)
-        journal = Journal(self, link, page, rules._replace(foreseen=self.function.no_retry_on))
+        link, options, foreseen = self._new_link(), self.function.durable, self.function.no_retry_on
+        if link.is_local:
+            rules = Rules.local(options, foreseen)
+        else:
+            rules = Rules.of(self._assignment, options, foreseen, replay_always=link.replays_always)
+        journal = Journal(self, link, page, rules)
         self.function._note_journal_use()
         self._watch_for_stalls()
-        front = self._durable = Front(journal, self.function.signature, self.thread_id)
-        front.main = self.task
+        front = self._durable = Front(journal, self.function.signature, self.task, self.thread_id)
         self.note_cancel = journal.note_cancel
         if self.stop_reason:
             journal.stop()
@@ -352,7 +365,7 @@ class Run(Context):
         if function.may_use_journal:
             self._watch_for_stalls()
             if function.is_async:
-                branches.watch(self)
+                self._activity = watch(self)
         return function.function(**function.signature.call_arguments(self, self.payload, self._results_of_needs()))
 
     def _lacks_inputs(self) -> bool:
@@ -389,31 +402,34 @@ class Run(Context):
         if (front := self._durable) is None:
             return self._completed(value) if failure is None else self.failed(failure)
         if self._tell is not None:  # a forked process has none of the threads
-            failure = front.finish(failure, functools.partial(self._fate_of, front.journal))
+            failure = front.caller.finish(failure, functools.partial(self._fate_of, front.journal))
         return self._last_report(front.journal, value, failure)
 
     async def _finish_async(self, value: object, failure: Optional[BaseException]) -> Report:
         """The same for an async function."""
         try:
             has_only_returned = failure is None and self._durable is None
-            if has_only_returned and any(map(branches.has_unhandled_error, branches.tasks_of(self))):
+            tasks = self._activity.tasks if has_only_returned and self._activity is not None else ()
+            if any(unhandled_error_of(task) is not None for task in tasks):
                 self._front()
             stalls.forget(self)
             if (front := self._durable) is None:
                 return self._completed(value) if failure is None else self.failed(failure)
             try:
-                failure = await front.finish_async(failure, functools.partial(self._fate_of, front.journal))
+                failure = await front.caller.finish_async(failure, functools.partial(self._fate_of, front.journal))
             except asyncio.CancelledError:
                 if failure is None:
                     raise
             return self._last_report(front.journal, value, failure)
         finally:
-            branches.forget(self)
+            activity, self._activity = self._activity, None
+            if activity is not None:
+                activity.release()
 
     def _is_parking(self, failure: Optional[BaseException]) -> bool:
         """Whether this exception parks the task. None stands for a bug that the SDK has found."""
         function = self.function
-        return parks(self._assignment, function.durable) and (failure is None or is_bug(failure, function.no_retry_on))
+        return self.policy().parks and (failure is None or is_bug(failure, function.no_retry_on))
 
     def _failure_body(self, failure: BaseException, traceback_text: str) -> Dict[str, Any]:
         """The body of the report of a function that has raised ``failure``."""
@@ -428,13 +444,13 @@ class Run(Context):
         """What the node will do with the task after this exception."""
         if self._is_parking(failure):
             return Fate.PARKED
-        if journal.ledger.canceled_number or (isinstance(failure, STOPS) and journal.progress.last_withdrawn):
+        if journal.machine.ledger.canceled_number or (isinstance(failure, STOPS) and journal.machine.progress.last_withdrawn):
             return Fate.FINAL
         is_retried = self._failure_body(failure, "")["is_retryable"] and self._attempts_left() > 1
         return Fate.RETRIED if is_retried else Fate.FINAL
 
     def _last_report(self, journal: Journal, value: object, failure: Optional[BaseException]) -> Report:
-        kind, body = journal.ending or ("", {})
+        kind, body, _ = journal.machine.ending or Ending("", {})
         if kind == "parked" and self.stop_reason:  # the node must learn that a running step may have been cut off
             kind = "stopped"
         number, rejected = 0, None
@@ -451,14 +467,11 @@ class Run(Context):
         else:
             report, rejected = self.failed(failure), misfit_signal(failure)
             if report.kind != "parked":
-                is_structured = journal.rules.is_structured
+                is_structured = journal.policy.owns_work
                 number = nearest_failed_number(failure) if is_structured else failed_number(failure, with_causes=True)
-        if report.kind == "parked":
-            journal.recorder.prepare_parking()
         journal.stop()  # for threads and tasks that the function has left behind
-        rejected = rejected if report.kind in ("failed", "parked") else None
-        report.journal = journal.recorder.last_note(number, rejected, publishes=report.kind != "returned")
-        return report
+        with journal as machine:
+            return report.replace(journal=machine.last_note(report.kind, number, rejected))
 
     def _completed(self, value: Any) -> Report:
         if (value is None or value is _SWALLOWED) and self._is_canceled and self._has_seen_stop():
@@ -654,9 +667,9 @@ class Run(Context):
 
 def _has_ended_by_cancel(journal: Journal, failure: Optional[BaseException]) -> bool:
     """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
-    if not journal.ledger.canceled_number:
+    if not journal.machine.ledger.canceled_number:
         return False
-    if journal.rules.is_structured:
+    if journal.policy.cancel_is_final:
         return failure is None or _is_stop(failure)
     return isinstance(failure, STOPS)
 

@@ -2,34 +2,36 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..messages.entries import CANCELED, FIRST_CANCEL, Entry, Key
+from ...messages.entries import CANCELED, FIRST_CANCEL, STEP, Entry, Key
 
 
 class Ledger:
-    """The entries that the node has told of. The caller holds the journal's lock.
+    """The entries that the node has told of.
 
     ``closed`` has no holes up to ``known_number``. An entry that arrives ahead of others is held back, or the function
     could see it earlier than a replay would.
     """
 
-    def __init__(self, page: Mapping[str, Any]) -> None:
+    def __init__(self, page: Mapping[str, Any], now: float) -> None:
         self.closed: dict[Key, Entry] = {}
         self.open: dict[Key, Entry] = {}
         self.due: dict[Key, float] = {}
-        """When open entries are due, by ``time.monotonic()``."""
+        """When open entries are due, by the driver's clock."""
         self.known_number = self.last_number = 0
         self.canceled_number = 0
         """The highest number of an entry that a cancel has closed."""
         self.first_canceled_number = 0
+        self.has_cancel = False
+        """A cancel is pending, or has closed an entry."""
         self.attempts_left = 0
         """How many more attempts may fail, as the node has last said; 0 if it has not."""
         self._early: dict[Key, Entry] = {}
         self._pending_since = -1
-        self.add_page(page)
+        self.add_page(page, now)
+        self._is_cancel_taken = self.canceled_number > 0
 
     @property
     def is_cancel_pending(self) -> bool:
@@ -40,38 +42,51 @@ class Ledger:
         """Whether the node has closed the entry, even if it is still held back."""
         return key in self.closed or key in self._early
 
-    def note_cancel(self, last_number: int) -> None:
-        """A cancel was pending when the journal ended at this number. Answers can overtake each other."""
-        self._pending_since = max(self._pending_since, last_number)
+    def is_recorded(self, key: Key) -> bool:
+        """Whether the entry needs no more work from this attempt."""
+        return key in self.closed or (key.kind != STEP and key in self.open)
 
-    def add_page(self, page: Mapping[str, Any]) -> list[Key]:
+    def next_try(self, step: Key) -> int:
+        """The number of the step's try that is not recorded yet."""
+        entry = self.open.get(step)
+        return 1 if entry is None else int(entry.fields.get("tries", 0)) + 1
+
+    def take_cancel(self) -> bool:
+        """Whether a cancel concerns the steps that are running: it is pending, or has just closed its first entry."""
+        is_new = self.canceled_number > 0 and not self._is_cancel_taken
+        self._is_cancel_taken = self.canceled_number > 0
+        return is_new or self.is_cancel_pending
+
+    def add_page(self, page: Mapping[str, Any], now: float) -> list[Key]:
         """Takes in a JournalPage that continues from ``known_number`` or earlier. Returns the newly closed keys."""
         entries = [Entry(fields) for fields in page.get("entries", ())]
         complete = max((entry.number for entry in entries), default=0)
-        return self._add(entries, complete, page)
+        return self._add(entries, complete, page, now)
 
-    def add_answer(self, answer: Mapping[str, Any], *, is_quiet: bool) -> list[Key]:
+    def add_answer(self, answer: Mapping[str, Any], now: float, *, is_quiet: bool) -> list[Key]:
         """The same for a JournalAnswer."""
         self.attempts_left = answer.get("attempts_left") or self.attempts_left
-        entries = [Entry(fields) for fields in answer.get("closed", ())]
+        entries = list(map(Entry, answer.get("closed", ())))
         if "entry" in answer:
             entries.append(Entry(answer["entry"]))
-        return self._add(entries, 0 if is_quiet else answer.get("known_number", 0), answer)
+        return self._add(entries, 0 if is_quiet else answer.get("known_number", 0), answer, now)
 
-    def _add(self, entries: Iterable[Entry], complete: int, source: Mapping[str, Any]) -> list[Key]:
+    def _add(self, entries: Iterable[Entry], complete: int, source: Mapping[str, Any], now: float) -> list[Key]:
         for entry in entries:
             if entry.key in self.closed:
                 continue
             if entry.number:
                 self._early[entry.key] = entry
                 if entry.outcome == CANCELED:
+                    self.has_cancel = True
                     self.canceled_number = max(self.canceled_number, entry.number)
                     self.first_canceled_number = min(self.first_canceled_number or entry.number, entry.number)
             else:
-                self._add_open(entry, source.get("now_at", ""))
+                self._add_open(entry, source.get("now_at", ""), now)
         self.last_number = max(self.last_number, source.get("last_number", 0))
-        if source.get("is_cancel_pending"):
-            self.note_cancel(source.get("last_number", 0))
+        if source.get("is_cancel_pending"):  # answers can overtake each other
+            self._pending_since = max(self._pending_since, source.get("last_number", 0))
+            self.has_cancel = True
         if complete <= self.known_number:
             return []
         self.known_number = complete
@@ -87,10 +102,10 @@ class Ledger:
                 keys.append(FIRST_CANCEL)
         return keys
 
-    def _add_open(self, entry: Entry, now: str) -> None:
+    def _add_open(self, entry: Entry, node_time: str, now: float) -> None:
         self.open[entry.key] = entry
-        seconds = entry.seconds_to_due(now)
+        seconds = entry.seconds_to_due(node_time)
         if seconds is None:
             self.due.pop(entry.key, None)
         else:
-            self.due[entry.key] = time.monotonic() + seconds
+            self.due[entry.key] = now + seconds

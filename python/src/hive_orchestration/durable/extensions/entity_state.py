@@ -16,14 +16,14 @@ from numbers import Number
 from typing import TYPE_CHECKING, Any
 from uuid import UUID
 
-from ..errors import InvalidArgumentError
-from ..reports.encoding import to_json
-from ..values.class_fields import fields_of
-from ..values.references import Referable
-from .values import json_of, slots_of
+from ...errors import InvalidArgumentError
+from ...reports.encoding import to_json
+from ...values.class_fields import fields_of
+from ...values.references import Referable
+from ..values import json_of, slots_of
 
 if TYPE_CHECKING:
-    from ..authoring.signatures import Signature
+    from ...authoring.signatures import Signature
 
 PARAMETER = "state"
 

@@ -6,33 +6,31 @@ import asyncio
 import functools
 import inspect
 import json
-import traceback
 from collections import Counter
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Callable, Optional
+from typing import Any, Callable, Optional
 
-from ..base.running_loop import running_loop
-from ..context import TaskError, TaskStoppedError
-from ..errors import HiveError, InvalidArgumentError
-from ..messages.durations import Duration
-from ..messages.entries import check_name
-from ..messages.exchange import milliseconds
-from ..reports.encoding import to_json
-from ..values.codec import Codec
-from ..values.hints import Hints, signature_of
-from . import values
-from .closing import text_of
+from ...authoring.signatures import Signature
+from ...base.running_loop import running_loop
+from ...context import TaskError, TaskStoppedError
+from ...errors import HiveError, InvalidArgumentError
+from ...messages.durations import Duration
+from ...messages.entries import check_name
+from ...messages.exchange import milliseconds
+from ...reports.encoding import to_json
+from ...values.codec import Codec
+from ...values.hints import Hints, signature_of
+from ...values.value_types import is_refused_assignment
+from .. import values
+from ..bugs import Foreseen, text_of
+from ..extension import Runtime, Script, run_script
+from ..outcomes import Suspended
+from ..places import Scope, in_scope
+from ..requests import Request
 from .entity_records import EntityRecords
 from .entity_restarts import IDLE, EntityRestarts
 from .entity_state import PARAMETER, EntityState
-from .handler_scope import HandlerScope, in_handler
 from .handler_work import HandlerWork
-from .outcomes import Suspended
-from .scripts import Script, run_script, withdraw
-
-if TYPE_CHECKING:
-    from .front import Front
-    from .requests import Request
 
 Handler = Callable[..., Any]
 
@@ -41,16 +39,18 @@ _NAMES_LOGGED_MAX = 20
 
 
 def serve(
-    front: Front,
+    runtime: Runtime,
     state: Any,
     handlers: Mapping[str, Handler],
     *,
+    signature: Signature | None,
+    declared: Signature | None,
     idle: Duration | None,
     restart_every: int | None,
     is_first: bool,
 ) -> Any:
-    """Checks all arguments before it takes a message. A direct call has no signature, and never restarts."""
-    signature = front._signature
+    """Checks all arguments before it takes a message. A direct call has no signature, and never restarts. It may
+    still have a ``declared`` one."""
     if signature is not None and not signature.accepts(PARAMETER):
         raise InvalidArgumentError(
             "ctx.serve restarts the function with its state, so the function needs a parameter named state",
@@ -63,41 +63,49 @@ def serve(
         raise InvalidArgumentError(f"must be more than 0 seconds, got {idle!r}", field="idle")
     if restart_every is not None and (type(restart_every) is not int or restart_every < 1):
         raise InvalidArgumentError(f"must be a whole number from 1, got {restart_every!r:.200}", field="restart_every")
-    entity = _Entity(front, state, dict(handlers), restart_every)
+    entity = _Entity(runtime, state, dict(handlers), restart_every, signature=signature, declared=declared)
     if is_first and signature is not None:
         entity.check_hand_over()
     return run_script(entity.serve(idle))
 
 
 class _Entity:
-    def __init__(self, front: Front, state: Any, handlers: dict[str, Handler], restart_every: int | None) -> None:
-        journal, signature = front.journal, front._signature
-        self._front = front
-        self._journal = journal
-        self._ctx = journal.context
+    def __init__(
+        self,
+        runtime: Runtime,
+        state: Any,
+        handlers: dict[str, Handler],
+        restart_every: int | None,
+        *,
+        signature: Signature | None,
+        declared: Signature | None,
+    ) -> None:
+        self._runtime = runtime
+        self._ctx = runtime.context
         self._handlers = handlers
         self._is_async = running_loop() is not None
         self._codecs = {name: self._codec_of(name, handler) for name, handler in handlers.items()}
         payload = None if signature is None else self._ctx.payload
         self._payload = to_json({**(payload if isinstance(payload, dict) else {}), PARAMETER: None})
-        direct = front._direct.signature if front._direct is not None and front._direct.count == 1 else None
-        self._state = EntityState(state, signature, declared=signature or direct)
-        self._records = None if signature is None else EntityRecords(front, self._state)
-        self._work = HandlerWork(front)
-        self._restarts = None if signature is None else EntityRestarts(front, self._work, list(handlers), restart_every)
+        self._state = EntityState(state, signature, declared=declared)
+        self._records = None if signature is None else EntityRecords(runtime, self._state)
+        self._work = HandlerWork(runtime)
+        self._restarts = (
+            None if signature is None else EntityRestarts(runtime, self._work, list(handlers), restart_every)
+        )
 
     def check_hand_over(self) -> None:
         """Raises InvalidArgumentError if the function has not passed on the state in its payload."""
         ctx = self._ctx
-        has_placeholders = not self._journal.generation and (ctx.item_count or ctx._assignment.get("inputs"))
+        has_placeholders = not self._runtime.generation and (ctx.item_count or ctx._assignment.get("inputs"))
         saved = payload.get(PARAMETER) if isinstance(payload := ctx.payload, dict) else None
         try:
             if saved and not has_placeholders:
                 self._state.check_has(saved)
-            elif saved in ({}, []) and self._journal.generation:
+            elif saved in ({}, []) and self._runtime.generation:
                 self._state.check_is_empty()
         except InvalidArgumentError:
-            self._journal.has_requests = True  # so it parks, and keeps its key
+            self._runtime.expect_requests()
             raise
 
     def serve(self, idle: Duration | None) -> Script:
@@ -109,18 +117,15 @@ class _Entity:
 
     def _warn_of_unhandled(self) -> None:
         """Call as the attempt ends, when other branches have taken their signals."""
-        journal = self._journal
-        with journal.lock:
-            if journal.is_dry or journal.is_withholding or journal.has_entries_ahead:
-                return
-            names = (entry.key.name for entry in journal.waits.untaken_signals())
-            counts = Counter(name for name in names if name not in self._handlers)
-            for name, count in counts.most_common(_NAMES_LOGGED_MAX):
-                journal.warn(
-                    f"ctx.serve has no handler for {name!r}, so its messages pile up: {count:,}; add a handler,"
-                    " because the entity refuses all messages once 10,000 or 32 MiB are waiting"
-                )
-        journal.log_warnings()
+        if not self._runtime.has_seen_all:
+            return
+        names = (entry.key.name for entry in self._runtime.untaken_signals())
+        counts = Counter(name for name in names if name not in self._handlers)
+        for name, count in counts.most_common(_NAMES_LOGGED_MAX):
+            self._runtime.warn(
+                f"ctx.serve has no handler for {name!r}, so its messages pile up: {count:,}; add a handler,"
+                " because the entity refuses all messages once 10,000 or 32 MiB are waiting"
+            )
 
     def _serve(self, idle: Duration | None) -> Script:
         ctx, records, restarts = self._ctx, self._records, self._restarts
@@ -133,7 +138,7 @@ class _Entity:
                 self._work.warn_of_branches()
                 return self._state.value
             request = winner.result()
-            was_replayed = self._journal.is_replaying
+            was_replayed = self._runtime.is_replaying
             if records is None or restarts is None:
                 yield from self._handle(request)
             else:
@@ -169,7 +174,7 @@ class _Entity:
         winner = yield self._ctx.first(*waits, timer)
         if winner is timer:
             return None
-        withdraw(timer)
+        self._runtime.withdraw(timer)
         return winner
 
     def _handle(self, request: Request) -> Script:
@@ -181,22 +186,21 @@ class _Entity:
         except Exception as failure:  # a validator can raise anything
             why = f"{failure.field}: {failure.message}" if isinstance(failure, HiveError) else text_of(failure)
             return (yield self._reject(request, f"the value does not fit the handler's annotation: {why}"))
-        outer, scope = in_handler.get(), HandlerScope(self._journal)
-        self._work.scopes.append(scope)
-        in_handler.set(scope)
+        outer, scope = in_scope.get(), self._work.new_scope()
+        in_scope.set(scope)
         try:
             reply = yield self._call(request.name, value)
         except Exception as failure:
-            in_handler.set(outer)
-            if not _is_foreseen(failure, self._journal.rules.foreseen):
+            in_scope.set(outer)
+            if not _is_foreseen(failure, self._runtime.foreseen):
                 raise
             return (yield from self._undo(request, scope, text_of(failure)))
         except asyncio.CancelledError as cancel:
-            in_handler.set(outer)
-            if not scope.owns_cancel(self._front._driver()):
+            in_scope.set(outer)
+            if not self._runtime.owns_cancel(scope):
                 raise
             return (yield from self._undo(request, scope, str(cancel) or "the handler has awaited canceled work"))
-        in_handler.set(outer)
+        in_scope.set(outer)
         text = state.encode()
         answer = values.json_of(reply, "reply") if request.expects_reply else b"null"
         if problem := self._excess(text, answer) or state.violation(text):
@@ -204,9 +208,9 @@ class _Entity:
         self._settle(request, text)
         return (yield request.reply(values.Encoded(answer)))
 
-    def _undo(self, request: Request, scope: HandlerScope, message: str) -> Script:
+    def _undo(self, request: Request, scope: Scope, message: str) -> Script:
         """The handler's other branches end first, or they could change the restored state."""
-        yield from scope.stop()
+        yield from self._runtime.stop(scope)
         return (yield self._reject(request, message))
 
     def _settle(self, request: Request, text: bytes | None) -> None:
@@ -228,8 +232,7 @@ class _Entity:
 
     def _excess(self, state: bytes, reply: bytes) -> str:
         """Senders can make these grow, so an excess must not stop the entity."""
-        with self._journal.lock:
-            room = self._journal.published.room_for(PARAMETER)
+        room = self._runtime.room_to_publish(PARAMETER)
         room = min(room, max(_PAYLOAD_BYTES_MAX - len(self._payload), len(self._state.text)))
         if len(state) > room:
             return f"the state would have {len(state):,} bytes as JSON, and at most {room:,} fit the limit of 1 MiB"
@@ -276,15 +279,13 @@ def _needs_async(name: str) -> InvalidArgumentError:
     )
 
 
-def _is_foreseen(failure: BaseException, listed: tuple[type[BaseException], ...] | type[BaseException]) -> bool:
+def _is_foreseen(failure: BaseException, listed: Foreseen) -> bool:
     """Whether it concerns only the message, also in the exception group of a ``TaskGroup``. ``listed``: the function's
     ``no_retry_on``."""
     if members := values.members_of(failure):
         return all(_is_foreseen(member, listed) for member in members)
     if isinstance(failure, Exception) and isinstance(failure, listed):
         return not isinstance(failure, TaskStoppedError)
-    if type(failure).__name__ == "ValidationError":  # of a model with validate_assignment
-        frames = (frame for frame, _ in traceback.walk_tb(failure.__traceback__))
-        if any(one.f_code.co_name == "__setattr__" and "pydantic" in one.f_code.co_filename for one in frames):
-            return True
+    if is_refused_assignment(failure):
+        return True
     return isinstance(failure, TaskError) or values.failed_number(failure, with_causes=False) > 0

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ..messages.entries import SIGNAL, TIMEOUT, Key
+from ...messages.entries import SIGNAL, TIMEOUT, Key
 
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
 OUTSIDE, USAGE, EXCEPTION, RESULT = "outside", "usage", "exception", "result"
+LOST_TIMER, MODIFIED, CONDITION = "lost_timer", "modified", "condition"
 
 
 class Finding(NamedTuple):
@@ -21,6 +22,11 @@ class Finding(NamedTuple):
 def kind_text(kind: str) -> str:
     """A kind of entry as the function knows it. A wait for a signal is counted by its timeout."""
     return SIGNAL if kind == TIMEOUT else kind
+
+
+def named(key: Key) -> str:
+    """A call that has no entry yet in a message, such as ``step 'charge'``."""
+    return f"{kind_text(key.kind)} {key.name!r}"
 
 
 def described(key: Key) -> str:

@@ -6,26 +6,26 @@ import asyncio
 import inspect
 import weakref
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from ..errors import InvalidArgumentError
-from ..messages.durations import Duration
-from ..messages.entries import check_name, suffixed_name
-from ..messages.exchange import milliseconds
-from .claims import Claim
-from .findings import described
-from .scripts import Script, run_script, withdraw
-from .values import flaw_of, misfit_signal
-
-if TYPE_CHECKING:
-    from .front import Front
+from ...base.awaiters import awaiters_of, chain_of
+from ...base.interpreter import unhandled_error_of
+from ...base.running_loop import running_loop
+from ...context import Context
+from ...errors import InvalidArgumentError
+from ...messages.durations import Duration
+from ...messages.entries import check_name, suffixed_name
+from ...messages.exchange import milliseconds
+from ..extension import Claim, Runtime, Script, run_script
+from ..machine.findings import described
+from ..values import flaw_of, misfit_signal
 
 _NONE_CAME: Any = object()
 _coroutines: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
 def batch(
-    front: Front,
+    runtime: Runtime,
     name: str,
     *,
     max_wait: Duration,
@@ -45,7 +45,7 @@ def batch(
     for field, duration in (("max_wait", max_wait), ("quiet", quiet), ("timeout", timeout)):
         if duration is not None and milliseconds(duration, field) < 0:
             raise InvalidArgumentError(f"must not be negative, got {duration!r}", field=field)
-    collecting = run_script(_Batch(front, name, result_type).run(max_wait, quiet, max_size, timeout))
+    collecting = run_script(_Batch(runtime, name, result_type).run(max_wait, quiet, max_size, timeout))
     if inspect.iscoroutine(collecting):
         _coroutines.add(collecting)
     return collecting
@@ -67,10 +67,9 @@ def cancel_losing_batches(
 
 
 class _Batch:
-    def __init__(self, front: Front, name: str, result_type: Any) -> None:
-        self._front = front
-        self._journal = front.journal
-        self._ctx = front.journal.context
+    def __init__(self, runtime: Runtime, name: str, result_type: Any) -> None:
+        self._runtime = runtime
+        self._ctx = runtime.context
         self._name = name
         self._result_type = result_type
         self._claim = Claim(name)
@@ -84,13 +83,10 @@ class _Batch:
         except BaseException:
             self._give_back()
             raise
-        with self._journal.lock:
-            self._journal.raise_if_over()
-            self._journal.waits.keep(self._claim)
-            if left is not None:
-                withdraw(left)
-        if self._values and (driver := self._front._driver()) is not None:
-            driver.batch_results.add(self._name, len(self._values), driver.main)
+        self._runtime.keep(self._claim, left)
+        if self._values and running_loop() is not None:
+            holders = chain_of(asyncio.current_task(), end=self._runtime.main_task)
+            self._runtime.review_at_rest(_Holders(self._ctx, self._name, len(self._values), holders).review)
         return self._values
 
     def _collect(self, max_wait: Duration, quiet: Duration | None, max_size: int, timeout: Duration | None) -> Script:
@@ -113,7 +109,7 @@ class _Batch:
     def _next(self, timeout: Duration | None) -> Any:
         ctx = self._ctx
         handle = ctx.start(ctx.signal, self._name, timeout=timeout, default=_NONE_CAME, result_type=self._result_type)
-        handle.wait.claim = self._claim
+        self._runtime.claim(handle, self._claim)
         return handle
 
     def _add(self, ended: Any) -> bool:
@@ -134,9 +130,43 @@ class _Batch:
         return True
 
     def _give_back(self) -> None:
-        journal, claim = self._journal, self._claim
-        with journal.lock:
-            journal.waits.give_back(claim, journal.agendas)
-        if claim.stranded and (journal.ending is None or journal.ending[0] == "restarted"):
+        claim = self._claim
+        self._runtime.give_back(claim)
+        if claim.stranded and not self._runtime.will_be_repeated:
             why = f"the batch {self._name!r} was cut short after another wait had taken a later signal"
             self._ctx.log(f"hive: {why}, so its signals are dropped: {claim.stranded}", "stderr")
+
+
+class _Holders:
+    """Logs a batch whose values have ended up in a task that nothing awaits, such as the loser of a race.
+
+    Such a batch is not canceled, because its task may handle the values itself. asyncio does not tell whether anybody
+    reads a task's result later."""
+
+    def __init__(self, context: Context, name: str, count: int, holders: Sequence[asyncio.Future[Any]]) -> None:
+        self._context = context
+        self._text = f"the batch {name!r} has returned {count} {'value' if count == 1 else 'values'}"
+        self._are_awaited = {holder: _has_awaiter(holder) for holder in holders}
+        _last_batches.update(dict.fromkeys(holders, id(self)))
+
+    def review(self) -> bool:
+        """Returns whether to look again. A future that is done no longer shows who has awaited it."""
+        holders = [holder for holder in self._are_awaited if _last_batches[holder] == id(self)]
+        for holder in holders:
+            if holder.done() and not self._are_awaited[holder] and _has_result(holder):
+                what = f"{self._text} to a task that nothing awaits"
+                self._context.log(f"hive: {what}; unless the function reads its result, they are lost", "stderr")
+        self._are_awaited = {holder: _has_awaiter(holder) for holder in holders if not holder.done()}
+        return bool(self._are_awaited)
+
+
+_last_batches: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()  # only a task's last batch counts
+
+
+def _has_awaiter(future: asyncio.Future[Any]) -> bool:
+    return next(awaiters_of(future), None) is not None
+
+
+def _has_result(ended: asyncio.Future[Any]) -> bool:
+    has_raised = ended.cancelled() or unhandled_error_of(ended) is not None or ended.exception() is not None
+    return not has_raised and ended.result() is not None

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import math
+from collections.abc import Sized
 
-from ..messages.entries import CANCELED, WITHDRAWN, Entry
+from ...messages.entries import CANCELED, WITHDRAWN, Entry
 from .ledger import Ledger
 
 _RESTART_RESULTS = 1000
@@ -21,9 +22,9 @@ def _json_size(value: object) -> int:
 
 
 class Progress:
-    """Follows from the results that the function has received. The caller holds the journal's lock."""
+    """Follows from the results that the function has received."""
 
-    def __init__(self, ledger: Ledger, first_new_number: int) -> None:
+    def __init__(self, ledger: Ledger, unasked: Sized, first_new_number: int) -> None:
         self.seen_number = 0
         self.position = 0
         """The highest number received, ignoring inserted entries."""
@@ -31,13 +32,36 @@ class Progress:
         """The same, also ignoring shielded entries. A cancel with a higher number is still to reach the function."""
         self.inserted_number = 0
         """The highest number received of an inserted entry that is no marker."""
-        self.first_new_number = first_new_number
-        """0 once the replay has passed the last suspension."""
+        self.has_begun_work = False
         self.has_met_cancel = False
         self.last_withdrawn: Entry | None = None
         self._ledger = ledger
+        self._ahead = unasked  # the entries that the replay is expected to ask for
+        self._first_new_number = first_new_number  # 0 once the replay has passed the last suspension
         self._results: set[int] = set()
         self._result_bytes = 0
+
+    @property
+    def has_entries_ahead(self) -> bool:
+        """Whether the function is expected to ask for more recorded entries."""
+        return bool(self._ahead)
+
+    @property
+    def is_replaying(self) -> bool:
+        """Whether the code that runs now has run before."""
+        return bool(self._ahead) or self._first_new_number > 0
+
+    def note_start(self, *, is_marker: bool, is_inserted: bool) -> None:
+        """A job starts. The branch behind a marker may still ask for recorded entries."""
+        if not is_marker and not self.has_begun_work:
+            self.has_begun_work = True
+            self.end_replay()
+        elif not is_inserted:
+            self._first_new_number = 0
+
+    def end_replay(self) -> None:
+        """All code from now on is new."""
+        self._ahead, self._first_new_number = (), 0
 
     def receive(self, entry: Entry) -> None:
         """The function gets this result."""
@@ -59,8 +83,8 @@ class Progress:
                 self._result_bytes += _json_size(value)
         if not fields.get("is_shielded"):
             self.passed_number = max(self.passed_number, number)
-        if number >= self.first_new_number:
-            self.first_new_number = 0
+        if number >= self._first_new_number:
+            self._first_new_number = 0
 
     def should_restart(self) -> bool:
         """Whether the results so far, without inserted ones, make a replay expensive."""

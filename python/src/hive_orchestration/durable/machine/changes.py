@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..messages.entries import SIGNAL, Entry, Key
-from .findings import MARKER, OUTSIDE, UNASKED, Finding
+from ...messages.entries import SIGNAL, Entry, Key
+from .findings import LOST_TIMER, MARKER, UNASKED, Finding
 from .ledger import Ledger
-from .rules import Rules
-from .waits import Agenda
-from .work import Work
+from .policy import Policy
 
 _NAMES_TOLD = 20
 _STRICT_ADVICE = (
@@ -21,17 +19,17 @@ _STRICT_ADVICE = (
 
 
 class Changes:
-    """The caller holds the journal's lock, and asks only when the code is at rest."""
+    """Its answers hold only when the code is at rest."""
 
-    def __init__(self, ledger: Ledger, unasked: Mapping[Key, Entry], page: Mapping[str, Any], rules: Rules) -> None:
-        self.has_lost_timer = False
-        """A replayed result has won a race against a timer of the event loop."""
-        self.new_markers: list[Work] = []
-        """Those that may be false, and may not have closed."""
+    def __init__(self, ledger: Ledger, unasked: Mapping[Key, Entry], page: Mapping[str, Any], policy: Policy) -> None:
+        self.is_judged = False
+        """The code has been compared with the journal, which happens once, before its first new work."""
+        self._has_lost_timer = False
+        self._markers: list[Key] = []  # those that were started, and may not have closed
         self._ignores_copies = False
         self._ledger = ledger
         self._unasked = unasked
-        self._rules = rules
+        self._policy = policy
         self.suspended_position: int = page.get("suspended_position", -1)
         self._lost_after_number: int = page.get("lost_after_number", -1)
         self._ahead: dict[bool, list[Entry]] = {}
@@ -41,7 +39,7 @@ class Changes:
 
         Unasked markers count only for other markers. The position ignores inserted entries, so a deleted guard would
         otherwise stop it for ever."""
-        if not self._rules.has_digests:
+        if not self._policy.has_digests:
             return bool(self._unasked)
         if self.suspended_position >= position:
             return True
@@ -49,15 +47,14 @@ class Changes:
             return False
         return self._highest(of_markers=False) >= position or (is_marker and self._highest(of_markers=True) >= position)
 
-    def false_markers(self, agenda: Agenda | None) -> list[Work]:
-        """The new markers that are false and have not closed. Nothing on their agenda may overtake them."""
-        if not self.new_markers:
-            return []
-        unclosed = (work for work in self.new_markers if work.key not in self._ledger.closed)
-        self.new_markers = [
-            work for work in unclosed if work.is_inserted or self.is_inserted(work.call.position, is_marker=True)
-        ]
-        return [work for work in self.new_markers if work.agenda is agenda]
+    def awaits_markers(self, starting: Iterable[Key]) -> bool:
+        """Whether these markers or earlier ones have yet to close. The judgment must wait for their branches."""
+        self._markers = [key for key in (*self._markers, *starting) if key not in self._ledger.closed]
+        return bool(self._markers)
+
+    def note_lost_timer(self) -> None:
+        """A replayed result has won a race against a timer outside steps."""
+        self._has_lost_timer = True
 
     def _highest(self, *, of_markers: bool) -> int:
         if of_markers not in self._ahead:
@@ -72,7 +69,7 @@ class Changes:
         """The function asks for an approval, or for a step about a child. A rerun may have left that entry out, and
         kept later ones. The code reaches those only after new work, if at all, so they are no divergence."""
         entry = self._ledger.closed.get(key)
-        if self._rules.has_digests and (entry is None or not entry.fields.get("is_copied")):
+        if self._policy.has_digests and (entry is None or not entry.fields.get("is_copied")):
             self._ignores_copies = True
 
     def passed_by(self) -> list[str]:
@@ -83,9 +80,11 @@ class Changes:
         entries.sort(key=lambda entry: (entry.number or math.inf, entry.key))
         return [str(entry.key) for entry in entries[:_NAMES_TOLD]]
 
-    def before_work(self) -> tuple[Finding, list[str]] | None:
+    def judge(self, *, is_threaded: bool) -> tuple[Finding, list[str]] | None:
         """What is wrong with starting new work now, and the entries that the code has passed by."""
-        is_bug = self._rules.on_change != "warn"
+        self.is_judged = True
+        if is_threaded:  # another thread may still ask for them
+            return None
         skipped = [entry for entry in self._unasked.values() if entry.is_marker and entry.fields.get("value")]
         names = self.passed_by()
         if not names:
@@ -97,20 +96,19 @@ class Changes:
         if skipped:
             guard = f"ctx.changed({skipped[0].key.name!r})"
             message += f"; this run took the new branch of {guard}, which this code lacks, so restore that guard"
-            return Finding(message, is_bug, MARKER), names
-        if self.has_lost_timer:
+            return self._policy.finding(MARKER, message), names
+        if self._has_lost_timer:
             message += "; a journal call races a timer, which a replay cannot repeat, so use ctx.sleep instead"
-            # A skipped reminder is harmless, and the journal cannot tell it from a skipped refund.
-            return Finding(message, not self._rules.is_plain, OUTSIDE), names
-        if self._rules.is_strict:
+            return self._policy.finding(LOST_TIMER, message), names
+        if self._policy.checks_end:
             message += f"; {_STRICT_ADVICE}"
-        return Finding(message, is_bug, UNASKED), names
+        return self._policy.finding(UNASKED, message), names
 
-    def before_end(self, verb: str) -> Finding | None:
+    def before_end(self, act: str) -> Finding | None:
         """What is wrong with a return, a restart or a final failure now."""
-        if not self._unasked or not self._rules.is_strict or not (names := self.passed_by()):
+        if not self._unasked or not self._policy.checks_end or not (names := self.passed_by()):
             return None
-        message = f"the code has changed: it {verb}, but has not asked for {', '.join(names)}; {_STRICT_ADVICE}"
+        message = f"the code has changed: it {act}, but has not asked for {', '.join(names)}; {_STRICT_ADVICE}"
         return Finding(message, is_bug=True, kind=UNASKED)
 
     def _ends_lost_attempt(self, marker: Entry) -> bool:

@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-import threading
 from collections import deque
 from typing import Callable
 
-from ..messages.entries import SIGNAL, Entry, Key, check_name
-from .changed_arguments import ChangedArguments
-from .digests import digest
+from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
+from ..digests import digest
+from .calls import Call
 from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, Finding, described
 from .ledger import Ledger
-from .rules import Rules
-from .work import Call
+from .policy import Policy
 
-_UNSTABLE_ADVICE = "sort sets, move clocks and random numbers into steps, and do not change arguments inside steps"
-_AGENT_ADVICE = (
-    "give the agent's run the same prompt, history and deps in every replay; if the deps hold something that varies,"
-    " such as a counter or a password, select the rest with HiveDurability(deps_key=...)"
+_MISMATCH = (
+    "was recorded with other arguments; if the code has not changed, sort sets, move clocks and random numbers into"
+    " steps, and do not change arguments inside steps"
 )
-_AGENT_STEPS = ("__model.request", "_toolset__", "__mcp_server__")  # parts of the names that Pydantic AI gives steps
-_OTHER_ANSWER = "shows that the code now rejects a request that it had accepted, or accepts one that it had rejected"
 _RENAME_ADVICE = "give the new call another name, or guard it with ctx.changed"
 _STRICT_ADVICE = 'with on_change="strict", the default of @workflow, the run would stop here'
 
@@ -32,7 +27,7 @@ class _Name:
 
     def __init__(self) -> None:
         self.calls = self.deferred = 0
-        self.thread = 0
+        self.thread: int | None = None
         self.equal: dict[bytes, int] = {}
         """How many calls have had each fingerprint."""
         self.used: set[int] = set()
@@ -53,18 +48,22 @@ class _Name:
 
 
 class Matcher:
-    """Gives each call of one attempt its key. The caller holds the journal's lock.
+    """Gives each call of one attempt its key.
 
     A call whose digest no entry has is *deferred* while entries of its name are unasked: a call that follows it may
     still claim the entry at its count. :meth:`decide` settles it once the code has come to rest.
     """
 
-    def __init__(self, ledger: Ledger, rules: Rules, note: Callable[[Finding], None]) -> None:
+    def __init__(self, ledger: Ledger, policy: Policy, note: Callable[[Finding], None]) -> None:
         self.unasked: dict[Key, Entry] = {}
         """The entries that earlier attempts have asked for, and this one has not."""
         self.deferred: list[Call] = []
-        self.changed_arguments = ChangedArguments()
-        self._rules = rules
+        self.call_count = 0
+        self.is_threaded = False
+        """A call has come from another thread than the function's own."""
+        self.has_waits = False
+        """A call was not a step."""
+        self._policy = policy
         self._note = note
         self._names: dict[tuple[str, str], _Name] = {}
         self._mismatched: set[Key] = set()
@@ -77,67 +76,78 @@ class Matcher:
         self.unasked[key] = entry
         name = self._names.get(key[:2]) or self._names.setdefault(key[:2], _Name())
         name.used.add(key.ordinal)
-        if entry.is_marker and self._rules.has_digests:
+        if entry.is_marker and self._policy.has_digests:
             name.markers.append(key.ordinal)
             return
         name.unasked[key.ordinal] = entry
         if text := entry.fields.get("digest"):
             name.digests.setdefault(text, []).append(key.ordinal)
 
-    def claim_name(self, key: Key) -> bool:
+    def claim_name(self, key: Key, thread: int) -> bool:
         """Whether this thread may use the key's name. Raises InvalidArgumentError if it cannot name an entry."""
         name = self._names.get(key[:2]) if type(key.name) is str else None
         if name is None:
             check_name(key.name)
             name = self._names.setdefault(key[:2], _Name())
-        name.thread = name.thread or threading.get_ident()
-        return name.thread == threading.get_ident()
+        if name.thread is None:
+            name.thread = thread
+            self.is_threaded |= thread != 0
+            self.has_waits |= key.kind != STEP
+        return name.thread == thread
 
-    def match(self, call: Call, *, must_defer: bool = False) -> None:
+    def match(self, call: Call) -> None:
         """Counts the call, and gives it its key or defers it. Call :meth:`claim_name` first."""
-        key = call.wait.key
+        self.call_count += 1
+        key, text = call.key, ""
         name = self._names[key[:2]]
         own = name.calls = name.calls + 1
-        if not self._rules.has_digests or not (call.arguments or call.is_marker):
+        if not self._policy.has_digests or not (call.fingerprint or call.is_marker):
             count = own
         elif call.is_marker:
             count = name.markers.popleft() if name.markers else name.new_count(own)
         else:
-            earlier = name.equal.get(call.arguments, 0)
-            name.equal[call.arguments] = earlier + 1
-            call.digest = digest(call.arguments, earlier)
-            count = self._by_digest(call, name) if name.digests else 0
-            if not count and (name.unasked or name.deferred or must_defer):
+            earlier = name.equal.get(call.fingerprint, 0)
+            name.equal[call.fingerprint] = earlier + 1
+            text = digest(call.fingerprint, earlier)
+            count = self._by_digest(key, text, name) if name.digests else 0
+            if not count and (name.unasked or name.deferred or (call.child and call.child.is_deferred)):
                 name.deferred += 1
-                call.wait.key = Key(key.kind, key.name, -own)
+                call.match(-own, text)
                 self.deferred.append(call)
                 return
-        self._give(call, name, count or name.new_count(own))
+        self._give(call, name, count or name.new_count(own), text)
 
     def decide(self) -> list[tuple[Call, Key]]:
         """Gives the deferred calls their keys. Returns each with the key that it had meanwhile."""
-        decided = [(call, call.wait.key) for call in self.deferred]
+        decided = [(call, call.key) for call in self.deferred]
         self.deferred = []
         for call, key in decided:
             name = self._names[key[:2]]
             name.deferred -= 1
-            self._give(call, name, self._by_count(key._replace(ordinal=-key.ordinal), name, call))
+            self._give(call, name, self._by_count(key._replace(ordinal=-key.ordinal), name, call), call.digest)
         return decided
 
-    def _give(self, call: Call, name: _Name, count: int) -> None:
-        key = call.wait.key = Key(call.wait.key.kind, call.wait.key.name, count)
+    def excuse_branches(self, position: int) -> None:
+        """A failure at this position can end a replay before a slower branch has asked for its entries. Only the calls
+        that were made after it show that the code once went on. Threads have no such order."""
+        for key, entry in list(self.unasked.items()):
+            if entry.position < position or self.is_threaded:
+                del self.unasked[key]
+
+    def _give(self, call: Call, name: _Name, count: int, text: str) -> None:
+        call.match(count, text)
         name.used.add(count)
         if self.unasked:
-            self.unasked.pop(key, None)
+            self.unasked.pop(call.key, None)
             name.unasked.pop(count, None)
 
-    def _by_digest(self, call: Call, name: _Name) -> int:
-        counts = name.digests.get(call.digest, ())
+    def _by_digest(self, asked: Key, text: str, name: _Name) -> int:
+        counts = name.digests.get(text, ())
         for count in counts:
             if count in name.unasked:
                 return count
         for count in counts:
-            if (key := call.wait.key._replace(ordinal=count)) in self._mismatched:
+            if (key := asked._replace(ordinal=count)) in self._mismatched:
                 problem = f"an earlier call has received the result of {described(key)}, which belongs to a later one"
                 self._find(key, SWAPPED, f"the code has changed: {problem}; {_RENAME_ADVICE}")
         return 0
@@ -146,9 +156,7 @@ class Matcher:
         if own.ordinal in name.unasked:
             if name.unasked[own.ordinal].fields.get("digest"):
                 self._mismatched.add(own)
-                advice = _AGENT_ADVICE if any(part in own.name for part in _AGENT_STEPS) else _UNSTABLE_ADVICE
-                problem = f"was recorded with other arguments; if the code has not changed, {advice}"
-                self._find(own, ARGUMENTS, f"{described(own)} {_OTHER_ANSWER if call.is_answer else problem}")
+                self._find(own, ARGUMENTS, f"{described(own)} {call.mismatch or _MISMATCH}")
             return own.ordinal
         if own.ordinal not in name.used or not name.unasked:
             return name.new_count(own.ordinal)
@@ -163,7 +171,7 @@ class Matcher:
         if (key.kind, key.name, kind) in self._told:
             return
         self._told.add((key.kind, key.name, kind))
-        is_bug = self._rules.is_strict or (self._rules.on_change == "fail" and kind != ARGUMENTS)
+        is_bug = kind in self._policy.bugs
         if is_bug and kind == ARGUMENTS:
             message += '; to accept the difference, use on_change="fail" until these runs have ended'
         elif not is_bug and kind == SWAPPED:

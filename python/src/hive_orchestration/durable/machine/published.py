@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from ..errors import InvalidArgumentError
+from ...errors import InvalidArgumentError
 
 BYTES_MAX = 1024 * 1024
 _NAMES_MAX = 32
@@ -31,7 +31,7 @@ class Update(NamedTuple):
 
 
 class Published:
-    """The caller holds the journal's lock."""
+    """The current values, and those of them that the node may lack."""
 
     def __init__(self) -> None:
         self.is_used = False

@@ -1,0 +1,85 @@
+"""Who awaits whom among asyncio's tasks and futures. An unknown way of awaiting counts as none."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import functools
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from .interpreter import callbacks_of, gathered_by, host_of, is_observer, waited_by, waiter_of
+
+_SCHEDULERS = ("asyncio.", "anyio.")
+
+
+class Join:
+    """A future of this package that waits for other futures, as that of ``asyncio.gather`` does."""
+
+    children: Sequence[asyncio.Future[Any]] = ()
+
+
+def children_of(future: object) -> Sequence[Any]:
+    """The members of a ``gather`` or a :class:`Join`; none for any other future."""
+    return future.children if isinstance(future, Join) else gathered_by(future)
+
+
+def parts_of(future: object) -> Iterator[Any]:
+    """A future, its children, and theirs."""
+    yield future
+    for child in children_of(future):
+        yield from parts_of(child)
+
+
+def awaited_by(task: object) -> Iterator[Any]:
+    """The futures that a task waits for, also through ``gather`` and ``asyncio.wait``."""
+    for future in (waiter_of(task), *waited_by(task)):
+        yield from parts_of(future)
+
+
+def variables_of(task: object) -> contextvars.Context | None:
+    """The variables of a task that waits. Before Python 3.12, only the callback that wakes it shows them."""
+    callbacks = callbacks_of(waiter_of(task))
+    return next((variables for wake, variables in callbacks if getattr(wake, "__self__", None) is task), None)
+
+
+def is_awaited(future: object) -> bool:
+    """Whether a task waits for it in a known way. A done callback of the program's own only looks on."""
+    callbacks = (callback for callback, _ in callbacks_of(future))
+    return any(_is_schedulers(one) or isinstance(getattr(one, "__self__", None), asyncio.Future) for one in callbacks)
+
+
+def awaiters_of(future: Any, *, only_owners: bool = False) -> Iterator[asyncio.Future[Any]]:
+    """The tasks and futures that await it directly. ``only_owners``: those whose cancel would reach it."""
+    for callback, _ in callbacks_of(future):
+        if only_owners and is_observer(callback):
+            continue
+        for part in held_by(callback) if _is_schedulers(callback) else [getattr(callback, "__self__", None)]:
+            awaiter = host_of(part) or part
+            if isinstance(awaiter, asyncio.Future) and awaiter is not future:
+                yield awaiter
+
+
+def chain_of(future: Any, *, only_owners: bool = False, end: object = None) -> list[Any]:
+    """The future, and all that await it directly or indirectly. It leaves out ``end``, and does not look beyond."""
+    chain = [] if future is end else [future]
+    for link in chain:
+        chain += {one for one in awaiters_of(link, only_owners=only_owners) if one is not end and one not in chain}
+    return chain
+
+
+def held_by(callback: Any) -> Iterator[Any]:
+    """The objects that a callback is bound to, or closes over."""
+    if isinstance(callback, functools.partial):
+        yield from callback.args
+        callback = callback.func
+    yield getattr(callback, "__self__", None)
+    for cell in getattr(callback, "__closure__", None) or ():
+        with suppress(ValueError):  # it is empty
+            yield cell.cell_contents
+
+
+def _is_schedulers(callback: Any) -> bool:
+    function = callback.func if isinstance(callback, functools.partial) else callback
+    return (getattr(function, "__module__", None) or "").startswith(_SCHEDULERS)

@@ -1,0 +1,145 @@
+"""All that the workflow runtime reads or changes of asyncio's, anyio's and gevent's internals.
+
+``tests/test_interpreter.py`` fails when one of them disappears. An object without the attribute counts as having none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import gc
+import sys
+from collections.abc import Iterator, Sequence
+from types import FrameType
+from typing import Any, Callable
+
+frame_above = sys._getframe
+thread_loop, set_thread_loop = asyncio._get_running_loop, asyncio._set_running_loop
+RUN_CALLBACK = asyncio.Handle._run.__code__
+# Since Python 3.14, asyncio keeps the current task for each thread, instead of for each loop.
+swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None) if sys.version_info >= (3, 14) else None
+
+_TIMEOUT_CALLBACKS = ("_release_waiter", "_on_timeout", "_handle_timeout")
+_BLOCKING = "_asyncio_future_blocking"
+
+
+def waiter_of(task: object) -> Any:
+    """The future that a task waits for; None while it is ready to run."""
+    return getattr(task, "_fut_waiter", None)
+
+
+def callbacks_of(future: object) -> Sequence[tuple[Any, contextvars.Context]]:
+    """The done callbacks of a future, each with its variables."""
+    return getattr(future, "_callbacks", None) or ()
+
+
+def gathered_by(future: object) -> Sequence[Any]:
+    """The members, if ``asyncio.gather`` has made the future."""
+    return getattr(future, "_children", ())
+
+
+def unhandled_error_of(task: Any) -> BaseException | None:
+    """The exception of a task, if nobody has retrieved it. This does not retrieve it."""
+    return task._exception if getattr(task, "_log_traceback", False) else None
+
+
+def host_of(group: object) -> Any:
+    """The task that has entered a task group."""
+    return getattr(group, "_parent_task", None) or getattr(getattr(group, "cancel_scope", None), "_host_task", None)
+
+
+def handles_of(loop: object, *, are_timers: bool) -> list[tuple[Any, Any, Any, contextvars.Context]] | None:
+    """A loop's timers or ready callbacks, as handle, callback, arguments and variables. None if it hides them."""
+    handles = getattr(loop, "_scheduled" if are_timers else "_ready", None)
+    return None if handles is None else [(one, one._callback, one._args, one._context) for one in handles.copy()]
+
+
+def asyncio_name_of(callback: object) -> str:
+    """The qualified name of a function of asyncio; empty for any other callback."""
+    is_asyncio = (getattr(callback, "__module__", None) or "").startswith("asyncio.")
+    return getattr(callback, "__qualname__", "") if is_asyncio else ""
+
+
+def is_timeout(callback: object) -> bool:
+    """Whether a timer with this callback is the timeout of wait, wait_for, timeout or as_completed."""
+    return asyncio_name_of(callback).endswith(_TIMEOUT_CALLBACKS)
+
+
+def is_observer(callback: object) -> bool:
+    """Whether it is the done callback of wait or shield, which pass no cancel on."""
+    return asyncio_name_of(callback).startswith(("_wait.", "shield."))
+
+
+def is_thread_job(future: object) -> bool:
+    """Whether ``run_in_executor`` or ``wrap_future`` has made the future."""
+    return any(asyncio_name_of(one).endswith("_call_check_cancel") for one, _ in callbacks_of(future))
+
+
+def is_loop_main(task: object) -> bool:
+    """Whether its loop runs only until this task ends."""
+    return any("run_until_complete" in getattr(one, "__qualname__", "") for one, _ in callbacks_of(task))
+
+
+def frames_of(task: Any, *, enters_generators: bool = False) -> Iterator[FrameType]:
+    """The frames in which a task waits, from the outermost one."""
+    awaited = task.get_coro()
+    while awaited is not None and not isinstance(awaited, asyncio.Future):
+        for kind, link in (("cr", "cr_await"), ("gi", "gi_yieldfrom"), ("ag", "ag_await")):
+            if (frame := getattr(awaited, f"{kind}_frame", None)) is not None:
+                yield frame
+                awaited = getattr(awaited, link)
+                break
+        else:  # a built-in wrapper, such as the one around a step of an async generator, refers to its target first
+            is_wrapper = enters_generators and type(awaited).__module__ == "builtins" and hasattr(awaited, "throw")
+            awaited = next(iter(gc.get_referents(awaited)), None) if is_wrapper else None
+
+
+def module_of(frame: FrameType) -> str:
+    """The name of the module whose code the frame runs."""
+    return str(frame.f_globals.get("__name__", ""))
+
+
+def waited_by(task: object) -> Sequence[Any]:
+    """The members of the ``asyncio.wait`` in which a task waits."""
+    for frame in frames_of(task):
+        if (module_of(frame), frame.f_code.co_name) == ("asyncio.tasks", "_wait"):
+            return list(frame.f_locals.get("fs", ()))
+    return ()
+
+
+def on_ensure_future(kind: type, callback: Callable[[Any], None]) -> None:
+    """Calls ``callback`` with each future of this class that the program itself passes to ``asyncio.ensure_future``.
+    That returns a future as it is, and only reads one attribute."""
+    blocking = vars(asyncio.Future)[_BLOCKING]
+
+    def read(future: Any) -> Any:
+        if not (is_blocking := blocking.__get__(future)):
+            frame: FrameType | None = frame_above(1)
+            outermost = None
+            while frame is not None and module_of(frame) in ("asyncio.base_futures", "asyncio.tasks"):
+                outermost, frame = frame.f_code, frame.f_back
+            if outermost is asyncio.ensure_future.__code__:
+                callback(future)
+        return is_blocking
+
+    setattr(kind, _BLOCKING, property(read, blocking.__set__))
+
+
+def override(future: asyncio.Future[Any], **methods: Callable[..., Any] | None) -> None:
+    """Replaces public methods of one future or task, or restores them with None. asyncio looks them up by name."""
+    for name, method in methods.items():
+        if method is None:
+            delattr(future, name)
+        else:
+            setattr(future, name, method)
+
+
+def has_gevent_timeouts() -> bool:
+    """Whether the program can use ``gevent.Timeout``."""
+    return "gevent.timeout" in sys.modules
+
+
+def is_outer_gevent_timeout(failure: BaseException) -> bool:
+    """Whether this is a ``gevent.Timeout`` whose ``with`` block has not been left yet."""
+    module: Any = sys.modules.get("gevent.timeout")
+    return module is not None and isinstance(failure, module.Timeout) and failure.timer is not module._FakeTimer

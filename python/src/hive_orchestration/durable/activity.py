@@ -1,0 +1,203 @@
+"""Has an event loop tell which callbacks, timers and tasks a function starts.
+
+While durable functions run on a loop, it is an instance of a subclass of its own class, which overrides five public
+methods. So this works with any installed loop and task factory, and costs nothing at other times.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import functools
+import itertools
+from contextlib import suppress
+from typing import Any, Callable
+
+from ..base.awaiters import variables_of
+from ..base.forks import lock_of_module
+from ..base.interpreter import handles_of, unhandled_error_of
+from ..context import current
+from .places import in_hook, in_step, note_task
+
+_KEPT_MIN = 64
+
+next_ticket = itertools.count().__next__
+"""Orders the callbacks that are scheduled on any loop."""
+
+_lock = lock_of_module()
+_activities: dict[Any, dict[int, Activity]] = {}  # by loop, and by the id of the task's context
+
+
+class Timer:
+    """Stands in for the callback of a function's timer."""
+
+    handle: asyncio.Handle
+
+    def __init__(self, when: float, callback: Callable[..., object], args: tuple[Any, ...], *, is_hooks: bool) -> None:
+        self.when = when
+        self.callback = callback
+        self.args = args
+        self.is_hooks = is_hooks
+        self.has_fired = False
+
+    def __call__(self, *args: Any) -> None:
+        self.has_fired = True
+        self.callback(*args)
+
+    def __repr__(self) -> str:
+        return repr(self.callback)
+
+
+class Activity:
+    """What the code of one function, without its steps, has started on one loop."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, owner: object) -> None:
+        self.tasks: list[asyncio.Task[Any]] = []
+        """Without those of hooks, and without some that have ended well."""
+        self.timers: list[Timer] = []
+        """Some may be over."""
+        self.woken_ticket = next_ticket()
+        """That of its latest callback."""
+        self.is_told = False
+        """The loop reports to it."""
+        self._loop = loop
+        self._owner = owner
+        self._outer_step = in_step.get()  # an eager child can run inside its parent's step
+        self._users = 0
+        self._tasks_max = self._timers_max = _KEPT_MIN
+
+    def owns(self, variables: contextvars.Context) -> bool:
+        """Whether code with these variables is the function's."""
+        return variables.get(current) is self._owner and variables.get(in_step) is self._outer_step
+
+    def pending_timers(self) -> list[Timer]:
+        """The timers that are still to fire."""
+        self.timers = [timer for timer in self.timers if not (timer.has_fired or timer.handle.cancelled())]
+        return self.timers
+
+    def release(self) -> None:
+        """Ends one :func:`watch`. Any thread may call it."""
+        loop = self._loop
+        with _lock:
+            self._users -= 1
+            if self._users or not self.is_told:
+                return
+            self.is_told = False
+            del _activities[loop][id(self._owner)]
+            if not _activities[loop]:
+                del _activities[loop]
+                loop.__class__ = vars(type(loop)).get("_hive_base", type(loop))
+
+    def _add_task(self, task: asyncio.Task[Any]) -> None:
+        if len(self.tasks) >= self._tasks_max:
+            self.tasks = [one for one in self.tasks if not one.done() or unhandled_error_of(one) is not None]
+            self._tasks_max = max(2 * len(self.tasks), _KEPT_MIN)
+        self.tasks.append(task)
+
+    def _add_timer(self, timer: Timer, handle: asyncio.Handle) -> None:
+        if len(self.timers) >= self._timers_max:
+            self._timers_max = max(2 * len(self.pending_timers()), _KEPT_MIN)
+        timer.handle = handle
+        self.timers.append(timer)
+
+    def _catch_up(self) -> None:
+        """Looks once for what the function has started before anybody knew that it is durable."""
+        loop = self._loop
+        ready = handles_of(loop, are_timers=False) or ()
+        starting = {id(getattr(callback, "__self__", None)): variables for _, callback, _, variables in ready}
+        for task in asyncio.all_tasks(loop):
+            variables = variables_of(task) or starting.get(id(task))
+            if variables is not None and self.owns(variables) and not variables.get(in_hook):
+                self._add_task(task)
+        for handle, callback, args, variables in handles_of(loop, are_timers=True) or ():
+            if not handle.cancelled() and self.owns(variables):
+                timer = Timer(handle.when(), callback, args, is_hooks=variables.get(in_hook) is True)
+                self._add_timer(timer, handle)
+                loop.call_at(timer.when, setattr, timer, "has_fired", True, context=unowned_variables())
+
+
+def watch(owner: object, *, has_begun: bool = False) -> Activity:
+    """The activity of the task context ``owner`` on the running loop. Call :meth:`Activity.release` at its end.
+
+    ``has_begun``: the function may have started things already."""
+    loop = asyncio.get_running_loop()
+    with _lock:
+        if loop not in _activities:
+            with suppress(TypeError):  # a class that is written in C cannot be replaced
+                loop.__class__ = _telling_class(type(loop))  # type: ignore[arg-type]
+                _activities[loop] = {}
+        activities = _activities.get(loop, {})
+        if is_new := id(owner) not in activities:
+            activities[id(owner)] = Activity(loop, owner)
+        activity = activities[id(owner)]
+        activity.is_told = loop in _activities
+        activity._users += 1
+    if is_new and has_begun:
+        activity._catch_up()
+    return activity
+
+
+def unowned_variables() -> contextvars.Context:
+    """The variables for a callback of the runtime itself."""
+    variables = contextvars.Context()
+    variables.run(in_step.set, object())
+    return variables
+
+
+def _activity_of(loop: object, variables: contextvars.Context) -> Activity | None:
+    owner = variables.get(current)
+    activity = _activities.get(loop, {}).get(id(owner))
+    return activity if activity is not None and variables.get(in_step) is activity._outer_step else None
+
+
+def _telling_soon(call_soon: Callable[..., Any]) -> Callable[..., Any]:
+    def schedule(loop: Any, callback: Any, *args: Any, context: Any = None) -> Any:
+        variables = contextvars.copy_context() if context is None else context
+        handle = call_soon(loop, callback, *args, context=variables)
+        if activity := _activity_of(loop, variables):
+            activity.woken_ticket = next_ticket()
+        return handle
+
+    return schedule
+
+
+def _set_timer(loop: Any, schedule: Callable[..., Any], when: float, callback: Any, args: Any, *, context: Any) -> Any:
+    variables = contextvars.copy_context() if context is None else context
+    # Loops implement call_later with call_at, or the other way round.
+    if type(callback) is Timer or (activity := _activity_of(loop, variables)) is None:
+        return schedule(callback, *args, context=variables)
+    timer = Timer(when, callback, args, is_hooks=variables.get(in_hook) is True)
+    activity._add_timer(timer, schedule(timer, *args, context=variables))
+    return timer.handle
+
+
+@functools.cache
+def _telling_class(base: Any) -> Any:
+    class Telling(base):  # type: ignore[misc]
+        __slots__ = ()
+        _hive_base = base
+
+        call_soon = _telling_soon(base.call_soon)
+        call_soon_threadsafe = _telling_soon(base.call_soon_threadsafe)
+
+        def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:
+            return _set_timer(self, functools.partial(base.call_at, self, when), when, callback, args, context=context)
+
+        def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> Any:
+            schedule = functools.partial(base.call_later, self, delay)
+            return _set_timer(self, schedule, self.time() + delay, callback, args, context=context)
+
+        def create_task(self, coro: Any, **options: Any) -> Any:
+            activity = _activity_of(self, contextvars.copy_context())
+            if activity is None or in_hook.get():
+                return base.create_task(self, coro, **options)
+            if isinstance(coro, asyncio.Future):  # a journal call, which a task factory's wrapper would hide
+                task = asyncio.Task(coro, loop=self, **options)  # type: ignore[arg-type, var-annotated]
+            else:
+                task = base.create_task(self, coro, **options)
+            activity._add_task(task)
+            note_task(task, current.get(None))
+            return task
+
+    Telling.__name__, Telling.__qualname__, Telling.__module__ = base.__name__, base.__qualname__, base.__module__
+    return Telling

@@ -1,0 +1,238 @@
+"""What all journal calls have in common: they are admitted and matched, and then give a result or a handle."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import threading
+import time
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Any, Callable, NoReturn
+
+from ..base.running_loop import running_loop
+from ..context import TaskStoppedError
+from ..errors import InvalidArgumentError
+from ..messages.entries import APPROVAL, STEP, TIMEOUT, Key
+from .blocking import Started, ThreadDriver
+from .digests import fingerprint
+from .function_end import FateOf, FunctionEnd
+from .handles import Handle, Member, Read
+from .journal import Journal
+from .looping import LoopDriver
+from .machine.calls import Call, CancelReached, Group, Wait
+from .machine.core import WARNINGS_MAX
+from .machine.findings import USAGE, named
+from .outcomes import Restarted, Suspended
+from .pending import PendingCall
+from .places import branch_here, in_scope, in_step
+from .restarts import Restart, StructuredRestart
+from .shields import Shield, shield_here
+from .values import Outcome, result_of
+
+_LATE_CALLS_MAX = 1000  # of one branch, after the function's end
+_NO_ARGUMENTS = fingerprint((), {})
+
+
+class Caller:
+    """Chooses the driver of each call: that of the running event loop, or else the calling thread."""
+
+    def __init__(self, journal: Journal, main: asyncio.Task[Any] | None, thread: int, *, is_direct: bool) -> None:
+        """``main`` runs an async function, and ``thread`` a plain one. Unless the call ``is_direct``, :meth:`finish`
+        or :meth:`finish_async` must follow."""
+        self.journal = journal
+        self.main = main
+        self.drivers: dict[asyncio.AbstractEventLoop, LoopDriver] = {}
+        self._machine = journal.machine
+        self._thread = thread or threading.get_ident()
+        self._watches_loops = not is_direct
+        self._reads: dict[Call, Read] = {}
+        self._late_calls: Counter[object] = Counter()
+        self._skipped_calls = 0
+
+    def driver(self) -> LoopDriver | None:
+        """The driver of the running event loop; None where no loop runs. Every journal call begins here."""
+        self.journal.refuse_in_fork()
+        loop = running_loop()
+        if loop is None:
+            return None
+        driver = self.drivers.get(loop)
+        if driver is None:
+            main = self.main if self.main is not None and self.main.get_loop() is loop else None
+            with self.journal.lock:
+                driver = self.drivers[loop] = LoopDriver(self.journal, main, is_direct=not self._watches_loops)
+        return driver
+
+    def fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
+        """Identifies a call's arguments; empty if the journal has no digests."""
+        if not self.journal.policy.has_digests:
+            return b""
+        return fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
+
+    def begin(self, driver: LoopDriver | None, call: Call) -> bool:
+        """Finds the call's entry. Returns whether :meth:`give` needs its body. Raises if the call comes too late."""
+        journal, machine = self.journal, self._machine
+        shield = None
+        if machine.shield_count:
+            shield = shield_here(machine)
+            if driver is not None and shield is None and driver.branches.held_cancels.take():
+                raise asyncio.CancelledError
+        thread = threading.get_ident()
+        try:
+            with journal:
+                if machine.ending or journal.restart or in_step.get():
+                    self._check_call(named(call.key))
+                needs_body = machine.call(call, shield.id if shield else 0, 0 if thread == self._thread else thread)
+        except CancelReached:
+            if machine.closing is not None and journal.policy.owns_work:
+                self._note_late_call(call.key)
+            self._raise_cancel(driver)
+        journal.raise_if_over()
+        return needs_body
+
+    def give(
+        self,
+        driver: LoopDriver | None,
+        call: Call,
+        body: Mapping[str, Any] | None,
+        outcome: Outcome,
+        *,
+        waits: bool,
+        runs_here: bool = False,
+    ) -> Any:
+        """Queues the call's work. Returns a handle, or the result if a plain function ``waits``.
+
+        ``runs_here``: the call is a step whose tries run on the waiting thread."""
+        journal, kind = self.journal, call.key.kind
+        read = functools.partial(result_of, call, outcome)
+        if (scope := in_scope.get()) is not None:
+            scope.add_call(call, journal.context)
+        if driver is None and waits:
+            thread = ThreadDriver(journal)
+            with journal.lock:
+                self._machine.submit(call, body, thread.agenda if kind == STEP else None, is_loose=False)
+            return thread.result_of(call, read, call if runs_here else None)
+        with journal.lock:
+            if journal.policy.owns_work:
+                self._reads[call] = read
+            self._machine.submit(call, body, None if driver is None else driver.agenda)
+        if driver is None:
+            journal.start_early()
+            return Started(journal, call, read)
+        return _pending(driver, call, read, is_question=waits and (call.is_marker or kind in (APPROVAL, TIMEOUT)))
+
+    def wait(self, call: Call, wait: Mapping[str, Any] | None, outcome: Outcome, *, waits: bool) -> Any:
+        """Makes a call for a sleep, an approval or a signal. The last needs no record unless it has a timeout."""
+        driver = self.driver()
+        body = {"wait": wait} if self.begin(driver, call) and wait is not None else None
+        return self.give(driver, call, body, outcome, waits=waits)
+
+    def group(self, handles: Sequence[Any], outcome: Callable[[Sequence[Member], Group], Any], *, is_all: bool) -> Any:
+        """Waits for all of the handles, or for the first."""
+        driver = self.driver()
+        self.journal.check_call("result of another entry")
+        for handle in handles:
+            if not isinstance(handle, Handle) or handle.journal is not self.journal:
+                raise InvalidArgumentError(
+                    f"must be handles of this task's journal, got {handle!r:.200}",
+                    field="handles",
+                    next_step="in a plain function, get them from ctx.start",
+                )
+        members = [handle.as_member() for handle in handles]
+        group = Group([member.wait for member in members], is_all=is_all)
+        read = functools.partial(outcome, members, group)
+        return ThreadDriver(self.journal).result_of(group, read) if driver is None else _pending(driver, group, read)
+
+    def shield(self) -> Shield:
+        """See :meth:`Context.shield`."""
+        driver = self.driver()
+        with self.journal as machine:
+            return Shield(machine, None if driver is None else driver.branches.held_cancels)
+
+    def restart(self, report: Mapping[str, Any], payload: Any, *, can_close: bool) -> NoReturn:
+        """See :meth:`Machine.restart`."""
+        journal, driver = self.journal, self.driver()
+        shield = shield_here(self._machine)
+        agenda = None if driver is None else driver.agenda
+        try:
+            with journal as machine:
+                self._check_call("restart")
+                machine.restart(
+                    report, shield.id if shield else 0, agenda, time.monotonic(), journal, can_close=can_close
+                )
+                self._begin_restart(payload, shield, driver)
+        except CancelReached:
+            self._raise_cancel(driver)
+        raise Restarted(payload)
+
+    def finish(self, failure: BaseException | None, fate_of: FateOf) -> BaseException | None:
+        """Deals with the work that a plain function has left behind. ``failure``: what the function has raised.
+        Returns the exception that ends it, which can be that of a step that nobody has awaited."""
+        end = FunctionEnd(self.journal, failure, fate_of, self._reads)
+        try:
+            ThreadDriver(self.journal).finish(end)
+        finally:
+            self.close_drivers()
+        return end.outcome()
+
+    async def finish_async(self, failure: BaseException | None, fate_of: FateOf) -> BaseException | None:
+        """The same for an async function."""
+        machine, driver = self._machine, self.driver()
+        assert driver is not None
+        end = FunctionEnd(self.journal, failure, fate_of, self._reads)
+        is_canceled = isinstance(failure, asyncio.CancelledError) and machine.ledger.canceled_number > 0
+        is_canceled |= machine.policy.cancel_is_final and machine.progress.has_met_cancel
+        try:
+            await driver.finish(end, is_canceled=is_canceled)
+        finally:
+            self.close_drivers()
+        return end.outcome()
+
+    def close_drivers(self) -> None:
+        """The function has finished, so its event loops need no more watching."""
+        with self.journal.lock:
+            self.main, self._watches_loops = None, False
+            while self.drivers:
+                self.drivers.popitem()[1].close()
+
+    def _begin_restart(self, payload: Any, shield: Shield | None, driver: LoopDriver | None) -> None:
+        journal, restart = self.journal, self.journal.restart
+        if self._machine.ending is not None or not journal.policy.restart_cleans_up:
+            journal.add_restart(restart or Restart(payload))
+            if shield is not None:
+                shield.cut()
+            journal.raise_if_over()
+        elif restart is None:
+            tasks = () if driver is None else (driver.branches.main, *driver.branches.callers)
+            journal.add_restart(StructuredRestart(payload, self._thread, tasks))
+        elif isinstance(restart, StructuredRestart) and restart.origin == branch_here():
+            journal.note(USAGE, "the function calls ctx.restart twice; it must not catch Restarted")
+
+    def _check_call(self, what: str) -> None:
+        try:
+            self.journal.check_call(what)
+        except Restarted:
+            self._skipped_calls += 1
+            if not self.journal.policy.restart_cleans_up and self._skipped_calls <= WARNINGS_MAX:
+                self.journal.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
+            raise
+
+    def _note_late_call(self, key: Key) -> None:
+        """Unwinds a branch that keeps swallowing the cancel of the function's end."""
+        if not self._late_calls and not self.journal.is_replaying:
+            advice = "put cleanup inside ctx.shield()"
+            self.journal.warn(f"the function has ended, so the {named(key)} does not start; {advice}")
+        self._late_calls[branch_here()] += 1
+        if self._late_calls[branch_here()] >= _LATE_CALLS_MAX:
+            raise Suspended from None
+
+    def _raise_cancel(self, driver: LoopDriver | None) -> NoReturn:
+        self.journal.raise_if_over()
+        self.journal.log_warnings()
+        raise (TaskStoppedError if driver is None else asyncio.CancelledError) from None
+
+
+def _pending(driver: LoopDriver, wait: Wait, read: Read, *, is_question: bool = False) -> PendingCall:
+    driver.branches.note_caller()
+    driver.wake()
+    return PendingCall(driver.listeners, wait, read, is_question=is_question)

@@ -1,0 +1,295 @@
+"""All that entities, batches and adapters may use of the runtime, beyond the public methods of ``Context``.
+
+An extension serves plain and async functions with one *script*: a generator that yields what each journal call has
+returned, and is sent the call's result.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import Generator, Mapping, Sequence
+from typing import Any, Callable
+
+from ..base.running_loop import running_loop
+from ..context import current_context
+from ..messages.entries import APPROVAL, COMPLETED, STEP, Entry, Key
+from .blocking import Started
+from .bugs import Foreseen
+from .caller import Caller
+from .handles import Handle, winner_of
+from .machine.calls import Call as Call  # noqa: PLC0414
+from .machine.protocol import Phase
+from .machine.signals import Claim as Claim  # noqa: PLC0414
+from .places import Scope, cancel_count
+from .shields import shields_here
+from .steps import step_here
+from .values import OTHER_ANSWER, plain_outcome
+
+Script = Generator[Any, Any, Any]
+
+
+class Runtime:
+    """One attempt, as an extension sees it. Any thread may call it."""
+
+    def __init__(self, caller: Caller) -> None:
+        self.context = caller.journal.context
+        self.generation = caller.journal.machine.generation
+        self._caller = caller
+        self._journal = caller.journal
+        self._machine = caller.journal.machine
+
+    # ---- the journal; it can be ahead of what the function has received, so a replay may see more
+
+    def closed_entry(self, key: Key) -> Entry | None:
+        """The entry, if it has closed."""
+        return self._machine.ledger.closed.get(key)
+
+    def closed_entries(self) -> list[Entry]:
+        """In the order in which they became known."""
+        with self._journal as machine:
+            return list(machine.ledger.closed.values())
+
+    def open_keys(self, *, with_queued: bool = False) -> list[Key]:
+        """``with_queued``: also the calls whose work has not started."""
+        with self._journal as machine:
+            return [*machine.ledger.open, *(machine.work.queue if with_queued else ())]
+
+    def unasked_entries(self) -> list[Entry]:
+        """The entries of earlier attempts that the function has not asked for."""
+        with self._journal as machine:
+            return list(machine.matcher.unasked.values())
+
+    def is_unasked(self, key: Key) -> bool:
+        """Whether the entry is one of those."""
+        return key in self._machine.matcher.unasked
+
+    def allow_unasked_copies(self) -> None:
+        """The entries that a rerun has copied may stay unasked, as they may after a new approval."""
+        with self._journal as machine:
+            machine.changes.note_repeatable(Key(APPROVAL, "", 0))
+
+    @property
+    def known_number(self) -> int:
+        """The number of the last closed entry."""
+        return self._machine.ledger.known_number
+
+    @property
+    def stream_bytes(self) -> int:
+        """How much this generation has emitted."""
+        return self._journal.stream_bytes
+
+    def room_to_publish(self, name: str) -> int:
+        """How many bytes of JSON this name's value may have."""
+        with self._journal as machine:
+            return machine.published.room_for(name)
+
+    # ---- the attempt
+
+    @property
+    def foreseen(self) -> Foreseen:
+        """The function's ``no_retry_on``."""
+        return self._journal.foreseen
+
+    @property
+    def call_count(self) -> int:
+        """How many journal calls the function has made."""
+        return self._machine.matcher.call_count
+
+    @property
+    def is_replaying(self) -> bool:
+        """Whether the code that runs now has run before."""
+        return self._journal.is_replaying
+
+    @property
+    def has_entries_ahead(self) -> bool:
+        """Whether the function is expected to ask for more recorded entries."""
+        return self._machine.progress.has_entries_ahead
+
+    @property
+    def has_seen_all(self) -> bool:
+        """Whether this is a real attempt, and nothing is kept for a replay."""
+        return self._journal.policy.starts_work and not (self._machine.is_withholding or self.has_entries_ahead)
+
+    @property
+    def is_alone(self) -> bool:
+        """Whether no other code of the function is waiting or running."""
+        machine = self._machine
+        return not (machine.waits.roots or machine.work.running or machine.matcher.is_threaded)
+
+    @property
+    def are_replays_costly(self) -> bool:
+        """False in the modes for tests."""
+        return self._journal.policy.has_node and not self._journal.policy.replays_always
+
+    @property
+    def will_be_repeated(self) -> bool:
+        """Whether the attempt has ended without a restart, so that what the function does now has no effect."""
+        return self._machine.ending is not None and self._machine.ending.kind != "restarted"
+
+    def has_step_seen_stop(self) -> bool:
+        """Whether the calling step was asked to stop, and its code has noticed."""
+        step = step_here(self._journal)
+        return step is not None and step.has_seen_stop()
+
+    def warn(self, message: str) -> None:
+        """Writes to the task's log, also during a replay."""
+        self._journal.warn(message)
+        self._journal.log_warnings()
+
+    def review_at_rest(self, review: Callable[[], bool]) -> None:
+        """In an async function, calls ``review`` whenever the code is at rest, until it returns False."""
+        if (driver := self._caller.driver()) is not None:
+            driver.review_at_rest(review)
+
+    @property
+    def main_task(self) -> asyncio.Task[Any] | None:
+        """The task that runs an async function."""
+        return self._caller.main
+
+    # ---- signals
+
+    def next_signal(self, name: str) -> Entry | None:
+        """The signal that the next wait for this name takes, if it has arrived."""
+        with self._journal as machine:
+            return machine.ledger.closed.get(machine.signals.next(name))
+
+    def untaken_signals(self) -> list[Entry]:
+        """The signals that have arrived, and were not delivered."""
+        with self._journal as machine:
+            return list(machine.signals.untaken())
+
+    def expect_requests(self) -> None:
+        """A bug then parks the run even if it has recorded nothing, so that it keeps its key."""
+        with self._journal as machine:
+            machine.took_request()
+
+    def claim(self, signal: Handle, claim: Claim) -> None:
+        """The signal that this wait takes stays untaken for the node, until :meth:`keep` or :meth:`give_back`."""
+        with self._journal as machine:
+            machine.signals.claim(next(signal.wait.calls()), claim)
+
+    def keep(self, claim: Claim, needless: Handle | None) -> None:
+        """Takes the claim's signals for good, and withdraws a ``needless`` wait. Raises if the attempt is over."""
+        with self._journal as machine:
+            self._journal.raise_if_over()
+            machine.signals.keep(claim)
+            if needless is not None:
+                needless.withdraw()
+
+    def give_back(self, claim: Claim) -> None:
+        """The next waits for this name get the claim's signals again."""
+        with self._journal as machine:
+            machine.waits.give_back(claim)
+
+    # ---- calls
+
+    def step(self, name: str, function: Callable[..., Any], argument: Any, options: dict[str, Any], advice: str) -> Any:
+        """``ctx.step``, with the ``advice`` to give if unchanged code passes another argument in a replay."""
+        front: Any = self.context._front()
+        mismatch = f"was recorded with other arguments; if the code has not changed, {advice}"
+        return front.step(name, function, (argument,), options, waits=True, mismatch=mismatch)
+
+    def record(self, name: str, fields: Callable[[], Mapping[str, Any]], *, is_rejection: bool, is_quiet: bool) -> Call:
+        """Queues a completed step, which shares a commit with the next call. ``fields`` is not called in a replay.
+
+        ``is_rejection`` must be the same in every replay. ``is_quiet``: a later record will bring the news."""
+        caller, driver = self._caller, self._caller.driver()
+        call = Call(STEP, name, caller.fingerprint((is_rejection,), {}), mismatch=OTHER_ANSWER)
+        if caller.begin(driver, call):
+            body = {"step": {"outcome": COMPLETED, **fields()}}
+            with self._journal as machine:
+                machine.submit(call, body, driver.agenda if driver else None, is_quiet=is_quiet, is_loose=False)
+        return call
+
+    def wait_for_record(self, call: Call) -> Any:
+        """Waits until the node has a step of :meth:`record`."""
+        self._journal.check_call("result of another entry")
+        return self._caller.give(self._caller.driver(), call, None, plain_outcome, waits=True)
+
+    def first(self, handles: Sequence[Handle], calls: Sequence[Call]) -> Any:
+        """``ctx.first`` over the handles, and over calls that other code has made."""
+        return self._caller.group([*handles, *self._handles_of(calls)], winner_of, is_all=False)
+
+    def all(self, calls: Sequence[Call]) -> Any:
+        """Waits until these calls of other code have ended, however they do."""
+        return self._caller.group(self._handles_of(calls), lambda *_: None, is_all=True)
+
+    def is_watched(self, call: Call) -> bool:
+        """Whether the function is waiting for the call."""
+        return self._machine.waits.is_watched(call)
+
+    def was_watched(self, call: Call) -> bool:
+        """Whether it has ever waited for this unfinished call."""
+        return call in self._machine.waits.ever_watched
+
+    def withdraw(self, handle: Handle) -> None:
+        """Cancels a wait. In an async function that is not structured, the handle's ``cancel`` would leave it open."""
+        with self._journal.lock:
+            self._journal.raise_if_over()
+            handle.withdraw()
+
+    def _handles_of(self, calls: Sequence[Call]) -> list[Handle]:
+        return [Started(self._journal, call, lambda: None) for call in calls]
+
+    # ---- scopes
+
+    def stop(self, scope: Scope) -> Script:
+        """Cancels all but the scope's detached and shielded work, and waits until its tasks have ended."""
+        while True:
+            tasks = [task for task in scope.tasks if not task.done() and task is not asyncio.current_task()]
+            for task in tasks:
+                task.cancel()
+            with self._journal as machine:
+                self._journal.raise_if_over()
+                for call in scope.calls:
+                    if not call.is_detached:
+                        machine.cancel(call, shields_here(machine))
+            if not tasks:
+                return
+            yield asyncio.wait(tasks)
+
+    def owns_cancel(self, scope: Scope) -> bool:
+        """Whether the CancelledError that ends a scope comes from work that it has canceled itself, and is not meant
+        for the code around it. Call in the scope's task."""
+        driver = self._caller.driver()
+        if driver is None or self._machine.phase is not Phase.RUNNING or self._machine.progress.has_met_cancel:
+            return False
+        if (count := cancel_count()) is None:
+            return driver.listeners.last_canceler is scope
+        return count == scope.earlier_cancels
+
+
+def current_runtime() -> Runtime:
+    """That of the calling function or step. It is one object throughout an attempt, and can be a weak key."""
+    front: Any = current_context()._front()
+    runtime: Runtime = front.runtime
+    return runtime
+
+
+def run_script(script: Script) -> Any:
+    """The script's result, or on an event loop a coroutine that gives it."""
+    if running_loop() is not None:
+        return _run_async(script)
+    value = None
+    try:
+        while True:
+            value = script.send(value)
+    except StopIteration as end:
+        return end.value
+
+
+async def _run_async(script: Script) -> Any:
+    advance: Any = script.send
+    value: Any = None
+    while True:
+        try:
+            value = advance(value)
+        except StopIteration as end:
+            return end.value
+        advance = script.send
+        if inspect.isawaitable(value):
+            try:
+                value = await value
+            except BaseException as failure:
+                advance, value = script.throw, failure

@@ -1,0 +1,116 @@
+"""A function's journal calls, and groups of them. Drivers make and read these objects; the machine changes them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from ...messages.entries import CALL, STEP, TIMEOUT, Entry, Key
+
+
+class CancelReached(BaseException):
+    """The result is the task's cancel. Drivers turn this into the exception that suits their kind of function."""
+
+
+class Wait:
+    """A result that a function can wait for."""
+
+    number = 0
+    """The result's place in the journal; 0 until it has been delivered."""
+
+    def calls(self) -> Iterator[Call]:
+        """The calls that it consists of."""
+        raise NotImplementedError
+
+
+class Call(Wait):
+    """One step, sleep, approval, child or wait for a signal. The key of the last is that of its timeout."""
+
+    digest = ""
+    shield = 0
+    """The id of the innermost shield around the call; 0 for none."""
+    position = 0
+    seen_number = 0
+    passed_number = 0
+    """The node does not know of a wait for a signal, so the first cancel after this number ends that wait too."""
+    entry: Entry | None = None
+    """The delivered result."""
+    is_withdrawn = False
+    """The function has canceled it."""
+
+    def __init__(
+        self,
+        kind: str,
+        name: str,
+        fingerprint: bytes = b"",
+        *,
+        is_marker: bool = False,
+        is_detached: bool = False,
+        is_endless: bool = False,
+        records_digest: bool = True,
+        child: Call | None = None,
+        mismatch: str = "",
+    ) -> None:
+        self.key = Key(kind, name, 0)
+        self.fingerprint = fingerprint
+        """Identifies the arguments; empty for a call that is matched by its count."""
+        self.is_signal = kind == TIMEOUT
+        self.is_marker = is_marker
+        """It records the answer of a guard, ``ctx.changed``."""
+        self.is_detached = is_detached
+        self.is_endless = is_endless
+        """It waits for a signal without a timeout."""
+        self.records_digest = records_digest
+        self.child = child
+        """The child whose id this step reads, or that it signals."""
+        self.mismatch = mismatch
+        """What to say of an entry with other arguments, instead of the usual text."""
+
+    def calls(self) -> Iterator[Call]:
+        yield self
+
+    @property
+    def is_deferred(self) -> bool:
+        """Whether its entry is still to be chosen. Until then, its key has the call's own count as a negative."""
+        return self.key.ordinal < 0
+
+    @property
+    def is_own_work(self) -> bool:
+        """Whether it is a step, or a child that ends with its parent."""
+        return self.key.kind in (STEP, CALL) and not self.is_detached
+
+    def place(self, shield: int, position: int, seen_number: int, passed_number: int = 0) -> None:
+        """Notes where the function stood when it made the call."""
+        self.shield, self.position = shield, position
+        self.seen_number, self.passed_number = seen_number, passed_number
+
+    def match(self, count: int, digest: str) -> None:
+        """Names its entry."""
+        self.key = Key(self.key.kind, self.key.name, count)
+        self.digest = digest
+
+    def withdraw(self, position: int) -> None:
+        """The function cancels it at this position."""
+        self.is_withdrawn, self.position = True, position
+
+    def settle(self, entry: Entry) -> None:
+        """Takes its result."""
+        self.entry, self.number = entry, entry.number
+
+
+class Group(Wait):
+    """All of several waits, or the first of them."""
+
+    winner: Wait | None = None
+    """The member whose result has ended the group."""
+
+    def __init__(self, members: Sequence[Wait], *, is_all: bool) -> None:
+        self.members = members
+        self.is_all = is_all
+
+    def calls(self) -> Iterator[Call]:
+        for member in self.members:
+            yield from member.calls()
+
+    def settle(self, number: int, winner: Wait | None) -> None:
+        """Takes its result."""
+        self.number, self.winner = number, winner

@@ -1,0 +1,594 @@
+"""One attempt of a durable function: replays what is recorded, starts what is new, and decides how the attempt ends."""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from collections.abc import Container, Mapping
+from typing import Any
+
+from ...messages.entries import APPROVAL, COMPLETED, STEP, Key
+from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
+from .calls import Call, CancelReached, Wait
+from .changes import Changes
+from .closing import Closing
+from .findings import USAGE, Finding, kind_text, named
+from .ledger import Ledger
+from .matching import Matcher
+from .policy import Policy
+from .progress import Progress
+from .protocol import (
+    WAKE,
+    Action,
+    Decision,
+    End,
+    Ending,
+    Fate,
+    Host,
+    Idle,
+    Phase,
+    Send,
+    Settled,
+    Stuck,
+    Verdict,
+    Warn,
+)
+from .published import Published, Update
+from .records import Records
+from .signals import Signals
+from .suspension import LINGER_SECONDS, SIGNAL_LINGER_SECONDS, Suspension
+from .waits import Agenda, Waits
+from .work import Job, Work
+
+WARNINGS_MAX = 20
+_REFUSED_CALLS_MAX = 1000  # after a final cancel
+_MISSED_CANCEL = (
+    "the cancel has reached only work that the function was not awaiting, so the function has run no cleanup for it; "
+    "await that work inside the try block"
+)
+_UNTIL_WOKEN = Idle()
+
+
+class Machine:
+    """A driver tells it what the function, the steps and the node have done, and then carries out :attr:`actions`.
+    Whenever the function's code cannot go on, the driver asks :meth:`at_rest` what happens next.
+
+    ``now`` is in seconds, on any clock that never goes back. Calls must not overlap."""
+
+    def __init__(self, page: Mapping[str, Any], policy: Policy, now: float) -> None:
+        self.policy = policy
+        self.phase = Phase.RUNNING
+        self.restart_report: Mapping[str, Any] | None = None
+        """Set from RESTARTING on, unless a failure has taken the restart's place."""
+        self.closing: Closing | None = None
+        """Set from CLOSING on."""
+        self.ending: Ending | None = None
+        """Set exactly in ENDED."""
+        self.actions: deque[Action] = deque()
+        self.findings: list[Finding] = []
+        self.generation: int = page.get("generation", 0)
+        self.active_at = now
+
+        self.ledger = Ledger(page, now)
+        self.matcher = Matcher(self.ledger, policy, self.found)
+        self.changes = Changes(self.ledger, self.matcher.unasked, page, policy)
+        self.progress = Progress(self.ledger, self.matcher.unasked, page.get("first_new_number", 0))
+        self.signals = Signals(self.ledger.closed)
+        self.waits = Waits(self.ledger.closed, self.signals, self.progress, self.actions)
+        self.published = Published()
+        self._records = Records(self.ledger, self.signals, self.actions)
+        self.work = Work(policy, self.ledger, self.changes, self._records, self.actions)
+
+        self.shield_count = 0
+        self.has_requests = False
+        self.is_withholding = False
+        """A result or a step is kept for the next attempt, so a suspension ends at once."""
+        self._horizon = self.ledger.known_number if policy.replays_always else math.inf
+        self._loose: list[Call] = []  # the calls that the function's end may have to await or cancel
+        self._background: set[Call] = set()
+        self._refused_calls = 0
+
+    # ---- what the function does
+
+    def call(self, call: Call, shield: int = 0, thread: int = 0) -> bool:
+        """Finds the entry of a new call. Returns whether :meth:`submit` needs its body.
+
+        ``thread``: 0 for the function's own. Raises CancelReached if the call comes too late, or InvalidArgumentError
+        for a bad name."""
+        progress, key = self.progress, call.key
+        is_own_name = self.matcher.claim_name(key, thread)
+        if not shield and (self.closing or progress.has_met_cancel):
+            self._admit(named(key))
+        if not is_own_name:
+            name = f"{kind_text(key.kind)} name {key.name!r}"
+            self.found(self.policy.finding(USAGE, f"two threads use the {name}, so a replay could swap their results"))
+        if self.ending is not None:
+            return False
+        if self.signals.misfit is not None:
+            self.signals.note_misfit(None)
+        passed_number = 0 if self.policy.cancel_is_final else progress.passed_number
+        call.place(shield, progress.position, progress.seen_by_call(), passed_number)
+        self.matcher.match(call)
+        if key.kind == APPROVAL or call.child is not None:
+            self.changes.note_repeatable(call.key)
+        return not self.ledger.is_recorded(call.key)
+
+    def submit(
+        self,
+        call: Call,
+        body: Mapping[str, Any] | None,
+        agenda: Agenda | None,
+        *,
+        is_quiet: bool = False,
+        is_loose: bool = True,
+    ) -> None:
+        """Queues the call's work, which starts when ``agenda`` has no recorded result left to receive.
+
+        ``body``: the fields of its record, ``RUN`` or ``MARK``. ``is_quiet``: the answer need not bring news.
+        ``is_loose``: the function can end without having awaited the call."""
+        if is_loose and (call.shield or self.policy.owns_work):
+            self._loose.append(call)
+        if body is not None:
+            self.work.add(Job(call, body, agenda, is_quiet=is_quiet or call.key.kind != STEP))
+
+    def watch(self, wait: Wait, agenda: Agenda, *, is_background: bool = False) -> None:
+        """The function begins to wait. ``is_background``: in a task that does nothing else, and that nobody awaits."""
+        if is_background:
+            self._background.update(filter(self.is_unawaited, wait.calls()))
+        self.waits.watch(wait, agenda)
+
+    def unwatch(self, wait: Wait, agenda: Agenda) -> None:
+        """The function no longer waits. The work goes on."""
+        self.waits.unwatch(wait, agenda)
+
+    def cancel(self, wait: Wait, shields: Container[int] = ()) -> None:
+        """Code inside ``shields`` withdraws these calls, except those in another shield. An entry closes when its work
+        has ended, so the result may still be a value."""
+        for call in wait.calls():
+            if not call.is_marker and (not call.shield or call.shield in shields):
+                self._withdraw(call)
+
+    def new_shield(self) -> int:
+        """The id for one ``ctx.shield()``."""
+        self.shield_count += 1
+        return self.shield_count
+
+    def publish(self, name: str, text: bytes) -> None:
+        """Takes a value's JSON, to be sent at the next rest. Raises InvalidArgumentError beyond the limits."""
+        if self.phase <= Phase.CLOSING:  # a suspension runs the finally blocks too
+            self.published.set(name, text)
+            if self.waits.roots:
+                self.actions.append(WAKE)
+
+    def took_request(self, call: Call | None = None) -> None:
+        """The function serves requests, and ``call`` has received one. The node must learn of that before its effects.
+        The timeout is withdrawn, or a loop would pile up open ones, which every waking has to carry."""
+        self.has_requests = True
+        self.work.open_all_steps()
+        if call and not call.is_withdrawn and (call.key in self.ledger.open or self.work.is_recording(call)):
+            call.withdraw(call.position)
+            timeout = Call(call.key.kind, call.key.name)
+            timeout.place(call.shield, call.position, call.seen_number)
+            timeout.match(call.key.ordinal, "")
+            self._withdraw(timeout)
+
+    def restart(
+        self, report: Mapping[str, Any], shield: int, agenda: Agenda | None, now: float, host: Host, *, can_close: bool
+    ) -> None:
+        """The function asks for a restart; the first one counts. Raises CancelReached if it comes too late.
+
+        ``can_close``: the driver will call :meth:`function_ended`."""
+        if not shield:
+            self._admit("restart")
+        policy = self.policy
+        if not (can_close and (policy.restart_cleans_up or policy.checks_end or self.shield_count)):
+            self.work.forget_markers()
+            self._start_work(agenda, now, host)  # such as a detached child
+            self.end("restarted", report)
+        elif self.restart_report is None:
+            self.restart_report = report
+            self.waits.bar_signals(is_barred=policy.restart_cleans_up)
+            self._enter(Phase.RESTARTING)
+        self.actions.append(WAKE)
+
+    def function_ended(self, fate: Fate, agenda: Agenda, failed_number: int = 0) -> None:
+        """Call at rest. The unfinished work is then awaited on ``agenda``.
+
+        ``failed_number``: the entry whose failure has ended a function that has other branches."""
+        assert self.phase < Phase.CLOSING
+        self.closing = Closing(self.policy, fate, agenda, self._withdraw, has_met_cancel=self.progress.has_met_cancel)
+        if fate is Fate.PARKED:
+            self.restart_report = None
+            self._enter(Phase.PARKING)
+            return
+        if failed_number and self.policy.checks_end:
+            self.matcher.excuse_branches(min(failed_number, self.progress.position))
+        self._enter(Phase.CLOSING)
+        self._take_over_loose_calls(self.closing)
+
+    def conclude(self, act: str = "", *, has_failed: bool) -> None:
+        """Ends the closing: after :class:`Settled`, or when the driver cannot wait any longer.
+
+        ``act``: how the code itself ends the run, such as ``returns``; empty if it does not."""
+        if act and (finding := self.changes.before_end(act)):
+            self.found(finding)
+        if self.phase is Phase.CLOSING and self.policy.owns_work and self.closing and self.closing.returns_uncanceled:
+            self._warn_of_losses(has_failed=has_failed)
+        if has_failed:
+            self.restart_report = None
+        self._enter(Phase.FINISHING)
+
+    def reopen(self, policy: Policy) -> None:
+        """Without a node, several functions can use one journal in turn. The next one begins, unless it has ended."""
+        assert not self.policy.has_node
+        self.policy = policy
+        self.restart_report = self.closing = None
+        self.waits.bar_signals(is_barred=False)
+        if self.ending is None:
+            self.phase = Phase.RUNNING
+
+    # ---- what the steps, the node and the worker do
+
+    def step_ended(self, call: Call, outcome: str, details: bytes, now: float) -> None:
+        """A try is completed, failed, or canceled because it was asked to stop. ``details`` pass through unread.
+
+        A completed step is always recorded, because its effect has happened."""
+        if self.ending is None or outcome == COMPLETED:
+            self.work.record_try(call, outcome, details, now)
+        else:
+            self.work.drop_try(call)
+            self.actions.append(WAKE)
+
+    def answered(self, send: Send, item: Mapping[str, Any], now: float) -> None:
+        """Takes the node's answer to a record: ``journal``, or ``status`` and ``advice`` if it was refused."""
+        self.active_at = now
+        is_refused = "status" in item
+        is_quiet, update = self._records.answered(send.id, is_refused=is_refused)
+        if is_refused:
+            self._heed_refusal(send, item, update, now)
+            return
+        if update is not None:
+            self.published.confirm(update)
+        self._heed(self.ledger.add_answer(item.get("journal", {}), now, is_quiet=is_quiet))
+        has_opened_step = self.work.accepted(send.id, now, may_run=self.phase < Phase.PARKING)
+        if not has_opened_step or self.matcher.has_waits:  # code that waits beside a step must now watch the node
+            self.actions.append(WAKE)
+
+    def heard(self, page: Mapping[str, Any], now: float) -> None:
+        """Takes news that no record has asked for: a JournalPage, which may only say that a cancel is pending."""
+        self._heed(self.ledger.add_page(page, now))
+        self.actions.append(WAKE)
+
+    def found(self, finding: Finding) -> None:
+        """Ends the attempt for a bug, and otherwise warns."""
+        if self.ending is not None:
+            return
+        self.findings.append(finding)
+        if finding.is_bug:
+            body = {"message": finding.message, "is_retryable": False}
+            self.end("parked" if self.policy.parks else "failed", body, is_bug=True)
+        elif len(self.findings) <= WARNINGS_MAX:
+            self.actions.append(Warn(finding.message))
+
+    def end(self, kind: str, body: Mapping[str, Any], *, is_bug: bool = False) -> None:
+        """Decides how the attempt ends; the first decision counts. Only ``stopped`` stops the running steps, even
+        shielded ones: the attempt is over for the node, or for the worker."""
+        if self.ending is None:
+            self.phase, self.ending = Phase.ENDED, Ending(kind, body, is_bug)
+            self.actions.append(WAKE)
+        if kind == "stopped":
+            self.work.interrupt(spares_shields=False)
+
+    def last_note(self, kind: str, failed_number: int = 0, rejected: Key | None = None) -> Mapping[str, Any] | None:
+        """The JournalNote for the attempt's last report, which has this ``kind``. ``rejected``: a signal that has
+        caused the failure."""
+        policy, has_begun_work = self.policy, self.progress.has_begun_work
+        # The node fails a run that has recorded nothing, instead of parking it. An entity would then give up its key.
+        if kind == "parked" and self.has_requests and not has_begun_work:
+            self._records.tell({"is_quiet": True})
+        if kind not in ("failed", "parked") or not policy.has_level:
+            rejected = None
+        # Code that has left the recorded path has wrong values.
+        has_diverged = self.matcher.unasked and self.ending is not None and self.ending.kind == "parked"
+        update = None if has_diverged or kind == "returned" else self._take_update(is_last=True)
+        has_used_keys = policy.has_digests and has_begun_work
+        return self._records.last_note(failed_number, rejected, update, has_used_keys=has_used_keys)
+
+    # ---- what happens next
+
+    def at_rest(self, agenda: Agenda, now: float, host: Host) -> Verdict:
+        """No code of ``agenda`` can run. Delivers one result, or else starts new work, and then waits or suspends."""
+        if agenda.delivered:
+            return agenda.take_delivered()
+        gets_results = self.phase <= Phase.CLOSING or (agenda.is_blocking and self.ending is None)
+        if gets_results and (verdict := self._before_work(agenda, now, host)) is not None:
+            return verdict
+        self._start_work(agenda, now, host)
+        if self.is_busy:
+            return self._wait_in_place(now)
+        if self.phase > Phase.CLOSING:
+            return self._finish()
+        return self._linger_or_suspend(now, host) if self.waits.roots else self._wait_in_place(now)
+
+    def take_actions(self) -> list[Action]:
+        """Empties :attr:`actions`."""
+        actions = list(self.actions)
+        self.actions.clear()
+        return actions
+
+    def start_early(self, now: float, host: Host) -> None:
+        """Starts the work of a plain function that goes on without waiting, unless the replay may still object. A
+        recorded result may yet make the function cancel a step that is open."""
+        progress = self.progress
+        has_results_ahead = not progress.has_begun_work and progress.seen_number < self.ledger.known_number
+        if not (progress.has_entries_ahead or (has_results_ahead and self.ledger.open and self.policy.owns_work)):
+            self._start_work(None, now, host)
+
+    def match_deferred(self) -> None:
+        """Chooses the entries of the deferred calls now. :meth:`at_rest` does that when it must."""
+        for call, interim_key in self.matcher.decide():
+            self.waits.review(interim_key)
+            self.work.note_matched(call)
+            self.actions.append(WAKE)
+
+    # ---- questions
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether a step is running, or a record is unanswered."""
+        return bool(self._records.unanswered or self.work.running)
+
+    @property
+    def will_reset_failures(self) -> bool:
+        """Whether work is under way whose record resets the task's count of failures."""
+        if not self.policy.has_node or self.ledger.has_cancel:
+            return False
+        work = self.work
+        return (self.is_busy and work.has_started) or not all(map(work.is_obsolete, work.queue.values()))
+
+    def is_passing_guard(self, agenda: Agenda) -> bool:
+        """Whether a false guard holds up a branch. The code that wrote the journal was not at rest here."""
+        return bool(self.work.new_markers and self.work.false_markers(agenda)) or self.waits.is_guard_next(agenda)
+
+    def is_unawaited(self, call: Call) -> bool:
+        """Whether the function has left an unfinished call to itself. One that it has stopped watching lost a race."""
+        was_watched = call in self.waits.ever_watched and call not in self._background
+        return not (was_watched or call.number or call.is_withdrawn)
+
+    # ---- delivering
+
+    def _before_work(self, agenda: Agenda, now: float, host: Host) -> Verdict | None:
+        """Everything that goes before new work, in order. Returns None if nothing is left."""
+        waits, matcher = self.waits, self.matcher
+        if self.work.new_markers and (markers := self.work.false_markers(agenda)):
+            may_become_true = matcher.unasked and not all(marker.is_inserted for marker in markers)
+            return self._put_off(Decision.GUARD, host) if may_become_true else None
+        if agenda.ready and waits.is_guard_next(agenda):
+            self.active_at = now
+            return waits.deliver(agenda)
+        if matcher.deferred:
+            if matcher.unasked and (pause := self._put_off(Decision.MATCH, host)):
+                return pause
+            if not (self.policy.delivers_before_matching and waits.next_number(agenda)):
+                self.match_deferred()
+        if self.closing and self.closing.agenda is agenda:
+            self._take_over_loose_calls(self.closing)
+            if self.phase is Phase.CLOSING and not agenda.watched:
+                return Settled()
+        if agenda.ready and self.ending is None and (number := waits.next_number(agenda)):
+            # A running step prevents a suspension, and the function may need this result to cancel that step.
+            if number <= self._horizon or (self.work.running and self.policy.owns_work):
+                self.active_at = now
+                return waits.deliver(agenda)
+            self.is_withholding = True
+        return self._put_off_work(host)
+
+    def _put_off_work(self, host: Host) -> Idle | None:
+        if pause := self._put_off(Decision.PROCEED, host):
+            return pause
+        queued = self.work.queue.values()
+        if self.matcher.unasked and any(job.call.is_marker or not self.changes.is_judged for job in queued):
+            return self._put_off(Decision.JUDGE, host)
+        return None
+
+    def _put_off(self, decision: Decision, host: Host) -> Idle | None:
+        if self.ending is not None or (objection := host.objection(decision)) is None:
+            return None
+        for finding in objection.findings:
+            self.found(finding)
+        return Idle(objection.seconds) if objection.seconds and self.ending is None else None
+
+    # ---- starting work
+
+    def _start_work(self, agenda: Agenda | None, now: float, host: Host) -> None:
+        work = self.work
+        markers = work.false_markers(agenda) if work.new_markers and self.phase <= Phase.CLOSING else None
+        if self.matcher.deferred and not markers:
+            self.match_deferred()
+        if not work.queue or self.phase >= Phase.PARKING:
+            return
+        jobs = [job for job in markers if job.call.key in work.queue] if markers else self._due_jobs(agenda, now, host)
+        if self.matcher.unasked and not self.changes.is_judged:
+            jobs = self._judge(jobs)
+        if not self.policy.starts_work:
+            jobs = self._end_dry_run(jobs)
+        if not jobs or self.ending is not None:
+            return
+        if len(jobs) > 1 and self.policy.has_digests:  # or a lost attempt could leave an entry that makes a guard false
+            jobs.sort(key=lambda job: not job.call.is_marker)
+        update = self._send_published(jobs[0]) if self.published.is_used else None
+        for job in jobs:
+            work.start(job, now, update)
+            self.progress.note_start(is_marker=job.call.is_marker, is_inserted=job.is_inserted)
+            update = None
+
+    def _due_jobs(self, agenda: Agenda | None, now: float, host: Host) -> list[Job]:
+        """A worker that wants to stop leaves new steps to the next attempt."""
+        due = self.work.due(agenda, now)
+        if not host.is_draining() or self.phase > Phase.CLOSING or self.ledger.is_cancel_pending:
+            return due
+        brief = [job for job in due if job.call.key.kind != STEP or job.call.is_marker or job.call.is_withdrawn]
+        self.is_withholding |= len(brief) < len(due)
+        return brief
+
+    def _judge(self, due: list[Job]) -> list[Job]:
+        """What may start while entries are unasked. The branch behind a marker may still ask for them."""
+        markers = [job for job in due if job.call.is_marker]
+        can_go_on = self.policy.has_digests and self.waits.roots and self.phase <= Phase.CLOSING
+        if can_go_on and (self.changes.awaits_markers(job.call.key for job in markers) or self.is_withholding):
+            return markers
+        if len(markers) < len(due) and (divergence := self.changes.judge(is_threaded=self.matcher.is_threaded)):
+            finding, passed_by = divergence
+            self._records.tell({"known_number": self.ledger.known_number, "passed_by": passed_by})
+            self.found(finding)
+        return due
+
+    def _end_dry_run(self, jobs: list[Job]) -> list[Job]:
+        """Ends the attempt at new work. Returns the jobs if they are only markers."""
+        answers_guards = self.policy.answers_last_guards or self.matcher.unasked
+        unknown = [job.call.key.json() for job in jobs if not (job.call.is_marker and answers_guards)]
+        if unknown and self.phase <= Phase.CLOSING:
+            self.end("suspended", {"awaited": unknown})
+        return [] if unknown else jobs
+
+    def _send_published(self, job: Job | None = None) -> Update | None:
+        """Sends the values that have changed. Returns them instead if they can go with the record of ``job``, which is
+        about to start, and nothing can overtake that."""
+        if self.ending is not None or (update := self._take_update(is_last=False)) is None:
+            return None
+        if job is not None and self.work.records_at_start(job) and not self.matcher.is_threaded:
+            return update
+        self._records.send({}, None, update, is_quiet=True)
+        return None
+
+    def _take_update(self, *, is_last: bool) -> Update | None:
+        if not self.published.is_used or not self.policy.starts_work:
+            return None
+        position = self.progress.position if self.policy.has_digests else self.progress.seen_number
+        is_behind = self.changes.is_inserted(position + 1, is_marker=True)
+        return self.published.take(position, may_be_ignored=is_behind, is_last=is_last)
+
+    # ---- waiting
+
+    def _wait_in_place(self, now: float) -> Idle:
+        """Work is under way, or the function waits for something other than its journal."""
+        work, roots = self.work, self.waits.roots
+        if self.published.is_used and roots:
+            self._send_published()
+        polls = bool(self.matcher.has_waits and work.running) and any(map(_needs_news, roots))
+        if not (polls or work.queue) or self.ending is not None:
+            return _UNTIL_WOKEN
+        return Idle(min(work.seconds_to_retries(now), default=None), polls)
+
+    def _linger_or_suspend(self, now: float, host: Host) -> Verdict:
+        """The function only waits for entries that others close."""
+        policy = self.policy
+        if self.is_withholding:
+            suspension, left = Suspension(), 0.0
+        else:
+            suspension = Suspension.of(self.waits, self.ledger, list(self.work.queue))
+            left = self.active_at + self._patience(suspension, host) - now
+        if left <= 0 and (pause := self._put_off(Decision.SUSPEND, host)):
+            left = pause.seconds or 0.0
+        if left > 0:
+            self._send_published()
+            if self.has_requests:
+                left = min(left, SIGNAL_LINGER_SECONDS)
+            return Idle(min([left, *self.work.seconds_to_retries(now)]), polls=True)
+        if self.ending is None and policy.is_local:
+            return Stuck(suspension.keys)
+        self.end("suspended", suspension.report(self.waits, self.progress, has_digests=policy.has_digests))
+        return End()
+
+    def _patience(self, suspension: Suspension, host: Host) -> float:
+        if self.ledger.is_cancel_pending:
+            return 0.0
+        if self.matcher.is_threaded:  # another thread may be between two steps
+            return LINGER_SECONDS
+        if not (self.policy.has_node and self.policy.lingers):
+            return 0.0
+        seconds = suspension.patience(self.ledger, self.active_at, has_requests=self.has_requests)
+        return 0.0 if not seconds or host.is_full() or host.is_draining() else seconds
+
+    # ---- news and cancels
+
+    def _heed(self, closed: list[Key]) -> None:
+        """The ledger has changed, and these entries have closed."""
+        ledger = self.ledger
+        if ledger.has_cancel and ledger.take_cancel():
+            self.work.interrupt(spares_shields=True)
+        for key in closed:
+            self.waits.review(key)
+        if ledger.last_number > ledger.known_number and self.phase <= Phase.CLOSING:
+            self._records.catch_up()
+
+    def _heed_refusal(self, send: Send, item: Mapping[str, Any], update: Update | None, now: float) -> None:
+        advice = item["advice"]
+        if self.work.refused(send.id, now, advice.get("message", "") if advice["action"] == FAIL_STEP else None):
+            return
+        if advice["action"] == STOP_ATTEMPT:
+            self.end("stopped", {})
+        else:
+            what = f"the {send.call.key.kind} {send.call.key}" if send.call else "the journal"
+            message = f"the node refused {what}: {item['status'].get('message', '')}"
+            self.end("failed", {"message": message, "is_retryable": bool(advice.get("is_retryable"))})
+            if update is not None:
+                self.published.give_up()
+        self.actions.append(WAKE)
+
+    def _admit(self, what: str) -> None:
+        """Raises CancelReached if unshielded code may start nothing more."""
+        if self.closing and (self.policy.owns_work or self.shield_count):
+            raise CancelReached
+        if self.policy.cancel_is_final and self.progress.has_met_cancel:
+            self._refused_calls += 1
+            if self._refused_calls == 1 and not self.progress.is_replaying:
+                advice = "put cleanup inside ctx.shield()"
+                self.actions.append(Warn(f"the task is canceled, so the {what} does not start; {advice}"))
+            elif self._refused_calls >= _REFUSED_CALLS_MAX:
+                self.end("canceled", {})
+            raise CancelReached
+
+    def _withdraw(self, call: Call) -> None:
+        if call.is_withdrawn or call.number:
+            return
+        call.withdraw(self.progress.position)
+        if call.is_signal:
+            self.waits.note_withdrawn(call)
+        self.work.withdraw(call)
+        self.actions.append(WAKE)
+
+    # ---- the end
+
+    def _enter(self, phase: Phase) -> None:
+        self.phase = max(self.phase, phase)
+        if phase > Phase.CLOSING:
+            self.progress.end_replay()
+
+    def _take_over_loose_calls(self, closing: Closing) -> None:
+        self.match_deferred()
+        calls, self._loose = [call for call in self._loose if not call.number], []
+        duties = closing.take_over(calls, self.is_unawaited, self.ledger.closed)
+        if duties.members:
+            self.waits.watch(duties, closing.agenda)
+
+    def _warn_of_losses(self, *, has_failed: bool) -> None:
+        """Names the cancel or the signals that the function has returned without."""
+        if self.ledger.canceled_number:
+            self.actions.append(Warn(_MISSED_CANCEL))
+        elif not has_failed and self.restart_report is None:
+            dropped = self.signals.dropped(has_restarted=self.generation > 0)
+            if names := ", ".join(f"{name} ({count})" for name, count in sorted(dropped.items())):
+                message = f"the function has returned, so its untaken signals are dropped: {names:.1000}"
+                self.actions.append(Warn(message))
+
+    def _finish(self) -> End:
+        is_canceled = self.policy.cancel_is_final and self.ledger.canceled_number > 0
+        if self.restart_report is not None and not is_canceled:
+            self.end("restarted", self.restart_report)
+        return End()
+
+
+def _needs_news(wait: Wait) -> bool:
+    """Whether others than this worker may end the wait."""
+    return not isinstance(wait, Call) or wait.key.kind != STEP

@@ -1,0 +1,141 @@
+"""What the options of a function, a run and a worker mean. The rest of the runtime never reads an option."""
+
+from __future__ import annotations
+
+import functools
+from typing import Any, NamedTuple
+
+from .findings import (
+    AMBIGUOUS,
+    ARGUMENTS,
+    CONDITION,
+    LOST_TIMER,
+    MARKER,
+    MODIFIED,
+    OUTSIDE,
+    RESULT,
+    SWAPPED,
+    UNASKED,
+    USAGE,
+    Finding,
+)
+
+
+class Policy(NamedTuple):
+    """How one attempt behaves. The defaults are those of a plain task on a worker."""
+
+    bugs: frozenset[str] = frozenset({USAGE})
+    """The kinds of finding that end the attempt. The others are warnings."""
+    parks: bool = False
+    """A bug parks the task instead of failing it."""
+
+    has_digests: bool = True
+    """Entries have digests and positions. Otherwise calls are matched by their count."""
+    delivers_before_matching: bool = False
+    """Recorded results go before deferred calls are matched, so that all other calls claim their entries first."""
+    checks_end: bool = False
+    """A return, a restart or a final failure is a bug while entries are unasked."""
+    checks_renames: bool = False
+    """Recorded results are checked for renamed fields."""
+    follows_changed_arguments: bool = True
+    """Calls that differ only by what a step did to an argument are matched by their count."""
+    opens_steps: bool = False
+    """Each step has an entry before its body runs, so that changed code cannot overlook a lost one."""
+
+    cancel_is_final: bool = False
+    """After the task's cancel only shielded calls start, and the run ends as canceled."""
+    owns_work: bool = False
+    """A canceled future withdraws its call. The function's end awaits or cancels its steps and branches, and takes
+    over their errors."""
+    owns_children: bool = False
+    """Such an end also cancels and awaits the children, which would outlast the run's limits."""
+    restart_cleans_up: bool = False
+    """Calls go on during a restart, but only shielded waits take signals."""
+
+    allows_deadlines: bool = True
+    """A timer outside steps may be a deadline, so new calls do not wait for it."""
+    checks_signals: bool = False
+    """A signal must fit its ``result_type``."""
+    needs_step_for_key: bool = False
+    """Reading ``ctx.step_key`` outside a step is an error."""
+    peeks: bool = False
+    """``done()`` of a call that nobody awaits looks at the journal."""
+    reserves_step_options: bool = False
+    """``step_timeout`` and ``raises`` never go to a step's ``**kwargs``."""
+
+    has_node: bool = True
+    has_level: bool = True
+    """The node takes shields, withdrawals, sends and parking."""
+    lingers: bool = True
+    """A function that only waits may keep its slot for a moment."""
+    replays_always: bool = False
+    """New results are withheld, so that only a replay receives them."""
+    starts_work: bool = True
+    """Otherwise new work ends the attempt."""
+    answers_last_guards: bool = True
+    """Otherwise a new guard beyond the last entry counts as new work."""
+
+    @property
+    def is_local(self) -> bool:
+        """Whether work really runs, but without a node."""
+        return self.starts_work and not self.has_node
+
+    def finding(self, kind: str, message: str) -> Finding:
+        """A bug or a warning, as this policy has it."""
+        return Finding(message, kind in self.bugs, kind)
+
+
+_CHANGES = {UNASKED, MARKER, SWAPPED, AMBIGUOUS, LOST_TIMER}
+
+# What each trait changes. A later row overrides an earlier one, except that bugs add up.
+_ROWS: dict[str, dict[str, Any]] = {
+    "workflow": {
+        "bugs": {CONDITION, LOST_TIMER},
+        "allows_deadlines": False,
+        "checks_signals": True,
+        "needs_step_for_key": True,
+        "peeks": True,
+        "reserves_step_options": True,
+    },
+    "structured": {
+        "bugs": {LOST_TIMER},
+        "allows_deadlines": False,
+        "cancel_is_final": True,
+        "checks_renames": True,
+        "follows_changed_arguments": False,
+        "opens_steps": True,
+        "owns_work": True,
+        "peeks": True,
+        "reserves_step_options": True,
+        "restart_cleans_up": True,
+    },
+    "warn": {},
+    "fail": {"bugs": _CHANGES, "allows_deadlines": False},
+    "strict": {
+        "bugs": {*_CHANGES, ARGUMENTS, MODIFIED, OUTSIDE, RESULT},
+        "allows_deadlines": False,
+        "checks_end": True,
+        "delivers_before_matching": True,
+        "follows_changed_arguments": False,
+        "opens_steps": True,
+    },
+    "parks": {"parks": True},
+    "limits": {"lingers": False},
+    "kept_limits": {"lingers": False, "owns_children": True},
+    "replay_always": {"lingers": False, "replays_always": True},
+    "old_journal": {"has_digests": False, "follows_changed_arguments": False},
+    "old_node": {"has_level": False, "opens_steps": False, "parks": False},
+    "local": {"has_node": False, "parks": False},
+    "dry": {"has_level": True, "has_node": False, "parks": False, "starts_work": False},
+    "stop_at_guards": {"answers_last_guards": False},
+}
+
+
+@functools.cache
+def policy_of(*traits: str) -> Policy:
+    """The policy with these rows of the table. Raises ValueError for an unknown trait."""
+    policy = Policy()
+    for trait in sorted(traits, key=list(_ROWS).index):
+        row = _ROWS[trait]
+        policy = policy._replace(**row)._replace(bugs=policy.bugs.union(row.get("bugs", ())))
+    return policy

@@ -1,0 +1,161 @@
+"""What the machine and its drivers say to each other."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple, Protocol, Union
+
+from ...messages.entries import Key
+from .calls import Call, Wait
+from .findings import Finding
+
+
+class Phase(enum.IntEnum):
+    """Where an attempt stands. It only moves down this list, and may skip phases."""
+
+    RUNNING = enum.auto()
+    RESTARTING = enum.auto()
+    """The function has asked for a restart, and is unwinding."""
+    CLOSING = enum.auto()
+    """The function has ended. Only shielded code makes calls, and unfinished work is awaited or canceled."""
+    FINISHING = enum.auto()
+    """Nothing is left to await. Work that is due still starts and is recorded."""
+    PARKING = enum.auto()
+    """The function has raised a bug. Running steps are recorded, and all else stays as it is for the fixed code."""
+    ENDED = enum.auto()
+    """An :class:`Ending` is fixed, whatever the function does from now on."""
+
+
+class Fate(enum.Enum):
+    """What follows for a task from the way in which its function has ended."""
+
+    RETURNED = enum.auto()
+    """Also after a restart."""
+    FINAL = enum.auto()
+    RETRIED = enum.auto()
+    PARKED = enum.auto()
+
+
+class Ending(NamedTuple):
+    """The report that ends an attempt in place of the function's own result."""
+
+    kind: str
+    body: Mapping[str, Any]
+    is_bug: bool = False
+
+
+# ---- Actions: any input can add some to ``Machine.actions``. The driver carries them out in order.
+
+
+class Send(NamedTuple):
+    """Send a record, and pass the node's answer to ``answered``."""
+
+    id: int
+    """0 if the answer is not needed."""
+    record: Mapping[str, Any]
+    note: Mapping[str, Any] | None = None
+    call: Call | None = None
+    details: bytes = b""
+    """Further fields of the record's ``step``, as ``step_ended`` got them."""
+
+
+class RunStep(NamedTuple):
+    """Run one try of a step, and then call ``step_ended``."""
+
+    call: Call
+    try_number: int
+
+
+class StopStep(NamedTuple):
+    """Ask a running try to stop. It must still end with ``step_ended``."""
+
+    call: Call
+    is_withdrawal: bool
+    """The function has canceled the step. Otherwise the task is canceled, or the attempt is over."""
+
+
+class Warn(NamedTuple):
+    """Write a line to the task's log, also during a replay."""
+
+    message: str
+
+
+class Wake:
+    """Call ``at_rest`` again for every agenda."""
+
+
+WAKE = Wake()
+Action = Union[Send, RunStep, StopStep, Warn, Wake]
+
+
+# ---- Verdicts: ``at_rest`` returns one.
+
+
+class Deliver(NamedTuple):
+    """Resume the code that awaits these, and ask again at rest. Empty if the result has only reached a group."""
+
+    waits: Sequence[Wait]
+
+
+class AnnounceCancel:
+    """The next result is the task's cancel. Cancel the function's own task first, and ask again at rest."""
+
+
+class Idle(NamedTuple):
+    """Ask again after a :class:`Wake`, or after these seconds."""
+
+    seconds: float | None = None
+    polls: bool = False
+    """Meanwhile, read the entries that others close, and pass them to ``heard``."""
+
+
+class Stuck(NamedTuple):
+    """The function waits for these entries, and there is no node. Close one, or end the attempt."""
+
+    keys: Sequence[Key]
+
+
+class Settled:
+    """The function's end has nothing left to wait for. Call ``conclude``."""
+
+
+class End:
+    """No work is under way any more. Report ``Machine.ending``, or else the function's own result."""
+
+
+Verdict = Union[Deliver, AnnounceCancel, Idle, Stuck, Settled, End]
+
+
+# ---- Questions: ``at_rest`` asks them only when it needs to, because the answers are expensive.
+
+
+class Decision(enum.Enum):
+    """A decision that is wrong if outside work is about to make more calls."""
+
+    GUARD = "answer a new guard with false"
+    MATCH = "match the deferred calls"
+    PROCEED = "go on live, because no result is left to deliver"
+    JUDGE = "start new work although entries are unasked"
+    SUSPEND = "suspend the function"
+
+
+class Objection(NamedTuple):
+    """A driver's answer to a :class:`Decision`."""
+
+    seconds: float = 0.0
+    """Put the decision off for so long."""
+    findings: Sequence[Finding] = ()
+
+
+class Host(Protocol):
+    """What only a driver knows. Its methods must not change the machine."""
+
+    def is_draining(self) -> bool:
+        """Whether the worker wants to stop."""
+
+    def is_full(self) -> bool:
+        """Whether the worker has no free slot."""
+
+    def objection(self, decision: Decision) -> Objection | None:
+        """What speaks against making this decision now."""

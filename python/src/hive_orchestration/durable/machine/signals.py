@@ -1,0 +1,107 @@
+"""Which signals a function has taken."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+
+from ...messages.entries import CANCELED, SIGNAL, Entry, Key
+from .calls import Call
+
+
+class Claim:
+    """The signals that an unfinished batch has collected. The node is not told that they are taken. So they move to a
+    successor if the batch never ends, and a batch that is cut short can give them back."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.taken_before = 0
+        """How many signals of the name were taken before the held ones."""
+        self.held = 0
+        self.stranded = 0
+        """Signals that cannot be given back, because another wait has taken a later one."""
+
+
+class Signals:
+    """The signals of one name are taken in the order of their counts."""
+
+    def __init__(self, closed: Mapping[Key, Entry]) -> None:
+        self.taken: dict[str, int] = {}
+        """The count of the last delivered signal of each name."""
+        self.misfit: Key | None = None
+        """A signal that did not fit its type, until the function makes another call. Records must not mark it as taken,
+        or the node could no longer reject it."""
+        self.has_had_misfit = False
+        self._closed = closed
+        self._holders: dict[str, Claim] = {}
+        self._claims: dict[Call, Claim] = {}
+
+    def next(self, name: str) -> Key:
+        """The signal that the next wait for this name takes. It may not have arrived."""
+        signal = Key(SIGNAL, name, self.taken.get(name, 0) + 1)
+        while (entry := self._closed.get(signal)) and _is_skipped(entry):
+            signal = signal._replace(ordinal=signal.ordinal + 1)
+        return signal
+
+    def take(self, signal: Key, call: Call) -> None:
+        """The signal is delivered to ``call``."""
+        claim = self._claims.pop(call, None)
+        if (earlier := self._holders.get(signal.name)) is not None and earlier is not claim:
+            earlier.stranded += earlier.held
+            self.keep(earlier)
+        if claim is not None:
+            if not claim.held:
+                self._holders[signal.name], claim.taken_before = claim, self.taken.get(signal.name, 0)
+            claim.held += 1
+        self.taken[signal.name] = signal.ordinal
+
+    def note_misfit(self, signal: Key | None) -> None:
+        """Sets :attr:`misfit`."""
+        self.misfit, self.has_had_misfit = signal, True
+
+    def claim(self, call: Call, claim: Claim) -> None:
+        """The signal that ``call`` takes will belong to the claim."""
+        self._claims[call] = claim
+
+    def claim_of(self, call: Call) -> Claim | None:
+        """The claim for which an unfinished wait collects."""
+        return self._claims.get(call)
+
+    def keep(self, claim: Claim) -> None:
+        """The claim's signals are taken for good."""
+        claim.held = 0
+        if self._holders.get(claim.name) is claim:
+            del self._holders[claim.name]
+
+    def untake(self, claim: Claim) -> None:
+        """The claim's signals count as not taken."""
+        self.keep(claim)
+        self.taken[claim.name] = claim.taken_before
+        if not claim.taken_before:
+            del self.taken[claim.name]
+
+    def kept(self) -> Mapping[str, int]:
+        """:attr:`taken` without the signals that a batch may still give back."""
+        if not self._holders:
+            return self.taken
+        counts = {**self.taken, **{name: claim.taken_before for name, claim in self._holders.items()}}
+        return {name: count for name, count in counts.items() if count}
+
+    def untaken(self) -> Iterator[Entry]:
+        """The signals that have arrived, and were not delivered."""
+        signals = (entry for key, entry in self._closed.items() if key.kind == SIGNAL and not _is_skipped(entry))
+        return (entry for entry in signals if entry.key.ordinal > self.taken.get(entry.key.name, 0))
+
+    def dropped(self, *, has_restarted: bool) -> Counter[str]:
+        """How many signals of each name were not delivered, and would not move to a successor."""
+        has_taken = has_restarted or bool(self.taken)
+        return Counter(entry.key.name for entry in self.untaken() if not _moves_on(entry, has_taken=has_taken))
+
+
+def _is_skipped(signal: Entry) -> bool:
+    return signal.outcome == CANCELED or bool(signal.fields.get("is_rejected"))
+
+
+def _moves_on(signal: Entry, *, has_taken: bool) -> bool:
+    origin = signal.fields.get("origin", {})
+    return bool(origin.get("has_start")) and (has_taken or not origin.get("is_initial"))

@@ -1,0 +1,54 @@
+"""How long a function that only waits keeps its slot, and the report that then suspends it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from ...messages.entries import CALL, SIGNAL, TIMEOUT, Key
+from .ledger import Ledger
+from .progress import Progress
+from .waits import Waits
+
+LINGER_SECONDS = 1.0
+SIGNAL_LINGER_SECONDS = 0.25
+"""A function that waits longer for a request checks this often whether its worker has become full."""
+_SECONDS_PER_ENTRY = 0.002
+_ENTRIES_MAX = 1000
+
+
+class Suspension(NamedTuple):
+    """The entries that would wake the function. With none, it is woken at once."""
+
+    keys: Sequence[Key] = ()
+    needs_all: bool = False
+
+    @classmethod
+    def of(cls, waits: Waits, ledger: Ledger, retries: Sequence[Key]) -> Suspension:
+        """A signal's timeout counts only if it was recorded."""
+        keys, needs_all = waits.awaited(retries)
+        return cls([key for key in keys if key.kind != TIMEOUT or ledger.is_recorded(key)], needs_all)
+
+    def patience(self, ledger: Ledger, active_at: float, *, has_requests: bool) -> float:
+        """The seconds after ``active_at`` for which waiting in place is worth a slot."""
+
+        def patience_for(key: Key) -> float:
+            if key.kind == SIGNAL:
+                # The longer the journal, the more a request would be delayed by a replay.
+                entries = min(ledger.known_number, _ENTRIES_MAX) if has_requests else 0
+                return SIGNAL_LINGER_SECONDS + entries * _SECONDS_PER_ENTRY
+            ends_soon = key.kind == CALL or ledger.due.get(key, math.inf) < active_at + LINGER_SECONDS
+            return LINGER_SECONDS if ends_soon else 0.0
+
+        return (min if self.needs_all else max)(map(patience_for, self.keys), default=0.0)
+
+    def report(self, waits: Waits, progress: Progress, *, has_digests: bool) -> dict[str, Any]:
+        """The body of the report ``suspended``."""
+        awaited = [key.json() for key in self.keys]
+        body = {"awaited": awaited, "needs_all": self.needs_all, "seen_number": progress.seen_number}
+        if has_digests:
+            body["position"] = progress.position
+        if self.keys and (shielded := waits.shielded_signals()):
+            body["shielded_signals"] = [key.json() for key in shielded]
+        return body

@@ -1,0 +1,281 @@
+"""What a function waits for, and the order in which results reach it.
+
+A function must see the same results in the same order when it runs live and when it is replayed. So a result is
+delivered only while the function waits for it, and the lowest journal number always goes first. Only the marker
+of a false guard goes before that, because the code that wrote the journal did not wait there.
+"""
+
+from __future__ import annotations
+
+import heapq
+import itertools
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from ...messages.entries import CANCELED, FIRST_CANCEL, SIGNAL, Entry, Key
+from .calls import Call, Group, Wait
+from .progress import Progress
+from .protocol import WAKE, Action, AnnounceCancel, Deliver
+from .signals import Claim, Signals
+
+_ALL_AWAITED_MAX = 10_000  # of a larger group, a suspension names the last ones; the function then waits for the rest
+_AT_ONCE = -1  # the number of an empty group
+_BEFORE_ALL = -2  # the rank of a false guard
+
+
+class Agenda:
+    """The waits of code that comes to rest together: that of one event loop, or one blocked thread."""
+
+    __slots__ = ("announces_cancel", "delivered", "is_blocking", "ready", "watched")
+
+    def __init__(self, *, is_blocking: bool = False, announces_cancel: bool = False) -> None:
+        self.is_blocking = is_blocking
+        """Nothing can cancel a thread, so it gets its result even after the function's end."""
+        self.announces_cancel = announces_cancel
+        self.watched: set[Wait] = set()
+        self.ready: list[tuple[int, int, Wait]] = []
+        """A heap of the waits that have a result, by its rank and then by their turn. Items can be stale."""
+        self.delivered: list[Wait] = []
+
+    def take_delivered(self) -> Deliver:
+        """The results that its driver has yet to pass on."""
+        delivered, self.delivered = self.delivered, []
+        return Deliver(delivered)
+
+
+class Waits:
+    """Pairs closed entries with the waits of one attempt."""
+
+    def __init__(self, closed: Mapping[Key, Entry], signals: Signals, progress: Progress, actions: deque[Action]):
+        self.roots: dict[Wait, list[Agenda]] = {}
+        """What the function is waiting for now, without the members of groups."""
+        self.ever_watched: set[Wait] = set()
+        self._closed = closed
+        self._signals = signals
+        self._progress = progress
+        self._actions = actions
+        self._watchers: dict[Wait, list[Agenda | Group]] = {}
+        self._members_left: dict[Group, dict[Wait, None]] = {}
+        self._expected: dict[Key, dict[tuple[Wait, Agenda], int]] = {}  # with the turn of each
+        self._turns = itertools.count()
+        self._peeking = Agenda()
+        self._bars_signals = False
+
+    # ---- watching
+
+    def watch(self, wait: Wait, agenda: Agenda) -> None:
+        """The result gets a turn on ``agenda``, also if it was delivered before."""
+        assert wait not in agenda.watched
+        agenda.watched.add(wait)
+        self.roots.setdefault(wait, []).append(agenda)
+        self._add_watcher(wait, agenda, agenda)
+
+    def unwatch(self, wait: Wait, agenda: Agenda) -> None:
+        """Ends :meth:`watch`, unless the delivery has. A signal that nobody watches is not taken."""
+        if wait in agenda.watched:
+            agenda.watched.remove(wait)
+            self.roots[wait].remove(agenda)
+            if not self.roots[wait]:
+                del self.roots[wait]
+            self._remove_watcher(wait, agenda)
+
+    def is_watched(self, wait: Wait) -> bool:
+        """Whether the function waits for it now, alone or in a group."""
+        return wait in self._watchers
+
+    def _add_watcher(self, wait: Wait, watcher: Agenda | Group, agenda: Agenda) -> None:
+        self._watchers.setdefault(wait, []).append(watcher)
+        if agenda is not self._peeking:
+            self.ever_watched.add(wait)
+        if not isinstance(wait, Group) or wait.number or not wait.members:
+            self._place(next(self._turns), wait, agenda)
+        elif wait not in self._members_left:
+            self._members_left[wait] = dict.fromkeys(wait.members)
+            for member in self._members_left[wait]:
+                self._add_watcher(member, wait, agenda)
+
+    def _remove_watcher(self, wait: Wait, watcher: Agenda | Group) -> None:
+        watchers = self._watchers.get(wait, [])
+        if watcher in watchers:
+            watchers.remove(watcher)
+        if not watchers:
+            self._watchers.pop(wait, None)
+            if isinstance(wait, Group):
+                self._release_members(wait)
+
+    def _release_members(self, group: Group) -> None:
+        for member in self._members_left.pop(group, ()):
+            self._remove_watcher(member, group)
+
+    # ---- the order of results
+
+    def review(self, key: Key) -> None:
+        """Looks again at the waits that expect this entry. It has closed, or they expect another one now."""
+        if key in self._expected:
+            for (wait, agenda), turn in self._expected.pop(key).items():
+                if wait in self._watchers:
+                    self._place(turn, wait, agenda)
+
+    def next_number(self, agenda: Agenda) -> int:
+        """The number of the result whose turn it is, or 0."""
+        while agenda.ready:
+            rank, turn, wait = agenda.ready[0]
+            is_watched = wait in self._watchers
+            if is_watched and rank in (number := self._number_of(wait), _BEFORE_ALL):
+                return number
+            heapq.heappop(agenda.ready)
+            if is_watched:  # another wait has taken its signal
+                self._place(turn, wait, agenda)
+        return 0
+
+    def is_guard_next(self, agenda: Agenda) -> bool:
+        """Whether it is the turn of a false guard's marker."""
+        while agenda.ready and agenda.ready[0][0] == _BEFORE_ALL:
+            if agenda.ready[0][2] in self._watchers:
+                return True
+            heapq.heappop(agenda.ready)
+        return False
+
+    def deliver(self, agenda: Agenda) -> Deliver | AnnounceCancel:
+        """Delivers the result that :meth:`next_number` has found, or first announces that it is a cancel."""
+        wait = agenda.ready[0][2]
+        if isinstance(wait, Call) and not wait.number:
+            entry = self._signal_entry(wait) if wait.is_signal else self._closed[wait.key]
+            assert entry is not None
+            self._progress.receive(entry)
+            if entry.outcome == CANCELED and agenda.announces_cancel:
+                agenda.announces_cancel = False
+                return AnnounceCancel()
+            if entry.key.kind == SIGNAL and entry.outcome != CANCELED:
+                self._signals.take(entry.key, wait)
+            wait.settle(entry)
+        elif isinstance(wait, Group) and not wait.number:
+            wait.settle(_AT_ONCE, None)
+        heapq.heappop(agenda.ready)
+        self._tell_watchers(wait, agenda)
+        return agenda.take_delivered()
+
+    def peek(self, wait: Wait) -> bool:
+        """Delivers what is older than a result that the function has received, so a replay does the same. Returns
+        whether that has included ``wait``."""
+        agenda, progress = self._peeking, self._progress
+        agenda.ready.clear()
+        self.watch(wait, agenda)
+        while (number := self.next_number(agenda)) and number <= max(progress.position, progress.inserted_number):
+            self.deliver(agenda)
+        is_delivered = wait not in agenda.watched
+        self.unwatch(wait, agenda)
+        return is_delivered
+
+    def _tell_watchers(self, wait: Wait, agenda: Agenda) -> None:
+        self.roots.pop(wait, None)
+        self.ever_watched.discard(wait)  # its number says so from now on
+        for watcher in self._watchers.pop(wait, ()):
+            if isinstance(watcher, Agenda):
+                watcher.watched.remove(wait)
+                watcher.delivered.append(wait)
+                if watcher is not agenda:
+                    self._actions.append(WAKE)
+            elif not watcher.number:
+                left = self._members_left.get(watcher, {})
+                left.pop(wait, None)
+                # A race that this same result has ended may have released the group already.
+                if not watcher.is_all or (not left and all(member.number for member in watcher.members)):
+                    watcher.settle(wait.number, wait)
+                    self._release_members(watcher)
+                    self._tell_watchers(watcher, agenda)
+
+    def _place(self, turn: int, wait: Wait, agenda: Agenda) -> None:
+        if number := self._number_of(wait):
+            entry = self._closed.get(wait.key) if isinstance(wait, Call) else None
+            if entry is not None and entry.fields.get("is_inserted") and entry.is_marker and entry.outcome != CANCELED:
+                number = _BEFORE_ALL
+            heapq.heappush(agenda.ready, (number, turn, wait))
+        elif isinstance(wait, Call):
+            for key in (*self._keys_of(wait), FIRST_CANCEL) if wait.is_signal else (wait.key,):
+                self._expected.setdefault(key, {})[wait, agenda] = turn
+
+    def _number_of(self, wait: Wait) -> int:
+        if wait.number or not isinstance(wait, Call):
+            return wait.number or _AT_ONCE
+        entry = self._signal_entry(wait) if wait.is_signal else self._closed.get(wait.key)
+        return 0 if entry is None else entry.number
+
+    # ---- signals
+
+    def bar_signals(self, *, is_barred: bool) -> None:
+        """A restart has fixed the next payload, so only shielded waits take signals."""
+        self._bars_signals = is_barred
+
+    def is_barred(self, wait: Wait) -> bool:
+        """Whether the wait, or a member of it, is for a signal that the restart keeps for the next generation."""
+        if not self._bars_signals or wait.number:
+            return False
+        if isinstance(wait, Group):
+            return any(map(self.is_barred, wait.members))
+        return isinstance(wait, Call) and wait.is_signal and not (wait.shield or wait.is_withdrawn)
+
+    def note_withdrawn(self, signal: Call) -> None:
+        """The function has canceled this wait, so only its own entry can end it."""
+        if (claim := self._signals.claim_of(signal)) is not None:
+            self.give_back(claim)
+        if self._bars_signals:  # the wait has ignored its entry so far
+            self.review(signal.key)
+
+    def give_back(self, claim: Claim) -> None:
+        """The next waits for this name get the claim's signals again."""
+        if not claim.held:
+            return
+        expected = self._signals.next(claim.name)
+        self._signals.untake(claim)
+        for agenda in {agenda for agendas in self.roots.values() for agenda in agendas}:
+            for _, turn, wait in list(agenda.ready):
+                if isinstance(wait, Call) and wait.is_signal and wait.key.name == claim.name and wait in self._watchers:
+                    self._place(turn, wait, agenda)
+        self.review(expected)
+        self._actions.append(WAKE)
+
+    def _keys_of(self, call: Call) -> tuple[Key, ...]:
+        """The entries of which any ends the wait."""
+        if not call.is_signal or call.is_withdrawn:
+            return (call.key,)
+        return self._signals.next(call.key.name), call.key
+
+    def _signal_entry(self, call: Call) -> Entry | None:
+        """The earliest of the signal, its timeout and the task's cancel."""
+        found = [self._closed[key] for key in self._keys_of(call) if key in self._closed and not self.is_barred(call)]
+        cancel = self._closed.get(FIRST_CANCEL)
+        if cancel is not None and cancel.number > call.passed_number and not call.shield:
+            found.append(cancel)
+        return min(found, key=lambda entry: entry.number) if found else None
+
+    # ---- for a suspension
+
+    def awaited(self, retries: Sequence[Key]) -> tuple[list[Key], bool]:
+        """The entries to name in a suspension, and whether all must close. ``retries`` wake the function too."""
+        only = next(iter(self.roots))
+        if not retries and len(self.roots) == 1 and isinstance(only, Group) and only.is_all:
+            left = self._members_left.get(only, {})
+            keys = [member.key for member in left if isinstance(member, Call) and not member.is_signal]
+            if len(keys) == len(left):
+                return keys[-_ALL_AWAITED_MAX:], True
+        keys = [key for call in self._deciding(self.roots) for key in self._keys_of(call)]
+        return list(dict.fromkeys([*keys, *retries])), False
+
+    def shielded_signals(self) -> list[Key]:
+        """The signals in :meth:`awaited` for which only shielded code waits."""
+        are_shielded: dict[Key, bool] = {}
+        for call in self._deciding(self.roots):
+            if call.is_signal and not call.is_withdrawn:
+                signal = self._signals.next(call.key.name)
+                are_shielded[signal] = bool(call.shield) and are_shielded.get(signal, True)
+        return [signal for signal, is_shielded in are_shielded.items() if is_shielded]
+
+    def _deciding(self, waits: Iterable[Wait]) -> Iterator[Call]:
+        for wait in waits:
+            if isinstance(wait, Call) and not self.is_barred(wait):
+                yield wait
+            elif isinstance(wait, Group):
+                # A group that needs all its members cannot end before the last one, so the others need not wake it.
+                left = reversed(self._members_left.get(wait, {}))
+                yield from self._deciding(itertools.islice(left, 1 if wait.is_all else None))

@@ -1,0 +1,241 @@
+"""The work that calls need, from the queue to the node's answer.
+
+A job is queued, and then sends one record. The job of a step may first open its entry, then runs, and then sends its
+outcome. It is queued again if the entry stays open for another try.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from typing import Any
+
+from ...messages.entries import CANCELED, COMPLETED, FAILED, STEP, Key
+from .calls import Call
+from .changes import Changes
+from .ledger import Ledger
+from .policy import Policy
+from .protocol import Action, RunStep, StopStep
+from .published import Update
+from .records import Records
+from .waits import Agenda
+
+RUN: Mapping[str, Any] = {"step": "run"}
+"""The body of a step whose function the driver runs."""
+MARK: Mapping[str, Any] = {"step": "mark"}
+"""The body of a marker. Its value is false if it is inserted before recorded work."""
+_OPEN: Mapping[str, Any] = {"open": {}}
+_WITHDRAW: Mapping[str, Any] = {"withdraw": {}}
+
+
+class Job:
+    """One record about a call, or one try of a step."""
+
+    is_inserted = False
+    sent: Mapping[str, Any] | None = None
+    """The body of its latest record."""
+    began_at = 0.0
+    is_interrupted = False
+    was_refused = False
+
+    def __init__(self, call: Call, body: Mapping[str, Any], agenda: Agenda | None, *, is_quiet: bool) -> None:
+        self.call = call
+        self.body = body
+        self.agenda = agenda
+        """The agenda at whose rest it starts; None: any."""
+        self.is_quiet = is_quiet
+
+
+class Work:
+    """The jobs of one attempt. The machine decides when they start."""
+
+    def __init__(self, policy: Policy, ledger: Ledger, changes: Changes, records: Records, actions: deque[Action]):
+        self.queue: dict[Key, Job] = {}
+        self.running: dict[Call, Job] = {}
+        self.new_markers: list[Job] = []
+        """The queued or unanswered markers that may be false."""
+        self.has_started = False
+        self._policy = policy
+        self._ledger = ledger
+        self._changes = changes
+        self._records = records
+        self._actions = actions
+        self._opens_steps = policy.opens_steps
+        self._deferred: dict[Call, Job] = {}
+        self._recording: dict[int, Job] = {}  # by the id of the Send
+
+    # ---- the queue
+
+    def add(self, job: Job) -> None:
+        """Queues a job, unless its entry needs none."""
+        call = job.call
+        if call.is_deferred:
+            self._deferred[call] = job
+        elif not self._ledger.is_recorded(call.key):
+            self.queue[call.key] = job
+            if call.is_marker and self._policy.has_digests:
+                self.new_markers.append(job)
+
+    def note_matched(self, call: Call) -> None:
+        """A deferred call has got its key."""
+        if (job := self._deferred.pop(call, None)) is not None:
+            self.add(job)
+        if call.is_withdrawn:
+            self.withdraw(call)
+
+    def withdraw(self, call: Call) -> None:
+        """The function has canceled the call. A step that is not running finds that out when it would start."""
+        key = call.key
+        if call in self.running:
+            self._actions.append(StopStep(call, is_withdrawal=True))
+        elif key.kind != STEP and not call.is_deferred and key not in self._ledger.closed:
+            entry = self._ledger.open.get(key)
+            if entry is None or not entry.fields.get("is_withdrawing"):
+                self.queue[key] = Job(call, _WITHDRAW, None, is_quiet=True)
+
+    def due(self, agenda: Agenda | None, now: float) -> list[Job]:
+        """The jobs that could start now. A cancel does not wait for a step's backoff."""
+        ledger, due = self._ledger, []
+        for key, job in list(self.queue.items()):
+            call = job.call
+            if self.is_obsolete(job):
+                del self.queue[key]
+            elif job.agenda in (None, agenda) and (
+                ledger.due.get(key, now) <= now or call.is_withdrawn or (ledger.is_cancel_pending and not call.shield)
+            ):
+                due.append(job)
+        return due
+
+    def is_obsolete(self, job: Job) -> bool:
+        """Whether the call has ended without the job, as when a signal makes its timeout needless."""
+        return job.call.number > 0 or self._ledger.has_closed(job.call.key)
+
+    def is_recording(self, call: Call) -> bool:
+        """Whether a record about the call is on its way."""
+        return any(job.call is call for job in self._recording.values())
+
+    def seconds_to_retries(self, now: float) -> list[float]:
+        """How long each queued step that is not due has to wait."""
+        due = self._ledger.due
+        return [due[key] - now for key in self.queue if due.get(key, now) > now]
+
+    def false_markers(self, agenda: Agenda | None) -> list[Job]:
+        """The new markers that are false and have not closed. Nothing on their agenda may overtake them."""
+        unclosed = (job for job in self.new_markers if job.call.key not in self._ledger.closed)
+        self.new_markers = [
+            job for job in unclosed if job.is_inserted or self._changes.is_inserted(job.call.position, is_marker=True)
+        ]
+        return [job for job in self.new_markers if job.agenda is agenda]
+
+    def forget_markers(self) -> None:
+        """False markers no longer hold back other work, because no later turn could start it."""
+        self.new_markers = []
+
+    # ---- starting
+
+    def open_all_steps(self) -> None:
+        """From now on, each step has an entry before its body runs."""
+        self._opens_steps = True
+
+    def records_at_start(self, job: Job) -> bool:
+        """Whether the job begins with a record. The node must know of a shield before a cancel comes."""
+        if job.body is not RUN:
+            return True
+        must_open = (self._opens_steps or job.call.shield > 0) and self._policy.has_node
+        return must_open and job.call.key not in self._ledger.open
+
+    def start(self, job: Job, now: float, update: Update | None) -> None:
+        """Takes a job off the queue. ``update`` goes with its first record."""
+        call, body = job.call, job.body
+        del self.queue[call.key]
+        self.has_started = True
+        job.is_inserted = self._changes.is_inserted(call.position, is_marker=call.is_marker)
+        if body is RUN:
+            self._begin_try(job, now, update)
+            return
+        if body is MARK:
+            body = {"step": {"outcome": COMPLETED, "value": not job.is_inserted}}
+        elif call.is_withdrawn:
+            body = _WITHDRAW
+        elif call.child is not None:
+            body = {"send": {**body["send"], "call": call.child.key.json()}}
+        self._send(job, body, update)
+
+    def _begin_try(self, job: Job, now: float, update: Update | None = None) -> None:
+        call, job.began_at = job.call, now
+        if call.is_withdrawn or (self._ledger.has_cancel and self._is_reached_by_cancel(call)):
+            self._send(job, self._end_of_try(job, CANCELED, now), update)
+        elif self.records_at_start(job):
+            self._send(job, _OPEN, update)
+        else:
+            self.running[call] = job
+            self._actions.append(RunStep(call, self._ledger.next_try(call.key)))
+
+    def _is_reached_by_cancel(self, call: Call) -> bool:
+        """A call that the function has made after it met the cancel is cleanup, unless the cancel is final."""
+        if call.shield:
+            return False
+        is_cleanup = call.seen_number >= self._ledger.first_canceled_number and not self._policy.cancel_is_final
+        return self._ledger.is_cancel_pending or not is_cleanup
+
+    # ---- ending
+
+    def interrupt(self, *, spares_shields: bool) -> None:
+        """Asks the running steps to stop, each only once."""
+        for call, job in self.running.items():
+            if not job.is_interrupted and not (spares_shields and call.shield):
+                job.is_interrupted = True
+                self._actions.append(StopStep(call, is_withdrawal=False))
+
+    def record_try(self, call: Call, outcome: str, details: bytes, now: float) -> None:
+        """A running try has ended."""
+        job = self.running.pop(call)
+        self._send(job, self._end_of_try(job, outcome, now), None, details)
+
+    def drop_try(self, call: Call) -> None:
+        """A running try has ended, and the next attempt is to repeat it."""
+        del self.running[call]
+
+    def accepted(self, send_id: int, now: float, *, may_run: bool) -> bool:
+        """The ledger has the answer to a record. Returns whether that has opened a step, which now goes on."""
+        job = self._recording.pop(send_id, None)
+        if job is None or job.call.key.kind != STEP or self._ledger.has_closed(job.call.key):
+            return False
+        if job.sent is _OPEN and may_run:
+            self._begin_try(job, now)
+            return True
+        if job.call.key in self._ledger.open:
+            self.queue[job.call.key] = Job(job.call, job.body, job.agenda, is_quiet=job.is_quiet)
+        return False
+
+    def refused(self, send_id: int, now: float, failure: str | None) -> bool:
+        """The node has refused a record. Returns whether a step now records ``failure`` instead."""
+        job = self._recording.pop(send_id, None)
+        if job is None or failure is None or job.body is not RUN or job.was_refused:
+            return False
+        job.was_refused = True
+        step = self._end_of_try(job, FAILED, now)["step"]
+        self._send(job, {"step": {**step, "message": failure, "is_retryable": False}}, None)
+        return True
+
+    def _end_of_try(self, job: Job, outcome: str, now: float) -> Mapping[str, Any]:
+        if outcome == CANCELED and job.call.is_withdrawn:
+            return _WITHDRAW
+        ran_ms = int((now - job.began_at) * 1000)
+        return {"step": {"outcome": outcome, "try_number": self._ledger.next_try(job.call.key), "ran_ms": ran_ms}}
+
+    def _send(self, job: Job, body: Mapping[str, Any], update: Update | None, details: bytes = b"") -> None:
+        call, job.sent = job.call, body
+        record = {**body, "key": call.key.json(), "seen_number": call.seen_number}
+        if call.shield:
+            record["is_shielded"] = True
+        if self._policy.has_digests:
+            record["position"] = call.position
+            if call.digest and call.records_digest:
+                record["digest"] = call.digest
+            if call.is_marker:
+                record["is_marker"] = True
+            if job.is_inserted:
+                record["is_inserted"] = True
+        is_quiet = job.is_quiet or body is _OPEN
+        self._recording[self._records.send(record, call, update, is_quiet=is_quiet, details=details)] = job

@@ -1,0 +1,108 @@
+"""Tells the waits of a function's tasks for one another from their waits for the outside world.
+
+A wait is internal only if that is known: it is for a journal call, another task of the function, or an event, queue or
+lock of asyncio. Everything else is outside work.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import enum
+import functools
+import gc
+import threading
+from collections.abc import Collection, Iterator
+from types import FrameType
+from typing import Any
+
+from ..base.awaiters import chain_of, children_of, held_by, parts_of
+from ..base.interpreter import callbacks_of, frames_of, is_thread_job, module_of, waiter_of
+from .activity import Timer
+from .handles import Handle
+
+_SYNCHRONIZATION = ("asyncio.locks", "asyncio.queues")
+_IO_SUFFIXES = ("_events", "base_subprocess", "streams")  # of asyncio's modules
+
+
+class OutsideWait(enum.Enum):
+    """The kinds of outside work, with their names in messages."""
+
+    THREAD_JOB = "a thread job"
+    IO = "an I/O request"
+    DRIVER = "a request to a connection or a thread"
+    """The waiting code holds one of these, so an answer is likely to come."""
+    UNKNOWN = "a wait for a future"
+
+
+class OutsideWaits:
+    """One look at a function that is at rest."""
+
+    def __init__(self, tasks: Collection[Any], calls: Collection[Any], timers: Collection[Timer]) -> None:
+        """``calls``: the futures of the journal calls that it awaits."""
+        self._tasks = set(tasks)
+        self._calls = calls
+        self._timed = {id(part) for timer in timers for part in (*timer.args, *held_by(timer.callback))}
+
+    def kinds(self) -> set[OutsideWait]:
+        """What its tasks wait for, apart from its timers."""
+        return set(filter(None, map(self._wait_of, self._tasks)))
+
+    def _wait_of(self, task: Any) -> OutsideWait | None:
+        waiter = waiter_of(task)
+        if waiter is None or not (futures := [one for one in parts_of(waiter) if self._is_foreign(one)]):
+            return None
+        if any(map(is_thread_job, children_of(waiter) or futures)):
+            return OutsideWait.THREAD_JOB
+        if any(map(_is_in_asyncio_io, frames_of(task))):
+            return OutsideWait.IO
+        frames = list(frames_of(task, enters_generators=True))
+        if frames and module_of(frames[-1]) in _SYNCHRONIZATION:
+            return OutsideWait.DRIVER if _is_event_of_connection(frames) else None
+        if all(id(one) in self._timed or id(one) in self._joins for one in futures):
+            return None
+        return OutsideWait.DRIVER if _holds_connection_or_thread(frames) else OutsideWait.UNKNOWN
+
+    def _is_foreign(self, future: Any) -> bool:
+        return not (isinstance(future, Handle) or future in self._tasks or children_of(future) or future.done())
+
+    @functools.cached_property
+    def _joins(self) -> set[int]:
+        """The ids of what the done callbacks of its tasks and calls can reach, such as the future of a task group."""
+        links = {link for future in (*self._tasks, *self._calls) for link in chain_of(future)}
+        held = {id(one): one for link in links for callback, _ in callbacks_of(link) for one in held_by(callback)}
+        groups = (one for one in held.values() if not issubclass(type(one), (asyncio.Future, Collection)))
+        return {*held, *(id(part) for group in groups for part in _attributes_of(group))}
+
+
+def _is_in_asyncio_io(frame: FrameType) -> bool:
+    module = module_of(frame)
+    return module.startswith("asyncio.") and module.endswith(_IO_SUFFIXES)
+
+
+def _is_event_of_connection(frames: list[FrameType]) -> bool:
+    """Some libraries wait for data with an event that their protocol object sets."""
+    event = frames[-1].f_locals.get("self")
+    connections = (one for frame in frames[-2:-1] for one in _connections_of(frame))
+    return isinstance(event, asyncio.Event) and any(
+        event is part for one in connections for part in _attributes_of(one)
+    )
+
+
+def _holds_connection_or_thread(frames: list[FrameType]) -> bool:
+    if any(True for frame in frames for _ in _connections_of(frame)):
+        return True
+    variables = frames[-1].f_locals.values() if frames else ()
+    return any(issubclass(type(one), threading.Thread) for one in variables)
+
+
+def _connections_of(frame: FrameType) -> Iterator[object]:
+    """The transports and protocols of asyncio that a method's object is, or has."""
+    owner = frame.f_locals.get("self")
+    parts = (owner, *_attributes_of(owner))
+    return (one for one in parts if hasattr(type(one), "connection_lost") or hasattr(type(one), "get_extra_info"))
+
+
+def _attributes_of(owner: object) -> Iterator[object]:
+    """The values of an object's attributes and slots. This runs no code of its class."""
+    for part in gc.get_referents(owner):
+        yield from list(part.values()) if type(part) is dict else (part,)

@@ -1,0 +1,164 @@
+"""The internals in base/interpreter.py. Most of its functions would only go blind if one disappeared."""
+
+import asyncio
+import contextvars
+import functools
+import subprocess
+import sys
+from concurrent.futures import Future
+from pathlib import Path
+
+import anyio
+import pytest
+
+from hive_orchestration.base import awaiters, interpreter
+
+HOUR = 3600
+variable = contextvars.ContextVar("variable")
+
+
+def on_standard_loop(test):
+    @functools.wraps(test)
+    def run(**parameters):
+        loop = asyncio.SelectorEventLoop()
+        try:
+            loop.run_until_complete(test(**parameters))
+        finally:
+            left = asyncio.all_tasks(loop)
+            for task in left:
+                task.cancel()
+            loop.run_until_complete(asyncio.wait(left) if left else asyncio.sleep(0))
+            loop.close()
+
+    return run
+
+
+async def waiting(awaitable):
+    """A task that has begun to await this."""
+
+    async def wait():
+        await awaitable
+
+    task = asyncio.create_task(wait())
+    await asyncio.sleep(0)
+    return task
+
+
+@on_standard_loop
+async def test_a_task_shows_what_it_awaits_and_a_future_who_awaits_it():
+    variable.set("set")
+    future = asyncio.Future()
+    gathered = asyncio.gather(future)
+    task = await waiting(gathered)
+    assert list(awaiters.awaited_by(task)) == [gathered, future]
+    assert awaiters.chain_of(future, only_owners=True) == [future, gathered, task]
+    assert awaiters.variables_of(task)[variable] == "set"
+    assert [interpreter.is_loop_main(one) for one in (asyncio.current_task(), task)] == [True, False]
+
+
+@on_standard_loop
+async def test_wait_and_shield_only_observe():
+    future = asyncio.Future()
+    tasks = [await waiting(asyncio.wait([future])), await waiting(asyncio.shield(future))]
+    assert interpreter.waited_by(tasks[0]) == [future]
+    assert set(tasks) < set(awaiters.chain_of(future))
+    assert awaiters.chain_of(future, only_owners=True) == [future]
+
+
+@on_standard_loop
+async def test_a_task_group_shows_its_host():
+    for new_group in filter(None, (anyio.create_task_group, getattr(asyncio, "TaskGroup", None))):
+        async with new_group() as group:
+            assert interpreter.host_of(group) is asyncio.current_task()
+
+
+@on_standard_loop
+async def test_an_error_can_be_read_without_retrieving_it():
+    task = await waiting(None)
+    errors = [interpreter.unhandled_error_of(task) for _ in range(2)]
+    assert isinstance(errors[0], TypeError)
+    assert errors == [task.exception()] * 2
+    assert interpreter.unhandled_error_of(task) is None
+
+
+async def first_completed(future):
+    await next(iter(asyncio.as_completed([future], timeout=HOUR)))
+
+
+@pytest.mark.parametrize(
+    ("wait", "is_timeout"),
+    [
+        (lambda future: asyncio.wait([future], timeout=HOUR), True),
+        (lambda future: asyncio.wait_for(future, HOUR), True),
+        (first_completed, True),
+        (lambda _: asyncio.sleep(HOUR), False),
+    ],
+)
+@on_standard_loop
+async def test_the_loop_shows_its_timers_and_which_are_timeouts(wait, is_timeout):
+    await waiting(wait(asyncio.Future()))
+    ((_, callback, _, _),) = interpreter.handles_of(asyncio.get_running_loop(), are_timers=True)
+    assert interpreter.is_timeout(callback) == is_timeout
+
+
+@on_standard_loop
+async def test_the_loop_shows_what_is_ready():
+    loop, variables = interpreter.thread_loop(), contextvars.Context()
+    handle = loop.call_soon(int, 1, context=variables)
+    assert interpreter.handles_of(loop, are_timers=False) == [(handle, int, (1,), variables)]
+    assert interpreter.frame_above(1).f_code is interpreter.RUN_CALLBACK
+    assert callable(interpreter.swap_current_task) == (sys.version_info >= (3, 14))
+
+
+@on_standard_loop
+async def test_a_thread_job_differs_from_other_futures():
+    assert [interpreter.is_thread_job(one) for one in (asyncio.wrap_future(Future()), asyncio.Future())] == [
+        True,
+        False,
+    ]
+
+
+@on_standard_loop
+async def test_frames_lead_through_async_generators():
+    async def items():
+        yield await asyncio.Queue().get()
+
+    frames = interpreter.frames_of(await waiting(items().__anext__()), enters_generators=True)
+    assert list(map(interpreter.module_of, frames)) == [__name__, __name__, "asyncio.queues"]
+
+
+@on_standard_loop
+async def test_only_the_programs_own_ensure_future_is_told():
+    class Told(asyncio.Future):
+        pass
+
+    told, ensured = [], Told()
+    interpreter.on_ensure_future(Told, told.append)
+    asyncio.gather(Told())
+    asyncio.ensure_future(ensured).cancel()
+    assert told == [ensured]
+
+
+@on_standard_loop
+async def test_asyncio_looks_methods_up_by_name():
+    inner, calls = await waiting(asyncio.Future()), []
+    outer = await waiting(inner)
+    interpreter.override(inner, cancel=lambda msg=None: calls.append(msg))
+    outer.cancel("why")
+    interpreter.override(inner, cancel=None)
+    assert calls == ["why"]
+
+
+@pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent does not support it yet")
+def test_a_gevent_timeout_shows_whether_its_block_has_ended():
+    program = """
+import gevent
+from hive_orchestration.base.interpreter import is_outer_gevent_timeout
+with gevent.Timeout(3600) as timeout:
+    print(is_outer_gevent_timeout(timeout))
+print(is_outer_gevent_timeout(timeout))
+"""
+    output = subprocess.check_output(
+        [sys.executable, "-c", program], cwd=Path(interpreter.__file__).parents[2], text=True
+    )
+    assert output.split() == ["True", "False"]
