@@ -19,9 +19,11 @@ export async function reservePort(): Promise<ReservedPort> {
     await once(listener, "listening");
     const { port } = listener.address() as AddressInfo;
     const peer = connect(port, "127.0.0.1").unref();
+    const connected = new Promise((resolve) => peer.once("connect", resolve));
     const holder = await new Promise<Socket>((resolve, reject) => {
       peer.on("error", reject);
-      listener.on("error", reject).on("connection", (socket) => {
+      listener.on("error", reject).on("connection", async (socket) => {
+        await connected; // Bun and Deno know the peer's port only then
         if (socket.remotePort === peer.localPort) resolve(socket.on("error", reject).unref());
         else socket.destroy(); // a client of the port's previous server
       });
