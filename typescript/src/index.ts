@@ -25,7 +25,7 @@ export type { WaitOptions } from "./client/waiter.js";
 export type { DurableStepOptions, Winner } from "./durable/calls.js";
 export type { Started } from "./durable/handles.js";
 export type { ArrayCounts, ChildArray, ChildOptions, ChildPlan } from "./durable/children.js";
-export type { Approval } from "./durable/entries.js";
+export type { Approval } from "./durable/outcomes.js";
 export type { ErrorClass } from "./durable/raises.js";
 export type { IncomingRequest } from "./durable/requests.js";
 export { Restarting } from "./durable/restart.js";

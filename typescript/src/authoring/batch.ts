@@ -3,14 +3,13 @@ import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import type { Schema } from "../base/values.js";
-import type { Caller } from "../durable/caller.js";
+import { type Call, Claim, type JournalAccess } from "../durable/access.js";
 import type { DurableCalls } from "../durable/calls.js";
-import { batches, Claim } from "../durable/claims.js";
-import { unfitSignal, withdrawal, withSuffix } from "../durable/entries.js";
-import { flawOf } from "../durable/flaws.js";
-import { Pending, type Started } from "../durable/handles.js";
+import { withSuffix } from "../durable/entries.js";
+import { batches, type Started } from "../durable/handles.js";
+import { unfitSignal, withdrawal } from "../durable/outcomes.js";
 import type { IncomingRequest } from "../durable/requests.js";
-import { Single } from "../durable/waits.js";
+import { flawOf } from "./flaws.js";
 
 const SIZE_MAX = 10_000;
 const RACE_ADVICE = "pass the batch itself to ctx.first or ctx.all, or cancel its branch when it loses a race";
@@ -40,38 +39,36 @@ class Batch<Value> {
   #schema: Schema<unknown, Value> | undefined;
   /** Unlike a signal's value, a request can be told from a timeout. */
   #next: Started<IncomingRequest<Value> | undefined> | undefined;
-  #wait: Single | undefined;
+  #wait: Call | undefined;
   #deadline: Started<void> | undefined;
   #isOver = false;
   #isAwaited = false;
 
   constructor(
     readonly ctx: Calls,
-    readonly caller: Caller,
+    readonly journal: JournalAccess,
     readonly name: string,
   ) {
     this.#claim = new Claim(name);
   }
 
   async run(options: BatchOptions<Value>): Promise<Value[]> {
-    const { waits, losses } = this.caller.journal;
-    const { resultCount } = waits;
-    losses.claims.add(this.#claim);
+    const { journal } = this;
+    const { resultCount } = journal;
     try {
       await this.#collect(options);
       this.#throwIfCanceled();
     } catch (error) {
-      waits.giveBack(this.#claim);
+      journal.endBatch(this.#claim, { hasReturned: false });
       if (this.#claim.loss) this.ctx.log(`hive: ${this.#claim.loss}`, "stderr");
       throw error;
     } finally {
       this.#isOver = true;
-      losses.claims.delete(this.#claim);
     }
-    waits.keep(this.#claim);
+    const isOvertaken = journal.resultCount > resultCount;
+    journal.endBatch(this.#claim, { hasReturned: true });
     if (options.quiet !== undefined) this.#next?.cancel();
     this.#deadline?.cancel();
-    const isOvertaken = waits.resultCount++ > resultCount;
     if (isOvertaken && !this.#isAwaited && this.#values.length > 0) this.#warnIfIgnored();
     return this.#values;
   }
@@ -83,7 +80,7 @@ class Batch<Value> {
   cancel(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.caller.journal.waits.giveBack(this.#claim);
+    this.journal.giveBack(this.#claim);
     this.#next?.cancel();
     this.#deadline?.cancel();
   }
@@ -93,12 +90,11 @@ class Batch<Value> {
    * a function that does nothing on getting the values. They cannot be given back, because it may still read them.
    */
   #warnIfIgnored(): void {
-    const { journal, works, restart } = this.caller;
-    const actions = () => works.length + journal.waits.turns;
-    const [before, count] = [actions(), this.#values.length];
+    const { journal } = this;
+    const [before, count] = [journal.actionCount, this.#values.length];
     // This runs after the function's promise callbacks, and before it gets another result.
     process.nextTick(() => {
-      if (actions() > before || journal.losses.hasFunctionEnded || restart.isPending) return;
+      if (journal.actionCount > before || journal.isEnding) return;
       const problem = `the batch ${this.name} has ended while the function was waiting for something else`;
       const loss = `its values are lost unless the function reads them later: ${count}`;
       this.ctx.log(`hive: ${problem}, so ${loss}; ${RACE_ADVICE}`, "stderr");
@@ -119,7 +115,7 @@ class Batch<Value> {
     while (this.#values.length === 0) if (!(await this.#add(this.#startNext(timeout)))) return;
     if (maxSize === 1) return;
     const timer = ctx.sleep(withSuffix(this.name, ".max_wait"), maxWait);
-    this.#own(timer);
+    this.journal.claim(timer, this.#claim);
     const deadline = ctx.start(timer);
     this.#deadline = deadline;
     while (this.#values.length < maxSize) {
@@ -131,16 +127,9 @@ class Batch<Value> {
 
   #startNext(timeout: Duration | undefined): Started<IncomingRequest<Value> | undefined> {
     const call = this.ctx.request(this.name, { timeout, schema: this.#schema });
-    this.#wait = this.#own(call);
+    this.#wait = this.journal.claim(call, this.#claim);
     this.#next = this.ctx.start(call);
     return this.#next;
-  }
-
-  /** Marks a call as a part of this batch, and returns its wait, unless the call was refused. */
-  #own(call: Promise<unknown>): Single | undefined {
-    if (!(call instanceof Pending && call.wait instanceof Single)) return undefined;
-    call.wait.claim = this.#claim;
-    return call.wait;
   }
 
   /** Takes the value of a wait. Returns false after its timeout. */
@@ -168,11 +157,11 @@ class Batch<Value> {
 
 export function collectBatch<Value>(
   ctx: Calls,
-  caller: Caller,
+  journal: JournalAccess,
   name: string,
   options: BatchOptions<Value>,
 ): Promise<Value[]> {
-  const batch = new Batch<Value>(ctx, caller, name);
+  const batch = new Batch<Value>(ctx, journal, name);
   const values = batch.run(options);
   batches.set(values, batch);
   return values;

@@ -3,10 +3,8 @@ import { checkMethods, promises, takes } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
 import { READ_INPUTS, UNREAD_INPUTS } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
-import type { Caller } from "../durable/caller.js";
-import { DurableCalls } from "../durable/calls.js";
-import type { Journal } from "../durable/journal.js";
-import type { Activity, StepTry } from "../durable/scope.js";
+import { JournalAccess } from "../durable/access.js";
+import { type CallSource, DurableCalls } from "../durable/calls.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Reporter } from "../reports/reporter.js";
@@ -15,7 +13,7 @@ import type { Payload } from "./entity_state.js";
 import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "./serve.js";
 
 /** What a context needs of the worker's attempt. */
-interface Attempt {
+interface Attempt extends CallSource {
   readonly task: TaskRef;
   readonly assignment: Api.TaskAssignment;
   readonly spec: Api.TaskSpec;
@@ -27,10 +25,6 @@ interface Attempt {
   readonly inputs: Record<string, unknown>;
   readonly folder: { readonly path: string };
   readonly files: Files;
-  readonly caller: Caller;
-  readonly journal: Journal;
-  readonly activity: Activity;
-  readonly stepTry: StepTry | undefined;
   readonly reporter: Reporter;
   readonly payload: Payload;
   readonly context: Context;
@@ -59,6 +53,10 @@ export class Context extends DurableCalls {
   constructor(attempt: Attempt) {
     super(attempt);
     this.#attempt = attempt;
+  }
+
+  get #journal(): JournalAccess {
+    return new JournalAccess(this.#attempt.useJournal());
   }
 
   get taskId(): string {
@@ -97,7 +95,7 @@ export class Context extends DurableCalls {
 
   /** True once the function has received 1,000 results or 8 MiB. It should then `restart`, to keep replays short. */
   get shouldRestart(): boolean {
-    return this.#attempt.caller.journal.progress.shouldRestart;
+    return this.#journal.shouldRestart;
   }
 
   set shouldRestart(value: boolean) {
@@ -171,7 +169,7 @@ export class Context extends DurableCalls {
 
   /** Waits for a signal of this name, collects more until a limit is reached, and returns their values. */
   batch<Value = unknown>(name: string, options: BatchOptions<Value>): Promise<Value[]> {
-    return collectBatch(new Context(this.#attempt), this.#attempt.caller, name, options);
+    return collectBatch(new Context(this.#attempt), this.#journal, name, options);
   }
 
   /**
@@ -187,7 +185,9 @@ export class Context extends DurableCalls {
     handlers: Handlers<NoInfer<State>, Values, Context>,
     options: ServeOptions = {},
   ): Promise<State> {
-    return serveEntity(new Context(this.#attempt), this.#attempt, state, handlers, options) as Promise<State>;
+    const { payload, context } = this.#attempt;
+    const attempt = { payload, context, journal: this.#journal };
+    return serveEntity(new Context(this.#attempt), attempt, state, handlers, options) as Promise<State>;
   }
 
   /** Reports progress, from 0 to 1. */

@@ -2,7 +2,7 @@
 import { optionsOf } from "../base/arguments.js";
 import type { TaskRef } from "../base/target.js";
 import type { StreamItem } from "../client/stream.js";
-import type { Approval } from "../durable/entries.js";
+import type { Approval } from "../durable/outcomes.js";
 
 /** What a direct call gets in place of a node. Children share only `approvals`, `tasks` and `onLog`. */
 export interface DirectOptions {

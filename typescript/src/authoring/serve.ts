@@ -4,18 +4,14 @@ import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode, invalid, TaskStoppedError, TooLargeError } from "../base/errors.js";
 import { isRecord, parse, Raw } from "../base/json.js";
 import { type Schema, validate } from "../base/values.js";
-import { isBug } from "../durable/bugs.js";
-import type { Caller } from "../durable/caller.js";
+import { Branch, countByName, type JournalAccess } from "../durable/access.js";
 import type { DurableCalls } from "../durable/calls.js";
-import { EntityRecords } from "../durable/entity_records.js";
-import { EntityRestarts } from "../durable/entity_restarts.js";
 import { checkName } from "../durable/entries.js";
-import { flawOf } from "../durable/flaws.js";
-import { HandlerWork } from "../durable/handler_work.js";
 import { encodeReply, type IncomingRequest } from "../durable/requests.js";
 import { Restarting } from "../durable/restart.js";
-import { type Branch, Scope } from "../durable/scope.js";
 import { failureOf, TaskError } from "../reports/failures.js";
+import { EntityRecords } from "./entity_records.js";
+import { EntityRestarts } from "./entity_restarts.js";
 import {
   addedFields,
   bytesBesideState,
@@ -29,16 +25,20 @@ import {
   stateText,
   upgraded,
 } from "./entity_state.js";
+import { flawOf } from "./flaws.js";
+import { HandlerWork } from "./handler_work.js";
 import { PassedState } from "./passed_state.js";
+
+const UNHANDLED_NAMES_MAX = 20;
 
 /** What an entity needs of its context. */
 type Calls = DurableCalls & { readonly shouldRestart: boolean; log(text: string, stream: "stderr"): void };
 
 interface Attempt {
   readonly payload: Payload;
-  readonly caller: Caller;
+  readonly journal: JournalAccess;
   /** The function's own, which the handlers get. */
-  readonly context: unknown;
+  readonly context: object;
 }
 
 type Handle<State, Value, Ctx> = (state: State, value: Value, ctx: Ctx) => unknown;
@@ -84,13 +84,23 @@ function routesOf(handlers: unknown): Map<string, Route> {
 }
 
 /** Whether an error concerns only the message at hand. Bugs, cancels and restarts concern the whole entity. */
-function isRefusal(error: unknown, { journal }: Caller): boolean {
+function isRefusal(error: unknown, journal: JournalAccess): boolean {
   if (error instanceof TaskStoppedError || error instanceof Restarting) return false;
-  return error instanceof TooLargeError || !isBug(error, journal.link.task.config.retryIf);
+  return error instanceof TooLargeError || !journal.isBug(error);
+}
+
+/** Call this before a suspension or a restart, when other branches have taken their signals. */
+function warnOfUnhandled(journal: JournalAccess, routes: Map<string, Route>): void {
+  journal.onSuspension(undefined); // once per attempt
+  const unhandled = [...countByName(journal.untakenSignals())].filter(([name]) => !routes.has(name));
+  for (const [name, count] of unhandled.sort((left, right) => right[1] - left[1]).slice(0, UNHANDLED_NAMES_MAX)) {
+    const advice = "add a handler, because the entity refuses all messages once 10,000 or 32 MiB are waiting";
+    journal.warn(`ctx.serve has no handler for ${name}, so its messages pile up: ${count}; ${advice}`);
+  }
 }
 
 class Entity {
-  readonly caller: Caller;
+  readonly journal: JournalAccess;
   readonly payload: Payload;
   readonly #context: unknown;
   readonly #otherBytes: number;
@@ -103,16 +113,16 @@ class Entity {
 
   constructor(
     readonly ctx: Calls,
-    { caller, payload, context }: Attempt,
+    { journal, payload, context }: Attempt,
     readonly passed: PassedState,
     readonly routes: Map<string, Route>,
   ) {
-    this.caller = caller;
+    this.journal = journal;
     this.payload = payload;
     this.#context = context;
     this.#otherBytes = bytesBesideState(payload);
-    this.records = new EntityRecords(caller);
-    this.work = new HandlerWork(caller, (message) => ctx.log(`hive: ${message}`, "stderr"));
+    this.records = new EntityRecords(journal);
+    this.work = new HandlerWork(journal, (message) => ctx.log(`hive: ${message}`, "stderr"));
     this.text = passed.text;
   }
 
@@ -143,26 +153,23 @@ class Entity {
   }
 
   async handle(request: IncomingRequest): Promise<void> {
-    const { ctx, records } = this;
+    const { ctx, journal, records } = this;
     records.noteMessage(request.name);
     if (!records.text) await this.#begin();
     let reply: unknown;
     let text: string;
-    const outer = this.caller.scopeFor("ctx.serve");
-    const branch: Branch = { calls: [], canceledFrom: new Set() };
-    const shared = new Scope(outer.activity, outer, { branch: this.work.branch });
+    const branch = new Branch({ sparesDetached: true });
     try {
-      const [state, result] = await new Scope(outer.activity, shared, { branch }).run(() => this.#run(request));
+      const [state, result] = await journal.runIn("ctx.serve", [this.work.branch, branch], () => this.#run(request));
       reply = request.expectsReply ? encodeReply(result) : undefined;
       text = stateText(state);
       checkRoom(this.#otherBytes, text, this.text);
       if (text !== this.text) await checkState(this.payload, text, records.saved("state") === undefined);
       ctx.publish("state", new Raw(text)); // throws if it is too large
     } catch (error) {
-      if (!isRefusal(error, this.caller)) throw error;
+      if (!isRefusal(error, journal)) throw error;
       // The handler's other branches have only its copy of the state, but must not act on a rejected message.
-      branch.canceledFrom.add(outer);
-      for (const call of branch.calls) if (!call.work.isDetached) call.cancel(outer);
+      journal.cancel(branch);
       const message = (error instanceof Error && error.message) || failureOf(error).message;
       if (!request.expectsReply) ctx.log(`hive: the signal ${request.name} has failed: ${message}`, "stderr");
       await this.#settle(request, undefined);
@@ -226,29 +233,28 @@ export async function serveEntity(
     throw invalid("restartEvery", "must be an integer from 1");
   }
   const routes = routesOf(handlers);
-  const { caller, payload } = attempt;
+  const { journal, payload } = attempt;
   let passed: PassedState;
   try {
-    passed = new PassedState(state, caller);
+    passed = new PassedState(state, attempt.context);
     if (passed.isFirstUse) await checkHandOver(payload, state);
   } catch (error) {
-    caller.journal.recorder.mustKeepKey ||= stateOf(payload.stored) !== undefined;
+    if (stateOf(payload.stored) !== undefined) journal.keepKey();
     throw error;
   }
-  const { losses } = caller.journal;
-  losses.handledNames = new Set(routes.keys());
+  journal.onSuspension(() => warnOfUnhandled(journal, routes));
   try {
     await serveMessages(new Entity(ctx, attempt, passed, routes), { idle, restartEvery });
     return state;
   } finally {
-    losses.handledNames = undefined;
+    journal.onSuspension(undefined);
     passed.checkIsOwn();
   }
 }
 
 async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOptions): Promise<void> {
-  const { ctx, caller, payload, work, routes } = entity;
-  const restarts = new EntityRestarts(caller, work, [...routes.keys()], restartEvery ?? Number.POSITIVE_INFINITY);
+  const { ctx, journal, payload, work, routes } = entity;
+  const restarts = new EntityRestarts(journal, work, [...routes.keys()], restartEvery ?? Number.POSITIVE_INFINITY);
   ctx.publish("state", new Raw(entity.text));
   for (let request = await entity.next(idle); request; request = await entity.next(idle)) {
     restarts.noteMessage(request.name);
@@ -259,7 +265,7 @@ async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOption
       await ctx.sleep(restarts.sleepName, 0);
       await work.finish(() => ctx.sleep(restarts.sleepName, 0));
     } else if (!isImplied) continue;
-    caller.journal.losses.warnOfUnhandled(caller.journal.link);
+    warnOfUnhandled(journal, routes);
     return ctx.restart(await nextInput(payload, entity.text));
   }
 }

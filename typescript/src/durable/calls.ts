@@ -1,11 +1,11 @@
 import { checkMethods, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { HiveError, invalid, TaskStoppedError } from "../base/errors.js";
+import { stringify } from "../base/json.js";
 import * as options from "../base/options.js";
-import { isWorkflow, type Target, type TaskRef } from "../base/target.js";
+import type { Target } from "../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
 import { IGNORED_SOURCE, withoutSourceHashes } from "../client/cache.js";
-import { Call, type Caller, type Request } from "./caller.js";
 import {
   type ArrayCounts,
   type ChildArray,
@@ -14,19 +14,19 @@ import {
   childParameters,
   type ChildPlan,
 } from "./children.js";
-import { batches } from "./claims.js";
+import { fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "./digest.js";
+import type { Driver } from "./driver.js";
 import { BIND_ADVICE } from "./emitter.js";
-import * as entries from "./entries.js";
-import { Pending, Started, startBranch, startPromise } from "./handles.js";
-import type { Journal } from "./journal.js";
-import { JOURNAL_LEVEL, requireLevel } from "./link.js";
+import { checkName, type Kind } from "./entries.js";
+import { batches, Pending, Started, startBranch, startPromise } from "./handles.js";
+import { requireLevel } from "./link.js";
+import { type Call, type CallSpec, Group, MARK, type RecordBody, RUN } from "./machine/calls.js";
+import type { Policy } from "./machine/policy.js";
+import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome } from "./outcomes.js";
 import { classesByName, type ErrorClass, typedOutcome } from "./raises.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
 import { Restarting } from "./restart.js";
 import { type Activity, Scope, type StepTry } from "./scope.js";
-import { Step } from "./step.js";
-import { Group, Never, type Wait } from "./waits.js";
-import { Change, type RecordBody, Withdrawal, Work } from "./work.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends options.RetryOptions {
@@ -42,11 +42,12 @@ export interface DurableStepOptions extends options.RetryOptions {
   raises?: readonly ErrorClass[];
 }
 
-interface Source {
-  readonly task: TaskRef;
-  readonly caller: Caller;
-  /** Unlike `caller`, using this does not mark the task type as a durable function. */
-  readonly journal: Journal;
+/** What the calls need of their attempt. */
+export interface CallSource {
+  readonly policy: Policy;
+  readonly driver: Driver;
+  /** Returns the driver, and marks the task type as a durable function. */
+  useJournal(): Driver;
   readonly activity: Activity;
   /** The step whose body runs here. */
   readonly stepTry: StepTry | undefined;
@@ -77,8 +78,13 @@ async function allOf(promises: readonly unknown[], returnsErrors: boolean): Prom
   const ends = await Promise.all(Array.from(promises, endOf));
   const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
   const cancel = errors.find((error) => error instanceof TaskStoppedError);
-  if (cancel || (errors.length > 0 && !returnsErrors)) throw cancel ?? entries.firstOf(errors);
+  if (cancel || (errors.length > 0 && !returnsErrors)) throw cancel ?? firstOf(errors);
   return ends.map((end) => (end.status === "fulfilled" ? end.value : end.reason));
+}
+
+/** A copy that the function cannot change before it is sent. A mistake in it is thrown here. */
+function snapshotOf(body: RecordBody): RecordBody {
+  return Object.fromEntries(Object.entries(body).map(([field, part]) => [field, encodeJson(part, field)]));
 }
 
 /** The members of a list for `all` or `first`, with promises in place of handles. */
@@ -95,10 +101,14 @@ function promisesOf(list: readonly unknown[]): unknown[] {
  * A cancel reaches the function as a TaskStoppedError from these calls. Make the calls that clean up inside `shield`.
  */
 export class DurableCalls {
-  readonly #source: Source;
+  readonly #source: CallSource;
 
-  constructor(source: Source) {
+  constructor(source: CallSource) {
     this.#source = source;
+  }
+
+  get #driver(): Driver {
+    return this.#source.useJournal();
   }
 
   /**
@@ -106,8 +116,8 @@ export class DurableCalls {
    * empty in a plain task.
    */
   get stepKey(): string {
-    const { stepTry, task } = this.#source;
-    if (stepTry || !isWorkflow(task)) return stepTry?.stepKey ?? "";
+    const { stepTry, policy } = this.#source;
+    if (stepTry || !policy.needsStepForKey) return stepTry?.stepKey ?? "";
     const advice = "read it inside the step's function, as in ctx.step(name, () => pay(ctx.stepKey))";
     throw new HiveError("failed_precondition", `ctx.stepKey has no value outside a step; ${advice}`);
   }
@@ -124,20 +134,20 @@ export class DurableCalls {
     encodeJson(retry, "retry"); // throws here, and not when a try has failed
     const raises = listed === undefined ? undefined : classesByName(listed);
     const body = { run, retry, raises, timeoutMs: milliseconds(timeout, "timeout") ?? 0 };
-    const { journal } = this.#source.caller;
-    if (raises?.size) requireLevel(journal.link.assignment, "the step option raises");
-    const outcome = raises ? (entry: entries.Entry) => typedOutcome(entry, raises) : entries.stepOutcome;
-    const work: Request["work"] = (wait, origin) => new Step(journal, wait, origin, body);
-    return this.#issue({ kind: "step", name, outcome, work });
+    const driver = this.#driver;
+    if (raises?.size) requireLevel(this.#source.policy, "the step option raises");
+    const call = driver.call({ kind: "step", name, body: RUN, fingerprint: STEP_FINGERPRINT });
+    driver.steps.add(call, body);
+    return Pending.of(driver, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
   }
 
   /** Waits for a duration or until a time, without holding a slot. */
   sleep(name: string, time: Duration | Date): Promise<void> {
-    if (time === undefined && isWorkflow(this.#source.task))
+    if (time === undefined && this.#source.policy.needsSleepTime)
       throw invalid("time", "must be a duration or a Date, got undefined");
     const wait =
       time instanceof Date ? { until_at: options.timeText(time, "time") } : { duration_ms: milliseconds(time, "time") };
-    return this.#open({ kind: "sleep", name, outcome: () => undefined }, { wait });
+    return Pending.of(this.#driver, this.#wait("sleep", name, wait), () => undefined);
   }
 
   /** Takes the next signal of this name, and returns its value. After `timeout` it returns undefined. */
@@ -147,7 +157,7 @@ export class DurableCalls {
     how: { schema?: Schema<unknown, Value>; timeout?: Duration },
   ): Promise<Value | undefined>;
   signal(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
-    return this.#waitForSignal(name, timeout, (entry) => entries.signalOutcome(entry, schema));
+    return Pending.of(this.#driver, this.#waitForSignal(name, timeout), (entry) => signalOutcome(entry, schema));
   }
 
   /** Like `signal`, but gives a request that can be answered. It also takes plain signals of this name. */
@@ -160,21 +170,19 @@ export class DurableCalls {
     how: { schema?: Schema<unknown, Value>; timeout?: Duration },
   ): Promise<IncomingRequest<Value> | undefined>;
   request(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
-    const { caller } = this.#source;
-    const { journal } = caller;
-    requireLevel(journal.link.assignment, "ctx.request");
-    // Open entries come with every waking, so the timeout is closed. A value that the schema rejects still needs it.
+    const driver = this.#driver;
+    requireLevel(this.#source.policy, "ctx.request");
+    const call = this.#waitForSignal(name, timeout);
+    // A value that the schema rejects still needs the timeout.
     const closeTimeout = (request: unknown) => {
-      const work = wait.source instanceof Call ? wait.source.work : undefined;
-      if (work?.isBusy || (work && journal.ledger.has(work.key))) journal.addWork(new Withdrawal(work, journal.origin));
+      driver.tell((machine) => machine.closeTimeout(call));
       return request;
     };
     let taken: Promise<unknown> | undefined; // `first` asks for the result too, and both must get one request
-    const wait = this.#waitForSignal(name, timeout, (entry) => {
-      taken ??= requestOutcome(caller, entry, schema).then(closeTimeout);
+    return Pending.of(driver, call, (entry) => {
+      taken ??= requestOutcome(driver, entry, schema).then(closeTimeout);
       return taken;
     });
-    return wait;
   }
 
   /**
@@ -182,13 +190,15 @@ export class DurableCalls {
    * have 32 names, with 1 MiB of JSON in all. This makes no journal entry, and must be called outside steps.
    */
   publish(name: string, value: unknown): void {
-    const { journal, stepTry } = this.#source;
-    requireLevel(journal.link.assignment, "ctx.publish");
+    const { driver, policy, stepTry } = this.#source;
+    requireLevel(policy, "ctx.publish");
     if (stepTry?.isRunning) {
       const message = `the step ${stepTry.name} calls ctx.publish, which a replay would skip`;
       throw new HiveError("failed_precondition", message, { nextStep: "publish its result after it, or use ctx.emit" });
     }
-    journal.publish(name, value);
+    checkName(name);
+    const text = stringify(value, "value");
+    driver.tell((machine) => machine.publish(name, text));
   }
 
   /**
@@ -201,7 +211,7 @@ export class DurableCalls {
       const nextStep = `call it inside the function of ctx.step, or use ctx.publish; ${BIND_ADVICE}`;
       throw new HiveError("failed_precondition", "ctx.emit is called outside a step", { nextStep });
     }
-    requireLevel(this.#source.caller.journal.link.assignment, "ctx.emit");
+    requireLevel(this.#source.policy, "ctx.emit");
     stepTry.emit(value);
   }
 
@@ -209,11 +219,11 @@ export class DurableCalls {
   approval(
     name: string,
     how: { prompt?: string; by?: readonly string[]; timeout?: Duration } = {},
-  ): Promise<entries.Approval> {
+  ): Promise<Approval> {
     const { prompt, by, timeout } = how;
     const duration_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
-    return this.#open({ kind: "approval", name, outcome: entries.approvalOutcome }, { wait });
+    return Pending.of(this.#driver, this.#wait("approval", name, wait), approvalOutcome);
   }
 
   /** Runs a child plan or definition. */
@@ -244,7 +254,7 @@ export class DurableCalls {
   ): Started<Result>;
   start(...args: Parameters<typeof childOf>): Started {
     const [call] = args;
-    if (typeof call === "function") return startBranch(this.#source.caller, call as () => unknown);
+    if (typeof call === "function") return startBranch(this.#driver, call as () => unknown);
     if (call instanceof Promise) return startPromise(this.#source.activity, call);
     return new Started(call instanceof Pending ? call : this.#call(args));
   }
@@ -256,18 +266,18 @@ export class DurableCalls {
    */
   shield<Value>(run: () => Value): Value {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
-    const { caller } = this.#source;
-    const scope = caller.scopeForNew("ctx.shield");
+    const driver = this.#driver;
+    const scope = driver.scopeForNew("ctx.shield");
     const rethrow = (error: unknown): never => {
-      caller.journal.losses.noteShieldError(error);
+      driver.errors.noteShieldError(error);
       throw error;
     };
     try {
       const value = new Scope(scope.activity, scope, { isShield: true }).run(run);
-      if (value instanceof Pending) value.isResultOfShield = true;
+      if (value instanceof Pending) value.noteShield();
       if (!(value instanceof Promise)) return value;
-      caller.journal.openShields++;
-      return value.catch(rethrow).finally(() => caller.journal.openShields--) as Value;
+      driver.tell((machine) => machine.countShield(1));
+      return value.catch(rethrow).finally(() => driver.tell((machine) => machine.countShield(-1))) as Value;
     } catch (error) {
       return rethrow(error);
     }
@@ -292,8 +302,8 @@ export class DurableCalls {
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
     if (calls.length < promises.length) return allOf(promises, returnExceptions);
     const waits = calls.map(({ wait }) => wait);
-    const values = () => waits.map(async (wait) => wait.value());
-    return new Pending(this.#source.caller, new Group(waits, true, () => allOf(values(), returnExceptions)), calls);
+    const values = () => calls.map(async (call) => call.value());
+    return new Pending(this.#driver, new Group(waits, true), () => allOf(values(), returnExceptions));
   }
 
   /** Returns the handle that ends first, also if it has failed. The others go on, and a losing signal is not taken. */
@@ -309,36 +319,39 @@ export class DurableCalls {
       await allOf([Promise.resolve().then(value)], true); // throws a cancel
       return handles[index];
     };
-    const { caller } = this.#source;
+    const driver = this.#driver;
     const calls = promises.filter((one) => this.#isCall(one));
     const waits = calls.map(({ wait }) => wait);
-    const placeOf = ({ winner }: Group) => promises.indexOf(calls[waits.indexOf(winner as Wait)]);
-    const group: Group = new Group(waits, false, () => won(placeOf(group), () => group.winner?.value()));
-    if (calls.length === promises.length) return new Pending(caller, group, calls);
-    for (const promise of promises) if (promise instanceof Promise) caller.journal.link.activity.watchCleanup(promise);
+    const group = new Group(waits, false);
+    const race = new Pending(driver, group, () => {
+      const winner = calls.find(({ wait }) => wait === group.winner) as Pending<unknown>;
+      return won(promises.indexOf(winner), winner.value);
+    });
+    if (calls.length === promises.length) return race;
+    for (const promise of promises) if (promise instanceof Promise) this.#source.activity.watchCleanup(promise);
     // The group is given up when another promise wins. In a journal that release 1.1.0 began, its signals were taken.
-    const isGrouped = calls.length > 0 && caller.journal.history.hasDigests;
+    const isGrouped = calls.length > 0 && this.#source.policy.hasDigests;
     const ends = promises.flatMap((promise, index) => {
       const outcome = () => won(index, () => promise);
       return isGrouped && this.#isCall(promise) ? [] : [Promise.allSettled([promise]).then(() => outcome)];
     });
     const decide = (outcome: () => unknown) => {
-      if (!caller.journal.cancel) for (const member of list) batches.get(member as object)?.cancel();
+      if (!driver.machine.progress.cancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
     if (!isGrouped) return Promise.race(ends).then(decide);
-    caller.scopeFor("for the result of another entry");
+    driver.scopeFor("for the result of another entry");
     return new Promise<() => unknown>((resolve) => {
-      const giveUp = caller.journal.addRoot(group, (result) => resolve(() => result.value()));
+      const giveUp = () => driver.unwatch(group);
+      driver.watch(group, () => resolve(() => race.receive()));
       void Promise.race(ends).then(resolve).then(giveUp);
     }).then(decide);
   }
 
   /** Guards new code: false in runs that had passed this point before the call was added, and true in all others. */
   changed(name: string): Promise<boolean> {
-    const { journal } = this.#source.caller;
-    const work: Request["work"] = (wait, origin) => new Change(journal, wait, origin);
-    return this.#issue({ kind: "step", name, outcome: entries.stepOutcome, work });
+    const call = this.#driver.call({ kind: "step", name, body: MARK, fingerprint: MARKER_FINGERPRINT });
+    return Pending.of(this.#driver, call, stepOutcome);
   }
 
   /**
@@ -350,48 +363,41 @@ export class DurableCalls {
    */
   restart(input?: unknown): Promise<never> {
     const { value, contentType = JSON_TYPE } = encode(input, "payload");
-    const { caller } = this.#source;
+    const driver = this.#driver;
     const report = { restarted: { payload: value, content_type: contentType } };
-    return caller.beginRestart(report) ?? new Pending(caller, new Never());
+    driver.scopeFor("restart");
+    return driver.restart.begin(report) ?? Pending.never(driver);
   }
 
   #call(given: Parameters<typeof childOf>): Promise<unknown> {
     const { name, call, args, outcome, task } = childOf(...given);
-    const { link } = this.#source.caller.journal;
+    const { link } = this.#driver;
     if (task?.handler) link.noteChild?.(task);
-    if (call.plan && !(link.assignment.journal_level >= JOURNAL_LEVEL)) {
+    if (call.plan && !link.policy.hasLevel) {
       let hadHash = false;
       call.plan = withoutSourceHashes(call.plan, () => {
         hadHash = true;
       });
       if (hadHash) link.warn(IGNORED_SOURCE);
     }
-    return this.#open({ kind: "call", name, args, outcome }, { call });
+    const body = snapshotOf({ call }); // only arguments that can be stored have a fingerprint
+    const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
+    const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
+    return Pending.of(this.#driver, this.#driver.call(spec), outcome);
   }
 
-  #waitForSignal(name: string, timeout: Duration | undefined, outcome: Request["outcome"]): Pending<unknown> {
+  #waitForSignal(name: string, timeout: Duration | undefined): Call {
     const duration_ms = milliseconds(timeout, "timeout");
-    const isUnrecorded = duration_ms === undefined;
-    return this.#open({ kind: "timeout", name, outcome, isUnrecorded }, isUnrecorded ? {} : { wait: { duration_ms } });
+    return this.#wait("timeout", name, duration_ms === undefined ? undefined : { duration_ms });
   }
 
-  #open<Value>(request: Omit<Request, "work">, body: RecordBody): Pending<Value> {
-    const { journal } = this.#source.caller;
-    // The copy cannot be changed by the function before it is sent, and a mistake in it is thrown here.
-    const snapshot = Object.fromEntries(Object.entries(body).map(([field, part]) => [field, encodeJson(part, field)]));
-    const isDetached = Boolean(body.call?.is_detached);
-    const work: Request["work"] = (wait, origin) =>
-      Object.assign(new Work(journal, wait, origin, snapshot), { isDetached });
-    return this.#issue({ ...request, work });
-  }
-
-  #issue<Value>(request: Request): Pending<Value> {
-    return Pending.of(this.#source.caller, request);
+  #wait(kind: Kind, name: string, wait: RecordBody["wait"]): Call {
+    return this.#driver.call({ kind, name, body: wait && snapshotOf({ wait }), isQuiet: true });
   }
 
   /** Whether this is a journal call, and not a promise of the function's own. */
   #isCall(promise: unknown): promise is Pending<unknown> {
-    return promise instanceof Pending && promise.caller === this.#source.caller;
+    return promise instanceof Pending && promise.driver === this.#driver;
   }
 }
 

@@ -16,8 +16,9 @@ import {
 } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { validate } from "../base/values.js";
-import { callOutcome, type Entry } from "./entries.js";
-import type { RecordBody } from "./work.js";
+import type { Entry } from "./entries.js";
+import type { RecordBody } from "./machine/calls.js";
+import { callOutcome } from "./outcomes.js";
 
 export interface ChildOptions {
   /** The child goes on when this task ends. Otherwise it is canceled then. */

@@ -1,6 +1,5 @@
 // Finds the tasks, plans and signals that a durable function creates or sends outside its steps.
 import { HiveError } from "../base/errors.js";
-import { isWorkflow } from "../base/target.js";
 import { type Activity, currentScope } from "./scope.js";
 
 const STEP_ADVICE = "move the call into ctx.step, or give it an idempotency key";
@@ -19,7 +18,7 @@ export function judgeCreate(verb: keyof typeof CONSEQUENCES, subject: string): v
   if (!scope || scope.step) return;
   const { activity } = scope;
   const { owner } = activity;
-  const isRefused = isWorkflow(owner.task);
+  const isRefused = owner.policy.needsStepForCreates;
   if (!isRefused && !owner.isDurable) return;
   // A scope can outlive its attempt in a shared socket or timer. But a workflow that catches the refusal also runs on.
   if (!activity.isFollowed && !(isRefused && subjects.has(activity))) return;
@@ -27,7 +26,7 @@ export function judgeCreate(verb: keyof typeof CONSEQUENCES, subject: string): v
   subjects.set(activity, seen);
   const mistake = `${verb} ${subject} outside a step, so ${CONSEQUENCES[verb]}`;
   if (isRefused) {
-    owner.journal.bug(`the workflow ${mistake}`);
+    owner.driver.bug(`the workflow ${mistake}`);
     throw new HiveError("failed_precondition", `the workflow ${mistake}`);
   }
   if (seen.has(subject) || seen.size >= WARNINGS_MAX) return;

@@ -1,7 +1,6 @@
-// Journal entries, and what a function sees of them.
-import { hasCode, invalid, StepFailed, TaskCanceledError, TaskFailedError, TaskStoppedError } from "../base/errors.js";
+// Journal entries, and their keys and names.
+import { invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import { decode, type Schema, validate } from "../base/values.js";
 
 export type Kind = "step" | "sleep" | "approval" | "signal" | "call" | "timeout";
 export type Entry = Api.JournalEntry;
@@ -35,6 +34,13 @@ export class Key {
 /** In a worker's copy of a journal, another name for the canceled entry with the lowest number. */
 export const FIRST_CANCEL = new Key("signal", "#cancel", 0);
 
+/** Whether a function has used the journal. A task can get signals without being a durable function. */
+export function hasHistory(page: Api.JournalPage | undefined): boolean {
+  if (!page) return false;
+  if (page.is_cancel_pending || page.next_page_token || page.first_new_number || page.cached_number) return true;
+  return page.entries.some((entry) => entry.key?.kind !== "signal" || entry.outcome === "canceled");
+}
+
 const NAME_BYTES_MAX = 128;
 
 /** The start of a name that may be too long. */
@@ -52,106 +58,4 @@ export function checkName(name: string): void {
   if (!hasValidSize || !name.isWellFormed() || /[^ -"$-~\x80-\uffff]/.test(name)) {
     throw invalid("name", `must be a string of 1 to 128 bytes without '#' or control characters, got ${String(name)}`);
   }
-}
-
-/** The answer to `ctx.approval`. */
-export interface Approval {
-  approved: boolean;
-  timedOut: boolean;
-  message: string;
-  data: unknown;
-  /** Who answered. */
-  by: string;
-  /** When, in ISO 8601. */
-  at: string;
-}
-
-/** The number of the failed entry that an error stands for. A retry of the task does that entry again. */
-const failedNumbers = new WeakMap<object, number>();
-
-function lowest(numbers: number[]): number {
-  return numbers.reduce((least, number) => (number && (!least || number < least) ? number : least), 0);
-}
-
-/** The number of the first failed entry behind an error, or 0. */
-export function failedNumber(error: unknown, withCauses: boolean, seen = new Set<unknown>()): number {
-  if (!(error instanceof Error) || seen.has(error)) return 0;
-  seen.add(error);
-  const parts: unknown[] = [...(error instanceof AggregateError ? error.errors : []), withCauses && error.cause];
-  return lowest([failedNumbers.get(error) ?? 0, ...parts.map((part) => failedNumber(part, withCauses, seen))]);
-}
-
-/** The first of several errors, which then stands for all, so that a retry does them all again. */
-export function firstOf(errors: unknown[]): unknown {
-  const [first] = errors;
-  if (first instanceof Error) failedNumbers.set(first, lowest(errors.map((error) => failedNumber(error, false))));
-  return first;
-}
-
-/** Throws an error that stands for a failed entry. */
-export function throwFor(entry: Entry, error: Error): never {
-  failedNumbers.set(error, entry.number);
-  throw error;
-}
-
-const withdrawals = new WeakSet<object>();
-
-/** The error of a call that the function itself has canceled. */
-export function withdrawal(what: string, entry?: Entry): TaskCanceledError {
-  const error = new TaskCanceledError(`${what} was canceled by the function`, { id: entry?.child_task_id ?? "" });
-  withdrawals.add(error);
-  if (entry) failedNumbers.set(error, entry.number);
-  return error;
-}
-
-/** Whether an error only says that the task or a call was canceled. */
-export function isCancel(error: unknown): boolean {
-  return error instanceof TaskStoppedError || isWithdrawal(error);
-}
-
-export function isWithdrawal(error: unknown): boolean {
-  return withdrawals.has(error as object);
-}
-
-const unfitSignals = new WeakMap<object, Key>();
-
-/** A signal's value, as its schema gives it. */
-export function signalOutcome(entry: Entry, schema: Schema | undefined): unknown {
-  if (entry.key?.kind !== "signal") return undefined;
-  if (!schema) return valueOfEntry(entry);
-  return validate(schema, valueOfEntry(entry), "signal").catch((error) => {
-    if (hasCode(error, "invalid_argument")) unfitSignals.set(error, Key.of(entry));
-    throw error;
-  });
-}
-
-/** The signal whose schema has thrown this error. */
-export function unfitSignal(error: unknown): Key | undefined {
-  return unfitSignals.get(error as object);
-}
-
-export function valueOfEntry(entry: Entry): unknown {
-  return decode(entry.value, entry.content_type);
-}
-
-export function stepOutcome(entry: Entry): unknown {
-  if (entry.outcome !== "failed") return valueOfEntry(entry);
-  return throwFor(entry, new StepFailed(String(Key.of(entry)), entry.message ?? "", entry.error));
-}
-
-/** A child's result, or an array's counts. */
-export function callOutcome(entry: Entry): unknown {
-  const id = entry.child_task_id ?? "";
-  if (entry.outcome === "completed") return entry.items ? { task_id: id, ...entry.items } : valueOfEntry(entry);
-  const message = `${Key.of(entry)} (${id || "refused"}): ${entry.message || entry.child_reason}`;
-  const Failure = entry.child_state === "canceled" ? TaskCanceledError : TaskFailedError;
-  return throwFor(entry, new Failure(message, { id, reason: entry.child_reason, error: entry.error }));
-}
-
-export function approvalOutcome(entry: Entry): Approval {
-  const timedOut = entry.outcome !== "completed";
-  const { approved, message, data, by, at } = (
-    timedOut ? { message: entry.message } : entry.value
-  ) as Partial<Approval>;
-  return { approved: approved === true, timedOut, message: message ?? "", data, by: by ?? "", at: at ?? "" };
 }

@@ -1,30 +1,78 @@
 // What a function holds of the calls and branches that it has started.
 import { checkMethods, takes } from "../base/arguments.js";
-import { invalid } from "../base/errors.js";
+import { invalid, TaskStoppedError } from "../base/errors.js";
+import { copyOf } from "../base/json.js";
 import { encodeJson } from "../base/values.js";
-import { Call, type Caller, type Request } from "./caller.js";
-import { checkName, cutName, isCancel, stepOutcome } from "./entries.js";
-import { type Activity, adopt, type Branch, Scope } from "./scope.js";
-import type { Wait } from "./waits.js";
-import { Send } from "./work.js";
+import { fingerprintOf } from "./digest.js";
+import type { Driver } from "./driver.js";
+import { checkName, cutName, type Entry } from "./entries.js";
+import { Branch, Call, type Wait } from "./machine/calls.js";
+import { isCancel, stepOutcome, withdrawal } from "./outcomes.js";
+import { type Activity, adopt, Scope } from "./scope.js";
 
-/** The result of a journal call. The journal learns that the function waits for it when it is first awaited. */
+/** Each batch by its promise. `ctx.first` cancels a loser, and `ctx.all` is sure to take the values. */
+export const batches = new WeakMap<object, { cancel(): void; noteAwaited(): void }>();
+
+function cancelError(entry: Entry | undefined): Error {
+  return new TaskStoppedError(entry?.message || "the task was canceled");
+}
+
+/** The error of a call that has ended without a result. */
+function interruptionOf(driver: Driver, call: Call): Error | undefined {
+  const { key, entry, droppedBy } = call;
+  if (droppedBy === "cancel") return cancelError(driver.machine.progress.cancel);
+  if (droppedBy === "restart") return driver.restart.endOfWait(key.name);
+  if (droppedBy) return withdrawal(call.isAdmitted ? `the wait for the ${key.kind} ${key}` : call.title);
+  if (entry?.outcome === "canceled") return cancelError(entry);
+  if (entry?.outcome !== "withdrawn") return undefined;
+  return withdrawal(`the ${call.isSignal ? "wait for the signal" : key.kind} ${key}`, entry);
+}
+
+/** The result of a journal call or a group. The machine learns that the function waits when it is first awaited. */
 export class Pending<Value> implements Promise<Value> {
   readonly [Symbol.toStringTag] = "Promise";
-  /** Whether `ctx.shield` has returned it. The shield cannot use `catch`, which would count as awaiting. */
-  isResultOfShield = false;
+  #isResultOfShield = false;
   #promise: Promise<Value> | undefined;
 
-  /** `source` is the call, or the members of a group. A call that has started nothing has none. */
+  /** `value` gives the delivered result, or a promise of it. It throws a failure. */
   constructor(
-    readonly caller: Caller,
+    readonly driver: Driver,
     readonly wait: Wait,
-    readonly source?: Call | readonly Pending<unknown>[],
+    readonly value: () => unknown,
   ) {}
 
-  static of<Value>(caller: Caller, request: Request): Pending<Value> {
-    const call = caller.issue(request);
-    return call instanceof Call ? new Pending(caller, call.work.wait, call) : new Pending(caller, call);
+  /** `outcome` gets a copy of the entry, because the function may change its values. */
+  static of<Value>(driver: Driver, call: Call, outcome: (entry: Entry) => unknown): Pending<Value> {
+    let copy: Entry | undefined;
+    return new Pending(driver, call, () => {
+      const interruption = interruptionOf(driver, call);
+      if (interruption) throw interruption;
+      const entry = call.entry as Entry;
+      copy ??= { ...entry, value: copyOf(entry.value), error_fields: copyOf(entry.error_fields) };
+      return outcome(copy);
+    });
+  }
+
+  /** One that never settles, because its call is never made. */
+  static never(driver: Driver): Pending<never> {
+    return new Pending(driver, new Call({ kind: "sleep", name: "" }), () => undefined);
+  }
+
+  /** `ctx.shield` returns it. The shield cannot use `catch`, which would count as awaiting. */
+  noteShield(): void {
+    this.#isResultOfShield = true;
+  }
+
+  /** What the code that awaits it gets, after its delivery. */
+  receive(): Value {
+    const { machine, errors } = this.driver;
+    if (machine.waits.isOvertakenByCancel(this.wait)) throw cancelError(machine.progress.cancel);
+    try {
+      return this.value() as Value;
+    } catch (error) {
+      if (this.#isResultOfShield) errors.noteShieldError(error);
+      throw error;
+    }
   }
 
   // biome-ignore lint/suspicious/noThenProperty: this class is meant to be awaited
@@ -32,17 +80,10 @@ export class Pending<Value> implements Promise<Value> {
     onValue?: ((value: Value) => Next | PromiseLike<Next>) | null,
     onError?: ((error: unknown) => Rescued | PromiseLike<Rescued>) | null,
   ): Promise<Next | Rescued> {
-    this.#promise ??= new Promise<Wait>((resolve) => {
-      this.caller.scopeFor("for the result of another entry");
-      this.caller.journal.addRoot(this.wait, resolve);
-    }).then((result) => {
-      try {
-        return result.value() as Value;
-      } catch (error) {
-        if (this.isResultOfShield) this.caller.journal.losses.noteShieldError(error);
-        throw error;
-      }
-    });
+    this.#promise ??= new Promise<void>((resolve) => {
+      this.driver.scopeFor("for the result of another entry");
+      this.driver.watch(this.wait, resolve);
+    }).then(() => this.receive());
     return this.#promise.then(onValue, onError);
   }
 
@@ -52,10 +93,6 @@ export class Pending<Value> implements Promise<Value> {
 
   finally(onEnd?: (() => void) | null): Promise<Value> {
     return this.then().finally(onEnd);
-  }
-
-  cancel(from: Scope): void {
-    for (const part of [this.source ?? []].flat()) part.cancel(from);
   }
 }
 
@@ -87,7 +124,7 @@ export class Started<Value = unknown> {
    */
   cancel(): void {
     const promise = this.#promise;
-    if (promise instanceof Pending) promise.cancel(promise.caller.scopeForNew("cancel()"));
+    if (promise instanceof Pending) promise.driver.cancel(promise.wait);
     else if (this.#control?.cancel) this.#control.cancel();
     else throw invalid("handle", "stands for a promise, which cannot be canceled", "pass a function to ctx.start");
   }
@@ -105,23 +142,17 @@ export class Started<Value = unknown> {
 
   #send<Result>(what: string, suffix: string, message: { signal?: string; value?: unknown }): Promise<Result> {
     const pending = this.#promise;
-    if (pending instanceof Pending && !pending.source) return pending as Promise<Result>; // it has started nothing
-    const about = pending instanceof Pending ? pending.source : undefined;
-    if (!(pending instanceof Pending && about instanceof Call && about.work.key.kind === "call")) {
+    const child = pending instanceof Pending && pending.wait instanceof Call ? pending.wait : undefined;
+    if (child && !child.isAdmitted) return pending as Promise<never>; // it has started nothing
+    if (!(pending instanceof Pending) || child?.key.kind !== "call") {
       throw invalid("handle", `does not stand for a child, so it has no ${what}`);
     }
-    pending.caller.scopeForNew(what);
-    return Pending.of(pending.caller, {
-      kind: "step",
-      name: cutName(`${about.work.key.name}.${suffix}`),
-      args: message,
-      about,
-      outcome: message.signal ? (entry) => void stepOutcome(entry) : stepOutcome,
-      work: (wait, origin) => {
-        about.work.isNeeded = true;
-        return new Send(about.work, wait, origin, message);
-      },
-    });
+    const { driver } = pending;
+    driver.scopeForNew(what);
+    const name = cutName(`${child.key.name}.${suffix}`);
+    const fingerprint = fingerprintOf(message);
+    const call = driver.call({ kind: "step", name, body: { send: message }, fingerprint, child, isQuiet: true });
+    return Pending.of(driver, call, message.signal ? (entry) => void stepOutcome(entry) : stepOutcome);
   }
 }
 
@@ -137,19 +168,15 @@ export function startPromise<Value>(activity: Activity, promise: Promise<Value>,
   activity.watchCleanup(promise);
   const onResult = () => {
     isHandled = true;
-    activity.unhandled.delete(promise);
+    activity.noteHandled(promise);
   };
   return new Started(promise, { onResult, cancel });
 }
 
 /** Runs a function whose calls can be canceled together. */
-export function startBranch(caller: Caller, run: () => unknown): Started {
-  const parent = caller.scopeFor("ctx.start");
-  const branch: Branch = { calls: [], canceledFrom: new Set() };
-  const promise = new Scope(parent.activity, parent, { branch }).run(async () => run());
-  return startPromise(parent.activity, promise, () => {
-    const from = caller.scopeForNew("cancel()");
-    branch.canceledFrom.add(from);
-    for (const call of branch.calls) call.cancel(from);
-  });
+export function startBranch(driver: Driver, run: () => unknown): Started {
+  const parent = driver.scopeFor("ctx.start");
+  const branch = new Branch();
+  const promise = new Scope(parent.activity, parent, { branches: [branch] }).run(async () => run());
+  return startPromise(parent.activity, promise, () => driver.cancel(branch));
 }

@@ -2,7 +2,8 @@
 import { invalid } from "../base/errors.js";
 import { isRecord, Raw, stringify } from "../base/json.js";
 import { TaskError } from "../reports/failures.js";
-import { type Entry, stepOutcome, throwFor } from "./entries.js";
+import type { Entry } from "./entries.js";
+import { stepOutcome, throwFor } from "./outcomes.js";
 
 const FIELDS_BYTES_MAX = 16 << 10;
 /** These are stored apart from the fields, or would differ from the error that is rebuilt. */

@@ -1,7 +1,7 @@
 // Node.js ends the process when a promise is rejected before anything awaits it. That happens to a durable function's
 // background branch on a cancel, and to a branch that fails before the function gets to await it. Every replay would
 // repeat the crash, and take the other tasks of that worker with it.
-import { failedNumber, isCancel } from "./entries.js";
+import { failedNumber, isCancel } from "./outcomes.js";
 import { adopt, partlyFollowed, scopeOf } from "./scope.js";
 
 let holders = 0;
@@ -23,7 +23,7 @@ function handleAsUsual(reason: unknown): void {
 }
 
 function onHandled(promise: object): void {
-  scopeOf(promise)?.activity.unhandled.delete(promise);
+  scopeOf(promise)?.activity.noteHandled(promise);
 }
 
 /** Keeps the errors of durable functions from ending the process, until the returned function is called. */

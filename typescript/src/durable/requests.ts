@@ -3,11 +3,11 @@ import { checkMethods, takes } from "../base/arguments.js";
 import { HiveError, invalid, TooLargeError } from "../base/errors.js";
 import { encodeJson, type Schema } from "../base/values.js";
 import { finalFailure } from "../reports/failures.js";
-import type { Caller } from "./caller.js";
-import { type Entry, Key, signalOutcome, stepOutcome, withSuffix } from "./entries.js";
+import type { Driver } from "./driver.js";
+import { type Entry, Key, withSuffix } from "./entries.js";
 import { Pending } from "./handles.js";
-import { Single, type Wait } from "./waits.js";
-import { type RecordBody, Reply } from "./work.js";
+import type { Call, RecordBody } from "./machine/calls.js";
+import { signalOutcome, stepOutcome } from "./outcomes.js";
 
 const REPLY_BYTES_MAX = 1 << 20;
 
@@ -29,12 +29,12 @@ export class IncomingRequest<Value = unknown> {
   readonly by: string;
   /** False for a plain signal, whose `reply` and `reject` do nothing. */
   readonly expectsReply: boolean;
-  readonly #caller: Caller;
+  readonly #driver: Driver;
   readonly #key: Key;
-  #answer: Wait | undefined;
+  #answer: Call | undefined;
 
-  constructor(caller: Caller, entry: Entry, value: Value) {
-    this.#caller = caller;
+  constructor(driver: Driver, entry: Entry, value: Value) {
+    this.#driver = driver;
     this.#key = Key.of(entry);
     this.name = this.#key.name;
     this.value = value;
@@ -55,38 +55,36 @@ export class IncomingRequest<Value = unknown> {
   }
 
   #send(answer: Answer): Promise<void> {
-    const { journal } = this.#caller;
+    const driver = this.#driver;
     const key = this.#key;
     if (this.#isAnswered) {
       const message = `the request ${key} is answered twice; call reply or reject only once`;
-      journal.bug(message);
+      driver.bug(message);
       throw new HiveError("failed_precondition", message);
     }
-    const pending = Pending.of<void>(this.#caller, {
+    this.#answer = driver.call({
       kind: "step",
       name: withSuffix(key.name, `.reply:${key.count}`),
       // New code that rejects what the sender was told had succeeded has changed the run's past.
       fingerprint: answer.is_rejected ? "rejection" : "reply",
-      outcome: (entry) => void stepOutcome(entry),
-      work: (wait, origin) => new Reply(journal, wait, origin, { reply: { ...answer, request: key.toJSON() } }),
+      body: { reply: { ...answer, request: key.toJSON() } },
+      isAnswer: true,
     });
-    this.#answer = pending.wait;
-    return pending;
+    return Pending.of(driver, this.#answer, (entry) => void stepOutcome(entry));
   }
 
   /** An answer that a cancel has stopped does not count, so that the cleanup can give one. */
   get #isAnswered(): boolean {
-    const wait = this.#answer;
-    return wait instanceof Single && wait.entry?.outcome !== "canceled" && wait.entry?.outcome !== "withdrawn";
+    const outcome = this.#answer?.entry?.outcome;
+    return Boolean(this.#answer?.isAdmitted) && outcome !== "canceled" && outcome !== "withdrawn";
   }
 }
 
 checkMethods("request", IncomingRequest, { reply: takes("value"), reject: takes("message") });
 
 /** The result of a wait for a request. Undefined after its timeout. */
-export async function requestOutcome(caller: Caller, entry: Entry, schema: Schema | undefined): Promise<unknown> {
+export async function requestOutcome(driver: Driver, entry: Entry, schema: Schema | undefined): Promise<unknown> {
   if (entry.key.kind !== "signal") return undefined;
-  caller.journal.recorder.mustKeepKey = true;
-  caller.journal.hasTakenRequest ||= Boolean(entry.is_request);
-  return new IncomingRequest(caller, entry, await signalOutcome(entry, schema));
+  driver.tell((machine) => machine.tookRequest({ expectsReply: Boolean(entry.is_request) }));
+  return new IncomingRequest(driver, entry, await signalOutcome(entry, schema));
 }

@@ -1,13 +1,15 @@
 // The way from `ctx.restart` to the end of a structured function, on which its `finally` blocks run.
 import type { Body } from "../reports/reporter.js";
-import { withdrawal } from "./entries.js";
+import type { Machine } from "./machine/core.js";
+import { SIGNAL_ADVICE } from "./machine/refusals.js";
+import { type Thrown, withdrawal } from "./outcomes.js";
 
-export const SIGNAL_ADVICE = "after ctx.restart, only waits inside ctx.shield take signals";
-
-/** What a restart needs of its journal. The class Journal describes these members. */
-interface RestartJournal {
+/** What a restart needs of its driver. The class Driver describes these members. */
+interface RestartDriver {
   readonly link: { warn(message: string): void };
-  leave(how: "return", report: Body): void;
+  readonly machine: Machine;
+  tell<Result>(input: (machine: Machine) => Result): Result;
+  restartWith(report: Body): void;
   bug(message: string): void;
 }
 
@@ -18,17 +20,11 @@ export class Restarting extends Error {
 
 /** The restart of one call of a function. */
 export class Restart {
-  #report: Body | undefined;
   #isThrown = false;
   /** The names of the signals whose waits the restart has ended, by their errors. */
   readonly #endedWaits = new WeakMap<object, string>();
 
-  constructor(readonly journal: RestartJournal) {}
-
-  /** Whether the function is on its way from `ctx.restart` to its end. */
-  get isPending(): boolean {
-    return this.#report !== undefined;
-  }
+  constructor(private readonly driver: RestartDriver) {}
 
   /** The error of an unshielded wait for a signal. The new payload is fixed, so a signal that it took would be lost. */
   endOfWait(name: string): Error {
@@ -43,8 +39,10 @@ export class Restart {
    * undefined if the function ends where it stands, as a loop that catches everything must.
    */
   begin(report: Body): Promise<never> | undefined {
-    const isRepeated = this.isPending;
-    this.#report = report;
+    const { policy, restartReport } = this.driver.machine;
+    const isRepeated = restartReport !== undefined;
+    this.driver.tell((machine) => machine.restart(report));
+    if (!policy.restartCleansUp) return undefined;
     if (isRepeated) return void this.force("ctx.restart is called again before the function has ended");
     const reject = () => {
       this.#isThrown = true;
@@ -63,26 +61,24 @@ export class Restart {
   force(why: string): void {
     const report = this.#take();
     if (!report) return;
-    this.journal.link.warn(`${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
-    this.journal.leave("return", report);
+    this.driver.link.warn(`${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
+    this.driver.restartWith(report);
   }
 
   /** The function has ended. Returns its error, unless that is the restart. Any other error replaces the restart. */
-  conclude(thrown: { error: unknown } | undefined): { error: unknown } | undefined {
+  conclude(thrown: Thrown | undefined): Thrown | undefined {
     const isCaught = this.#isThrown && !thrown;
     const report = this.#take();
     const signal = report && this.#endedWaits.get(thrown?.error as object);
-    if (signal) return void this.journal.bug(`the function still waits for the signal ${signal}, but ${SIGNAL_ADVICE}`);
+    if (signal) return void this.driver.bug(`the function still waits for the signal ${signal}, but ${SIGNAL_ADVICE}`);
     if (thrown && !(report && thrown.error instanceof Restarting)) return thrown;
-    if (isCaught) this.journal.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
-    else if (report) this.journal.leave("return", report);
+    if (isCaught) this.driver.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
+    else if (report) this.driver.restartWith(report);
     return undefined;
   }
 
   #take(): Body | undefined {
-    const report = this.#report;
-    this.#report = undefined;
     this.#isThrown = false;
-    return report;
+    return this.driver.tell((machine) => machine.takeRestart());
   }
 }

@@ -6,8 +6,9 @@
 import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Logger } from "../base/logger.js";
-import type { TaskRef } from "../base/target.js";
 import { FETCH_CHANNEL } from "./internals.js";
+import type { Branch, Place } from "./machine/calls.js";
+import type { Policy } from "./machine/policy.js";
 import { OutsideWork } from "./outside.js";
 import { Restarting } from "./restart.js";
 
@@ -123,27 +124,22 @@ export interface StepTry {
   emit(value: unknown): void;
 }
 
-/** The calls of a function that `ctx.start` runs. */
-export interface Branch {
-  readonly calls: { readonly work: { readonly isDetached: boolean }; cancel(from: Scope): void }[];
-  /** Where its `cancel()` was called. */
-  readonly canceledFrom: Set<Scope>;
-}
+let lastShield = 0;
 
 /** A part of one attempt's code, with all that it starts. */
-export class Scope {
-  /** The innermost shield around it. */
-  readonly shield: Scope | undefined;
+export class Scope implements Place {
+  readonly shields: readonly number[];
   readonly branches: readonly Branch[];
   readonly step: StepTry | undefined;
 
   constructor(
     readonly activity: Activity,
-    readonly parent?: Scope,
-    { isShield, branch, step }: { isShield?: boolean; branch?: Branch; step?: StepTry } = {},
+    parent?: Scope,
+    { isShield, branches, step }: { isShield?: boolean; branches?: readonly Branch[]; step?: StepTry } = {},
   ) {
-    this.shield = isShield ? this : parent?.shield;
-    this.branches = branch ? [...(parent?.branches ?? []), branch] : (parent?.branches ?? []);
+    const outer = parent ?? { shields: [], branches: [] };
+    this.shields = isShield ? [...outer.shields, ++lastShield] : outer.shields;
+    this.branches = branches ? [...outer.branches, ...branches] : outer.branches;
     this.step = step ?? parent?.step;
   }
 
@@ -156,13 +152,6 @@ export class Scope {
     if (holders === 0) disableLater(); // code that has outlived its attempt enables the storage again
     return storage.run(this, code);
   }
-
-  /** Whether a `cancel()` in that scope reaches the calls of this one. */
-  isReachedFrom(from: Scope): boolean {
-    let scope: Scope | undefined = from;
-    while (scope && scope !== this.shield) scope = scope.parent;
-    return scope === this.shield;
-  }
 }
 
 /** The attempts that may have promises without a scope. */
@@ -172,17 +161,16 @@ export const partlyFollowed = new Set<Activity>();
 export class Activity {
   readonly root: Scope = new Scope(this);
   readonly outside = new OutsideWork(() => this.owner.noteHiddenTimer());
-  /** The errors of branches that nobody has handled so far, by their promises. */
-  readonly unhandled = new Map<object, unknown>();
+  readonly #unhandled = new Map<object, unknown>();
   isFollowed = false;
   #hasEnded = false;
 
   constructor(
     readonly owner: {
-      readonly task: TaskRef;
+      readonly policy: Policy;
       /** Whether this attempt has a journal. */
       readonly isDurable: boolean;
-      readonly journal: { bug(message: string): void };
+      readonly driver: { bug(message: string): void };
       /** Writes to the task's log. */
       warn(message: string): void;
       /** Whether the handler is known to be a durable function. */
@@ -202,6 +190,11 @@ export class Activity {
   get scope(): Scope {
     const scope = currentScope();
     return scope?.activity === this ? scope : this.root;
+  }
+
+  /** The errors of branches that nobody has handled so far, by their promises. */
+  get unhandled(): ReadonlyMap<object, unknown> {
+    return this.#unhandled;
   }
 
   /** `isLate` says that the handler is already running. */
@@ -224,8 +217,8 @@ export class Activity {
   end(isSuspended: boolean): void {
     this.#hasEnded = true;
     this.unfollow();
-    if (!isSuspended) for (const error of this.unhandled.values()) this.owner.logBranchError(error);
-    this.unhandled.clear();
+    if (!isSuspended) for (const error of this.#unhandled.values()) this.owner.logBranchError(error);
+    this.#unhandled.clear();
   }
 
   /** Makes a branch's failed cleanup count as unhandled, even if the branch has lost a race that ignores its errors. */
@@ -235,9 +228,13 @@ export class Activity {
     });
   }
 
+  noteHandled(promise: object): void {
+    this.#unhandled.delete(promise);
+  }
+
   noteRejection(promise: object, error: unknown): void {
     if (error instanceof Restarting) this.owner.noteStrayRestart();
     else if (this.#hasEnded) this.owner.logBranchError(error);
-    else this.unhandled.set(promise, error);
+    else this.#unhandled.set(promise, error);
   }
 }

@@ -8,19 +8,21 @@ import { inputsOf } from "../base/markers.js";
 import { isWorkflow, type TaskRef } from "../base/target.js";
 import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
 import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
-import { Caller } from "../durable/caller.js";
-import { failedNumber, unfitSignal } from "../durable/entries.js";
-import { hasHistory } from "../durable/history.js";
-import { Journal } from "../durable/journal.js";
-import { stallOf } from "../durable/judge.js";
-import { type End, JOURNAL_LEVEL, type Link } from "../durable/link.js";
+import { Driver } from "../durable/driver.js";
+import { hasHistory } from "../durable/entries.js";
+import { type Link, policyFor } from "../durable/link.js";
+import type { Machine } from "../durable/machine/core.js";
+import { bugReport, type Finding, misuse, type Policy } from "../durable/machine/policy.js";
+import type { Fate } from "../durable/machine/protocol.js";
+import { stallOf } from "../durable/objections.js";
+import { failedNumber, unfitSignal } from "../durable/outcomes.js";
 import { Activity, type StepTry } from "../durable/scope.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Query } from "../http/connection.js";
 import type { Answer } from "../reports/advice.js";
-import { type Failure, failureOf, finalFailure, TaskError } from "../reports/failures.js";
+import { type Failure, failureOf, TaskError } from "../reports/failures.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 import { callWithin } from "./around.js";
 import { completeAssignment, inputOf, isIncomplete, readJournal, sourceHashFor } from "./assignment.js";
@@ -39,7 +41,6 @@ const NO_PAYLOAD: Payload = { stored: undefined, parsed: undefined, schema: unde
 export class Attempt implements Link {
   readonly reporter: Reporter;
   readonly spec: Api.TaskSpec;
-  readonly isRehearsal: boolean = false;
   arrivedAt = performance.now();
   beganAt = 0;
   phase: "waiting" | "running" | "ended" = "waiting";
@@ -48,8 +49,8 @@ export class Attempt implements Link {
   readonly #uploaded: FileRef[] = [];
   #abort: AbortController | undefined;
   #isInterrupted = false;
-  #journal: Journal | undefined;
-  #caller: Caller | undefined;
+  #policy: Policy | undefined;
+  #driver: Driver | undefined;
   #activity: Activity | undefined;
   /** When the handler was called. 0 before that, and after its end. */
   #invokedAt = 0;
@@ -128,20 +129,29 @@ export class Attempt implements Link {
     return this.#folder;
   }
 
-  get journal(): Journal {
-    if (!this.#journal) {
-      if (this.phase === "running") this.activity.follow(this.#invokedAt > 0);
-      this.#journal = new Journal(this, this.assignment.journal);
-      if (this.stopReason) this.#journal.stop();
-      else if (this.#cancelNumber !== undefined) this.#journal.noteCancel(this.#cancelNumber);
-    }
-    return this.#journal;
+  get policy(): Policy {
+    this.#policy ??= policyFor(this.task, this.assignment, this.services.mode);
+    return this.#policy;
   }
 
-  get caller(): Caller {
-    if (!this.#caller) this.services.functionTypes.noteJournal(this.task.type);
-    this.#caller ??= new Caller(this.journal);
-    return this.#caller;
+  /** Created on first use, so that other tasks do not pay for it. */
+  get driver(): Driver {
+    if (!this.#driver) {
+      if (this.phase === "running") this.activity.follow(this.#invokedAt > 0);
+      this.#driver = new Driver(this);
+      if (this.stopReason) this.#driver.stop();
+      else if (this.#cancelNumber !== undefined) this.#driver.noteCancel(this.#cancelNumber);
+    }
+    return this.#driver;
+  }
+
+  get #machine(): Machine | undefined {
+    return this.#driver?.machine;
+  }
+
+  useJournal(): Driver {
+    this.services.functionTypes.noteJournal(this.task.type);
+    return this.driver;
   }
 
   get activity(): Activity {
@@ -150,20 +160,15 @@ export class Attempt implements Link {
   }
 
   get isReplaying(): boolean {
-    return this.#journal?.isReplaying ?? false;
+    return this.#machine?.isReplaying ?? false;
   }
 
   get isDurable(): boolean {
-    return this.#journal !== undefined || this.assignment.is_structured || hasHistory(this.assignment.journal);
+    return this.#driver !== undefined || this.assignment.is_structured || hasHistory(this.assignment.journal);
   }
 
   get isFunction(): boolean {
     return this.isDurable || isWorkflow(this.task) || this.services.functionTypes.hasUsedJournal(this.task.type);
-  }
-
-  /** Whether a bug parks the task. */
-  get #parks(): boolean {
-    return this.task.config.onBug === "park" && this.assignment.journal_level >= JOURNAL_LEVEL;
   }
 
   get context(): Context {
@@ -173,7 +178,7 @@ export class Attempt implements Link {
 
   /** Whether the task has no retry left. */
   get isLast(): boolean {
-    if (this.#attemptsLeft && !this.#journal?.willResetFailures) return this.#attemptsLeft === 1;
+    if (this.#attemptsLeft && !this.#machine?.willResetFailures) return this.#attemptsLeft === 1;
     const most = this.spec.retry?.max_attempts || 1;
     return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
   }
@@ -196,7 +201,7 @@ export class Attempt implements Link {
   stop(reason: StopReason): void {
     if (this.stopReason || this.phase === "ended") return;
     this.stopReason = reason;
-    this.#journal?.stop(new TaskStoppedError(STOP_MESSAGES[reason]));
+    this.#driver?.stop(new TaskStoppedError(STOP_MESSAGES[reason]));
     this.interrupt();
   }
 
@@ -204,15 +209,15 @@ export class Attempt implements Link {
   checkProgress(now: number): void {
     if (this.#invokedAt === 0 || this.#hasStalled) return;
     const { task, services } = this;
-    const isStrict = task.config.onChange === "strict";
     if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
-      const idleMs = now - Math.max(this.#invokedAt, this.#journal?.idleSince ?? 0);
-      const stall = stallOf(this, idleMs, this.#journal?.cancel !== undefined);
+      const idleMs = now - Math.max(this.#invokedAt, this.#driver?.idleSince ?? 0);
+      const stall = stallOf(this, idleMs, this.#machine?.progress.cancel !== undefined);
       if (!stall) return;
       this.#hasStalled = true;
-      if (isStrict) this.journal.bug(stall);
+      const isFatal = this.policy.bugs.includes("outside");
+      if (isFatal) this.driver.bug(stall);
       else this.warn(stall);
-      if (isStrict || this.isRehearsal) this.abandon();
+      if (isFatal || !this.policy.startsWork) this.abandon();
     } else if (now - this.#invokedAt >= PROBE_MS && !this.isFunction) {
       services.functionTypes.notePlain(task.type);
       this.#activity?.unfollow();
@@ -228,7 +233,7 @@ export class Attempt implements Link {
       if (answer.status) this.stop("canceled");
       if (!answer.journal?.is_cancel_pending) return;
       this.#cancelNumber = answer.journal.last_number;
-      this.#journal?.noteCancel(answer.journal.last_number);
+      this.#driver?.noteCancel(answer.journal.last_number);
     });
   }
 
@@ -243,7 +248,7 @@ export class Attempt implements Link {
       const { around } = this.services;
       const value = await (around ? this.#callWithin(around) : this.#call(this.context));
       const { output } = this.task.config;
-      const isEnded = this.#journal?.ending || this.#isCanceledForGood || (value === undefined && this.hasSeenStop);
+      const isEnded = this.#machine?.ending || this.#isCanceledForGood || (value === undefined && this.hasSeenStop);
       report = isEnded ? this.#ended() : this.#completed(value);
       if (output && report.completed) {
         report = await validate(output, roundTrip(value, "result"), "result").then(
@@ -252,11 +257,11 @@ export class Attempt implements Link {
         );
       }
     } catch (error) {
-      report = this.#isCancel(error) || this.#journal?.ending ? this.#ended() : this.#failed(error);
+      report = this.#isCancel(error) || this.#machine?.ending ? this.#ended() : this.#failed(error);
     }
     if (this.#activity && !this.isDurable) this.services.functionTypes.notePlain(this.task.type);
     this.#activity?.end(Boolean(report.suspended));
-    if (!this.isRehearsal) report = await this.settle(report);
+    report = await this.settle(report);
     if (this.#folder) await this.#folder.remove().catch((error) => this.services.connection.logger.warn(error.message));
     return report;
   }
@@ -267,7 +272,7 @@ export class Attempt implements Link {
     if (report.completed?.files) report.completed.files = await withoutData(this.files, report.completed.files);
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
-    if (this.#journal) report = this.#journal.close(report);
+    if (this.#driver) report = this.#driver.close(report);
     const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
     if (isFinal && !this.#isCanceledForGood) this.#logFinalFailure(report);
     return report;
@@ -320,26 +325,26 @@ export class Attempt implements Link {
   }
 
   isFailedCleanup(error: unknown): boolean {
-    return this.#journal?.unwinding?.isFailedCleanup(error) ?? false;
+    return this.#driver?.errors.isFailedCleanup(error) ?? false;
   }
 
   noteHiddenTimer(): void {
-    this.#journal?.noteHiddenTimer();
+    if (this.#machine?.isInCall) this.driver.objections.noteHiddenTimer();
   }
 
   noteStrayRestart(): void {
-    if (this.#invokedAt > 0) this.#caller?.restart.force("ctx.restart has ended a branch that nobody awaits");
+    if (this.#invokedAt > 0) this.#driver?.restart.force("ctx.restart has ended a branch that nobody awaits");
   }
 
-  bugReport(message: string): Body {
-    return this.#parks ? { parked: finalFailure(message) } : { failed: finalFailure(message) };
+  noteFinding(finding: Finding): void {
+    if (!finding.isBug) this.warn(finding.message);
   }
 
-  endAfter(error: unknown): End {
-    if (this.#isCancel(error)) return "cancel";
-    if (this.#parks && isBug(error, this.task.config.retryIf)) return "park";
-    if (this.#isCanceledForGood) return "cancel";
-    return this.isLast || this.#isFinal(error) ? "failure" : "retry";
+  fateAfter(error: unknown): Fate {
+    if (this.#isCancel(error)) return "canceled";
+    if (this.policy.parks && isBug(error, this.task.config.retryIf)) return "parked";
+    if (this.#isCanceledForGood) return "canceled";
+    return this.isLast || this.#isFinal(error) ? "final" : "retried";
   }
 
   renewFiles(value: unknown): Promise<void> | undefined {
@@ -389,7 +394,7 @@ export class Attempt implements Link {
   #callWithin(around: Around): Promise<unknown> {
     const { context } = this;
     const call = () => this.#call(context);
-    const completesWith = (value: unknown) => !this.#journal?.ending && !(value === undefined && this.hasSeenStop);
+    const completesWith = (value: unknown) => !this.#machine?.ending && !(value === undefined && this.hasSeenStop);
     return callWithin(around, { context, logger: this.services.connection.logger, call, completesWith });
   }
 
@@ -397,7 +402,7 @@ export class Attempt implements Link {
   async #call(context: Context): Promise<unknown> {
     let value: unknown;
     let thrown: { error: unknown } | undefined;
-    this.#journal?.reopen();
+    this.#driver?.reopen();
     try {
       value = await new Promise((resolve, reject) => {
         this.#endCall = { resolve, reject };
@@ -407,28 +412,23 @@ export class Attempt implements Link {
       thrown = { error };
     }
     this.#invokedAt = 0;
-    if (this.#caller) thrown = this.#caller.restart.conclude(thrown);
-    if (this.#journal) {
-      const how = thrown ? this.endAfter(thrown.error) : this.#isCanceledForGood ? "cancel" : "return";
-      thrown = await this.#journal.finish(how, thrown);
-    }
+    if (this.#driver) thrown = await this.#driver.finish(thrown);
     if (thrown) throw thrown.error;
     return value;
   }
 
-  /** Whether the task ends as canceled, whatever its function returns. */
   get #isCanceledForGood(): boolean {
-    return this.assignment.is_structured && (this.#journal?.ledger.canceledNumber ?? 0) > 0;
+    return this.#machine?.isCanceledForGood ?? false;
   }
 
   /** Another attempt could not resume the branches that the function's end has canceled. */
   #isFinal(error: unknown): boolean {
-    return this.#journal?.unwinding?.hasBranches || isFinalFailure(error, this.task.config.retryIf);
+    return this.#machine?.closing?.unwinding?.hasBranches || isFinalFailure(error, this.task.config.retryIf);
   }
 
   /** Whether a durable function has let its cancel pass. */
   #isCancel(error: unknown): boolean {
-    return error instanceof TaskStoppedError && (this.#journal?.ledger.canceledNumber ?? 0) > 0;
+    return error instanceof TaskStoppedError && (this.#machine?.ledger.canceledNumber ?? 0) > 0;
   }
 
   async #invoke(context: Context): Promise<unknown> {
@@ -447,14 +447,14 @@ export class Attempt implements Link {
     if (isFollowed) this.activity.follow(false);
     // An entity restarts with the input as it was, even if the function changes it.
     this.payload = { stored: isFollowed ? copyOf(stored) : stored, parsed: input, schema: task.config.input };
-    if (isDurable) void this.journal; // it silences the log from the first line on
+    if (isDurable) void this.driver; // it silences the log from the first line on
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns.
     return isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
   }
 
   #ended(): Body {
-    const ending = this.#journal?.ending;
+    const ending = this.#machine?.ending;
     return ending && ending !== "stopped" ? ending : this.stoppedReport();
   }
 
@@ -469,7 +469,9 @@ export class Attempt implements Link {
 
   #unfit(error: unknown): Body {
     this.thrown = { error };
-    return this.bugReport(error instanceof Error ? error.message : "the result cannot be stored");
+    const message = error instanceof Error ? error.message : "the result cannot be stored";
+    this.noteFinding(misuse(message));
+    return bugReport(this.policy, message);
   }
 
   #failed(error: unknown): Body {
@@ -479,10 +481,10 @@ export class Attempt implements Link {
     const failed: Failure = failureOf(error, retryIf);
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");
-    const signal = this.assignment.journal_level >= JOURNAL_LEVEL ? unfitSignal(error) : undefined;
+    const signal = this.policy.hasLevel ? unfitSignal(error) : undefined;
     const note = signal && { rejected_signal: signal.toJSON() };
-    if (this.#parks && isBug(error, retryIf)) return { parked: failed, journal: note };
-    if (!this.#journal) return { failed };
+    if (this.policy.parks && isBug(error, retryIf)) return { parked: failed, journal: note };
+    if (!this.#driver) return { failed };
     if (this.#isFinal(error)) failed.is_retryable = false;
     return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
   }

@@ -74,7 +74,7 @@ export class DirectAttempt extends Attempt implements Host {
       item_count: itemCount,
       journal: page as Api.JournalPage,
     });
-    const services = servicesOf(task, () => Client.connectionOf(getClient()));
+    const services = servicesOf(task, "local", () => Client.connectionOf(getClient()));
     super("", assignment, task, services, new DirectReporter(services.outbox, given));
     (assignment.journal as Api.JournalPage).entries = this.memory.closed;
     this.#family = family;
@@ -126,7 +126,7 @@ export class DirectAttempt extends Attempt implements Host {
   /** Stores no outputs. */
   protected override async settle(report: Body): Promise<Body> {
     if (!this.isDurable) return report;
-    const closed = this.journal.close(report);
+    const closed = this.driver.close(report);
     try {
       this.#audience.hear(roundTrip({ journal: closed.journal }, "report") as Body);
       this.#audience.close();
@@ -154,8 +154,8 @@ export class DirectAttempt extends Attempt implements Host {
   }
 
   /** No other attempt follows, so a workflow cleans up as after its last one. */
-  override endAfter(): "failure" {
-    return "failure";
+  override fateAfter(): "final" {
+    return "final";
   }
 
   override readJournal(): Promise<Api.JournalPage> {
@@ -209,7 +209,6 @@ export class DirectAttempt extends Attempt implements Host {
   wake(): void {
     if (this.phase !== "running" || !this.isDurable) return;
     this.#family.clock.noteBusy(this);
-    this.journal.ledger.lastNumber = this.memory.closed.length;
-    this.journal.heed();
+    this.driver.hear({ last_number: this.memory.closed.length });
   }
 }

@@ -5,8 +5,9 @@ import { parse, type Raw } from "../base/json.js";
 import type { TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
 import { isBug } from "../durable/bugs.js";
-import { type Entry, Key, unfitSignal } from "../durable/entries.js";
-import { JOURNAL_LEVEL } from "../durable/link.js";
+import { type Entry, Key } from "../durable/entries.js";
+import { JOURNAL_LEVEL, type Mode } from "../durable/link.js";
+import { unfitSignal } from "../durable/outcomes.js";
 import { tolerateJournalErrors } from "../durable/rejections.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
@@ -51,7 +52,7 @@ function required(connection: Connection | undefined): Connection {
 }
 
 /** The services of an attempt without a worker. */
-export function servicesOf(task: TaskRef, connection: () => Connection, around?: Around): Services {
+export function servicesOf(task: TaskRef, mode: Mode, connection: () => Connection, around?: Around): Services {
   const functionTypes = new FunctionTypes();
   functionTypes.noteJournal(task.type);
   return {
@@ -61,7 +62,7 @@ export function servicesOf(task: TaskRef, connection: () => Connection, around?:
     outbox: new Outbox(async () => undefined), // it never runs
     around,
     failures: new FailureLog({ warn: () => {} }, undefined),
-    replaysAlways: false,
+    mode,
     functionTypes,
     isDraining: () => false,
     isFull: () => true,
@@ -79,14 +80,13 @@ export function assignmentOf(given: Given): Api.TaskAssignment {
 }
 
 export class DryRun extends Attempt {
-  override readonly isRehearsal = true;
   readonly #findings: Finding[] = [];
   #hasDiverged = false;
   #lastNumber: number;
 
   /** `given` needs the spec and the whole journal. */
   constructor(task: TaskRef, given: Given, { connection, around }: Surroundings = {}) {
-    const services = servicesOf(task, () => required(connection), around);
+    const services = servicesOf(task, "dry", () => required(connection), around);
     super("", assignmentOf(given), task, services);
     const { entries, last_number = 0 } = given.journal;
     this.#lastNumber = entries.reduce((last, { number }) => Math.max(last, number || 0), last_number);
@@ -153,27 +153,30 @@ export class DryRun extends Attempt {
     this.warn(`an error in an unawaited branch is not handled: ${failureOf(error).message}`);
   }
 
-  override bugReport(message: string): Body {
-    this.#findings.push({ message, isBug: true });
-    return super.bugReport(message);
+  override noteFinding(finding: Finding): void {
+    this.#findings.push(finding);
+  }
+
+  /** Stores and sends nothing. */
+  protected override async settle(report: Body): Promise<Body> {
+    return report;
   }
 
   /** Foresees what the next waking would find. */
   #judgeEnd(isFinished: boolean): void {
-    const { thrown, journal, task } = this;
-    const { history } = journal;
+    const { thrown, task, policy } = this;
+    const { matcher, changes, progress } = this.driver.machine;
     if (thrown) {
       const { message } = failureOf(thrown.error);
-      const hadGoneOn = history.unasked.size > 0 || history.liesAhead(journal.origin.position, false);
+      const hadGoneOn = matcher.unasked.size > 0 || changes.isInserted(progress.position, false);
       if (hadGoneOn || (isBug(thrown.error, task.config.retryIf) && !unfitSignal(thrown.error))) {
         this.#findings.push({ message: `the function throws ${message}`, isBug: true });
       } else if (unfitSignal(thrown.error)) {
         this.warn(`the signal ${unfitSignal(thrown.error)} would be rejected: ${message}`);
       }
-    } else if (history.unasked.size > 0 && !this.#hasDiverged) {
-      const { onChange = "warn" } = task.config;
-      const message = `the code has changed: it does not ask for ${history.passedBy().join(", ")}`;
-      this.#findings.push({ message, isBug: onChange !== "warn" && !isFinished });
+    } else if (matcher.unasked.size > 0 && !this.#hasDiverged) {
+      const message = `the code has changed: it does not ask for ${changes.passedBy().join(", ")}`;
+      this.#findings.push({ message, isBug: policy.bugs.includes("unasked") && !isFinished });
     }
   }
 }

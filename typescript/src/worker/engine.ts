@@ -2,7 +2,7 @@
 // next tasks, so a busy worker needs one request per batch.
 import { setTimeout as sleep } from "node:timers/promises";
 import { tolerateJournalErrors } from "../durable/rejections.js";
-import { JOURNAL_LEVEL } from "../durable/link.js";
+import type { Mode } from "../durable/link.js";
 import { warnIfHookIsMissing } from "../durable/scope.js";
 import { HiveError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
@@ -57,7 +57,7 @@ export class Engine implements Services {
   readonly connection: Connection;
   readonly around: Around | undefined;
   readonly failures: FailureLog;
-  readonly replaysAlways: boolean;
+  readonly mode: Mode;
   readonly functionTypes = new FunctionTypes();
   readonly journalCache: JournalCache;
   readonly outbox = new Outbox((batch, isLarge) => this.#sendReports(batch, isLarge));
@@ -94,7 +94,7 @@ export class Engine implements Services {
     this.connection = options.connection;
     this.around = options.around;
     this.failures = new FailureLog(this.connection.logger, options.onFailure);
-    this.replaysAlways = options.replaysAlways;
+    this.mode = options.replaysAlways ? "replay_always" : "worker";
     this.journalCache = new JournalCache(options.journalCacheBytes);
     this.#slots = new Slots(
       options.spec.slots,
@@ -297,8 +297,8 @@ export class Engine implements Services {
     const report = await (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
     countExecuting(-1);
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
-    if (report.suspended && attempt.assignment.journal_level >= JOURNAL_LEVEL) {
-      report.suspended.cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.ledger);
+    if (report.suspended && attempt.policy.hasLevel) {
+      report.suspended.cached_number = this.journalCache.keep(attempt.assignment, attempt.driver.machine.ledger);
     }
     this.#end(attempt, report);
   }

@@ -1,7 +1,7 @@
 // Keeps the closed entries of the functions that this worker has suspended, so that a waking need not fetch them.
 import { jsonBytes } from "../base/json.js";
-import { type Entry, FIRST_CANCEL } from "../durable/entries.js";
-import type { Ledger } from "../durable/ledger.js";
+import type { Entry } from "../durable/entries.js";
+import type { Ledger } from "../durable/machine/ledger.js";
 import type * as Api from "../generated/api.js";
 
 export const JOURNAL_CACHE_BYTES = 64 << 20;
@@ -35,7 +35,7 @@ export class JournalCache {
   keep({ task_id, attempt, journal }: Api.TaskAssignment, ledger: Ledger): number | undefined {
     this.#remove(task_id);
     if (this.bytesMax === 0 || ledger.knownNumber === 0) return undefined;
-    const entries = [...ledger.closed].flatMap(([id, entry]) => (id === FIRST_CANCEL.id ? [] : [entry]));
+    const entries = ledger.closedEntries();
     const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
     if (bytes > this.bytesMax) return undefined;
     for (const oldest of this.#journals.keys()) {

@@ -1,4 +1,5 @@
 import type { Context } from "../authoring/context.js";
+import type { Mode } from "../durable/link.js";
 import type { Connection } from "../http/connection.js";
 import type { Outbox } from "../reports/outbox.js";
 import type { FailureLog } from "./failure_log.js";
@@ -17,7 +18,7 @@ export interface Services {
   readonly outbox: Outbox;
   readonly around: Around | undefined;
   readonly failures: FailureLog;
-  readonly replaysAlways: boolean;
+  readonly mode: Mode;
   readonly functionTypes: FunctionTypes;
   readonly journalCache?: JournalCache;
   isDraining(): boolean;

@@ -2,8 +2,8 @@
 // because `finally` blocks may suspend during the restart, and a replay must then reach them. The same holds
 // for a restart that was put off, because it would have canceled the work that handlers have left running.
 import { jsonBytes } from "../base/json.js";
-import type { Caller } from "./caller.js";
-import { Key, withSuffix } from "./entries.js";
+import type { JournalAccess } from "../durable/access.js";
+import { Key, withSuffix } from "../durable/entries.js";
 import type { HandlerWork } from "./handler_work.js";
 
 /** An entity that is suspended between its messages replays all earlier ones for each, which soon costs more. */
@@ -29,77 +29,71 @@ export class EntityRestarts {
   #journalBytes = 0;
 
   constructor(
-    readonly caller: Caller,
+    readonly journal: JournalAccess,
     readonly work: HandlerWork,
     readonly names: readonly string[],
     readonly messagesMax: number,
   ) {
-    this.#isFirstCall = caller.works.length === 0;
-    this.#firstKnownNumber = caller.journal.ledger.knownNumber;
+    this.#isFirstCall = journal.calls.length === 0;
+    this.#firstKnownNumber = journal.knownNumber;
   }
 
   /** The entity has just taken a message of this name. */
   noteMessage(name: string): void {
-    const { journal } = this.caller;
-    this.sleepName = withSuffix(name, `.restart:${journal.waits.signalsTaken.get(name)}`);
+    const { journal } = this;
+    this.sleepName = withSuffix(name, `.restart:${journal.takenSignals(name)}`);
     this.#messages++;
-    this.#streamBytes = journal.tries.streamBudget.usedBytes;
+    this.#streamBytes = journal.streamBytes;
     if (journal.isReplaying) this.#replayedMessages++;
   }
 
   /** Whether an earlier attempt has begun a restart after the current message. */
   get isRecorded(): boolean {
-    return this.caller.journal.history.unasked.has(new Key("sleep", this.sleepName, 1).id);
+    return this.journal.isUnasked(new Key("sleep", this.sleepName, 1));
   }
 
   /** Whether to restart after the current message. `isNew`: no earlier attempt has finished it. */
   isDue(isLong: boolean, isNew: boolean): boolean {
-    const { history, ledger } = this.caller.journal;
-    if (history.unasked.size > 0) return false;
+    if (this.journal.hasUnasked) return false;
     const isOwed = isLong && (isNew || !this.#hasBacklog(this.#firstKnownNumber));
     if (!(isOwed || this.#isWanted)) return false;
     const { awaited, unawaited } = this.work;
-    return (awaited.length === 0 && unawaited.every(({ key }) => ledger.hasEnded(key))) || this.#isOverdue();
+    return (awaited.length === 0 && unawaited.every(({ key }) => this.journal.hasClosed(key))) || this.#isOverdue();
   }
 
   #isOverdue(): boolean {
-    const { ledger, tries } = this.caller.journal;
-    const entries = [...ledger.closed.values()];
+    const entries = this.journal.closedEntries();
     for (const { value } of entries.slice(this.#measured)) this.#journalBytes += jsonBytes(value);
     this.#measured = entries.length;
-    const bytes = Math.max(this.#journalBytes, tries.streamBudget.usedBytes);
+    const bytes = Math.max(this.#journalBytes, this.journal.streamBytes);
     return entries.length >= OVERDUE_ENTRIES || bytes >= OVERDUE_BYTES;
   }
 
   get #isWanted(): boolean {
-    const { link } = this.caller.journal;
     if (this.#messages >= this.messagesMax && !this.#hasBacklog(this.#firstKnownNumber)) return true;
     if (this.#hasEmittedEnough) return true;
     if (this.#replayedMessages < REPLAYED_MESSAGES_MAX || !this.#isFirstCall) return false;
-    return !(link.isRehearsal || link.waitInPlace || link.services.replaysAlways) && this.#losesNothing;
+    return this.journal.paysForReplays && this.#losesNothing;
   }
 
   /** If a step of the current message has just run and emitted, no earlier attempt has got to the backlog. */
   get #hasEmittedEnough(): boolean {
-    const { usedBytes } = this.caller.journal.tries.streamBudget;
+    const usedBytes = this.journal.streamBytes;
     if (usedBytes < STREAM_BYTES_MAX) return false;
     return usedBytes > this.#streamBytes || !this.#hasBacklog(this.#firstKnownNumber);
   }
 
   #hasBacklog(numberMax = Number.POSITIVE_INFINITY): boolean {
-    const untaken = this.caller.journal.waits.untakenSignals();
+    const untaken = this.journal.untakenSignals();
     return untaken.some(({ key, number }) => number <= numberMax && this.names.includes(key.name as string));
   }
 
   /** Whether a restart would cut no work short, move no backlog, and bring no stream nearer to its removal. */
   get #losesNothing(): boolean {
-    const { journal, works } = this.caller;
-    const isAwaiting = journal.idleSince === Number.POSITIVE_INFINITY;
-    if (isAwaiting || journal.openShields > 0 || journal.tries.streamBudget.usedBytes > 0) return false;
-    if (this.#hasBacklog()) return false;
-    return works.every(
-      ({ key, wait }) =>
-        key.kind === "timeout" || journal.ledger.hasEnded(key) || (key.kind === "sleep" && wait.isWithdrawn),
+    const { journal } = this;
+    if (journal.hasOtherBranches || journal.isEnding || journal.streamBytes > 0 || this.#hasBacklog()) return false;
+    return journal.calls.every(
+      ({ key, isSignal, isWithdrawn }) => isSignal || journal.hasClosed(key) || (key.kind === "sleep" && isWithdrawn),
     );
   }
 }

@@ -1,10 +1,8 @@
 // The steps in which an entity records its state, so that changed code cannot change its past. One holds the state
 // before the first message, and one the state after each message. The latter has no value if nothing has changed.
 import { Raw, stringify } from "../base/json.js";
-import type { Caller } from "./caller.js";
-import { Key, withSuffix } from "./entries.js";
-import { Pending } from "./handles.js";
-import { Reply, Work } from "./work.js";
+import type { JournalAccess } from "../durable/access.js";
+import { Key, withSuffix } from "../durable/entries.js";
 
 export type Moment = "initial" | "state";
 
@@ -18,8 +16,8 @@ export class EntityRecords {
   /** The recorded states that the replay has yet to reach, the last one first. */
   readonly #ahead: Key[];
 
-  constructor(readonly caller: Caller) {
-    const states = [...caller.journal.ledger.closed.values()].filter(
+  constructor(readonly journal: JournalAccess) {
+    const states = journal.closedEntries().filter(
       ({ key }) => key.kind === "step" && /\.state:\d+$/.test(key.name as string),
     );
     this.#ahead = states.sort((left, right) => right.number - left.number).map((entry) => Key.of(entry));
@@ -30,8 +28,7 @@ export class EntityRecords {
    * the messages that have waited for it into the past.
    */
   nextNames(names: string[]): string[] {
-    const { unasked } = this.caller.journal.history;
-    while (this.#ahead.length > 0 && !unasked.has((this.#ahead.at(-1) as Key).id)) this.#ahead.pop();
+    while (this.#ahead.length > 0 && !this.journal.isUnasked(this.#ahead.at(-1) as Key)) this.#ahead.pop();
     const step = this.#ahead.at(-1)?.name;
     if (step === undefined) return names;
     const recorded = names.filter((name) => withSuffix(name, step.slice(step.lastIndexOf("."))) === step);
@@ -40,12 +37,12 @@ export class EntityRecords {
 
   /** The entity has just taken a message of this name. */
   noteMessage(name: string): void {
-    this.#message = { name, count: this.caller.journal.waits.signalsTaken.get(name) ?? 0 };
+    this.#message = { name, count: this.journal.takenSignals(name) };
   }
 
   /** The JSON that an earlier attempt has recorded: null for an unchanged state, and undefined without an entry. */
   saved(moment: Moment): string | null | undefined {
-    const entry = this.caller.journal.ledger.closed.get(new Key("step", this.#nameOf(moment), 1).id);
+    const entry = this.journal.closedEntry(new Key("step", this.#nameOf(moment), 1));
     this.isNew = entry?.outcome !== "completed";
     if (!entry || this.isNew) return undefined;
     if (entry.value === undefined || entry.value === null) return null;
@@ -55,18 +52,10 @@ export class EntityRecords {
 
   /** Call after {@link saved}. It only queues the step, which then shares a commit with the next step or the reply. */
   record(moment: Moment, text: string, { isRejection = false, hasReply = true } = {}): void {
-    const { journal } = this.caller;
-    const step = { outcome: "completed" as const, value: text === this.text ? undefined : new Raw(text) };
+    const value = text === this.text ? undefined : new Raw(text);
     if (this.isNew) this.text = text;
-    const pending = Pending.of<void>(this.caller, {
-      kind: "step",
-      name: this.#nameOf(moment),
-      // An attempt can be lost before its reply, and new code must then not give the opposite answer.
-      fingerprint: isRejection ? "rejection" : "state",
-      outcome: () => {},
-      work: (wait, origin) => new (hasReply ? Work : Reply)(journal, wait, origin, { step }),
-    });
-    this.#pending.push(pending);
+    // An attempt can be lost before its reply, and new code must then not give the opposite answer.
+    this.#pending.push(this.journal.record(this.#nameOf(moment), value, { isRejection, isQuiet: hasReply }));
   }
 
   /** Waits until the node has the steps. */

@@ -1,8 +1,7 @@
 // The values that a function has published, until a report takes them to the node.
-import { invalid, TooLargeError } from "../base/errors.js";
-import { Raw, stringify } from "../base/json.js";
-import type * as Api from "../generated/api.js";
-import { checkName } from "./entries.js";
+import { invalid, TooLargeError } from "../../base/errors.js";
+import { Raw } from "../../base/json.js";
+import type * as Api from "../../generated/api.js";
 
 const NAMES_MAX = 32;
 const BYTES_MAX = 1 << 20;
@@ -25,10 +24,8 @@ export class Published {
     return this.#changed.size > 0;
   }
 
-  /** Copies the value. Throws if it is not JSON, or if it exceeds a limit. */
-  set(name: string, value: unknown): void {
-    checkName(name);
-    const text = stringify(value, "value");
+  /** Takes a value's JSON. Throws if it exceeds a limit. */
+  set(name: string, text: string): void {
     if (text === this.#texts.get(name)) return;
     if (text === REMOVED) this.#sizes.delete(name);
     else this.#reserve(name, Buffer.byteLength(name) + Buffer.byteLength(text));

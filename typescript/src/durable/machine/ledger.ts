@@ -1,7 +1,8 @@
-import type * as Api from "../generated/api.js";
-import { type Entry, FIRST_CANCEL, Key } from "./entries.js";
+import type * as Api from "../../generated/api.js";
+import { type Entry, FIRST_CANCEL, Key } from "../entries.js";
 
-type Source = Partial<Pick<Api.JournalPage, "last_number" | "is_cancel_pending" | "now_at">>;
+/** A page of the journal, or only the news that one would have. */
+export type Page = Partial<Api.JournalPage>;
 
 /**
  * A worker's copy of one journal, by the ids of its keys.
@@ -12,7 +13,7 @@ type Source = Partial<Pick<Api.JournalPage, "last_number" | "is_cancel_pending" 
 export class Ledger {
   readonly closed = new Map<string, Entry>();
   readonly open = new Map<string, Entry>();
-  /** When open entries are due, by `performance.now()`. */
+  /** When open entries are due, by the driver's clock. */
   readonly due = new Map<string, number>();
   knownNumber = 0;
   lastNumber = 0;
@@ -21,44 +22,63 @@ export class Ledger {
   firstCanceledNumber = 0;
   readonly #early = new Map<string, Entry>();
   #pendingSince = -1;
+  #isCancelTaken: boolean;
+
+  constructor(page: Page, now: number) {
+    this.addPage(page, now);
+    this.#isCancelTaken = this.canceledNumber > 0;
+  }
 
   /** Whether the task was canceled, and no entry says so yet. */
   get isCancelPending(): boolean {
     return this.#pendingSince >= this.canceledNumber;
   }
 
-  /** Whether a cancel closes an entry that the function asked for when it had seen this number. */
-  cancels(seenNumber: number): boolean {
-    return this.isCancelPending || seenNumber < this.firstCanceledNumber;
+  /** Whether a cancel is pending, or has closed an entry. */
+  get hasCancel(): boolean {
+    return this.isCancelPending || this.canceledNumber > 0;
   }
 
-  /** A cancel was pending when the journal ended at this number. Answers can overtake each other. */
-  noteCancel(lastNumber: number): void {
-    this.#pendingSince = Math.max(this.#pendingSince, lastNumber);
+  /** Whether a cancel concerns the steps that are running: it is pending, or has just closed its first entry. */
+  takeCancel(): boolean {
+    const isNew = this.canceledNumber > 0 && !this.#isCancelTaken;
+    this.#isCancelTaken = this.canceledNumber > 0;
+    return isNew || this.isCancelPending;
+  }
+
+  closedEntries(): Entry[] {
+    return [...this.closed].flatMap(([id, entry]) => (id === FIRST_CANCEL.id ? [] : [entry]));
+  }
+
+  /** The number of the step's try that is not recorded yet. */
+  nextTry(step: Key): number {
+    return (this.open.get(step.id)?.tries ?? 0) + 1;
   }
 
   has(key: Key): boolean {
-    return this.hasEnded(key) || this.open.has(key.id);
+    return this.hasClosed(key) || this.open.has(key.id);
   }
 
   /** Whether the node has closed an entry, even if it is still held back. */
-  hasEnded({ id }: Key): boolean {
+  hasClosed({ id }: Key): boolean {
     return this.closed.has(id) || this.#early.has(id);
   }
 
   /** Takes in a page that continues from `knownNumber` or earlier. Returns the ids that it has closed. */
-  addPage(page: Api.JournalPage): string[] {
-    const complete = page.entries.reduce((highest, entry) => Math.max(highest, entry.number), 0);
-    return this.#add(page.entries, complete, page);
+  addPage(page: Page, now: number): string[] {
+    const { entries = [] } = page;
+    const complete = entries.reduce((highest, entry) => Math.max(highest, entry.number || 0), 0);
+    return this.#add(entries, complete, page, now);
   }
 
   /** The same for the answer to a record. */
-  addAnswer(answer: Api.JournalAnswer, isQuiet: boolean): string[] {
-    const entries = answer.entry ? [...answer.closed, answer.entry] : answer.closed;
-    return this.#add(entries, isQuiet ? 0 : answer.known_number, answer);
+  addAnswer(answer: Partial<Api.JournalAnswer>, now: number, isQuiet: boolean): string[] {
+    const { entry, closed = [], known_number = 0 } = answer;
+    return this.#add(entry ? [...closed, entry] : closed, isQuiet ? 0 : known_number, answer, now);
   }
 
-  #add(entries: Entry[], complete: number, { last_number = 0, is_cancel_pending, now_at }: Source): string[] {
+  #add(entries: Entry[], complete: number, source: Page, now: number): string[] {
+    const { last_number = 0, is_cancel_pending, now_at } = source;
     for (const entry of entries) {
       const { id } = Key.of(entry);
       if (this.closed.has(id)) continue;
@@ -68,11 +88,12 @@ export class Ledger {
         this.firstCanceledNumber = Math.min(this.firstCanceledNumber || entry.number, entry.number);
       }
       if (entry.number) continue;
-      if (entry.due_at && now_at) this.due.set(id, performance.now() + Date.parse(entry.due_at) - Date.parse(now_at));
+      if (entry.due_at && now_at) this.due.set(id, now + Date.parse(entry.due_at) - Date.parse(now_at));
       else this.due.delete(id);
     }
     this.lastNumber = Math.max(this.lastNumber, last_number);
-    if (is_cancel_pending) this.noteCancel(last_number);
+    // Answers can overtake each other.
+    if (is_cancel_pending) this.#pendingSince = Math.max(this.#pendingSince, last_number);
     return complete > this.knownNumber ? this.#closeUpTo(complete) : [];
   }
 

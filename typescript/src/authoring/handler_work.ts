@@ -1,0 +1,78 @@
+// The work that an entity's handlers have left running, which a restart or a return would cancel. It goes by the
+// results that the function has received, and not by the ledger, so a replay finds the same.
+import { Branch, type Call, type JournalAccess } from "../durable/access.js";
+import { failureOf } from "../reports/failures.js";
+
+function isEndless(call: Call): boolean {
+  return call.isEndless;
+}
+
+export class HandlerWork {
+  /** All handlers run in this. */
+  readonly branch = new Branch();
+  /** The calls that branches are waiting for. */
+  awaited: Call[] = [];
+  /** The steps and children that nobody is waiting for. They may have ended. */
+  unawaited: Call[] = [];
+  #open: Call[] = [];
+  /** How many of the branch's calls have been reviewed. */
+  #reviewed = 0;
+  /** Steps. The entity's own wait would make them look awaited. */
+  readonly #forgotten = new Set<Call>();
+
+  constructor(
+    readonly journal: JournalAccess,
+    readonly log: (message: string) => void,
+  ) {}
+
+  get isEmpty(): boolean {
+    return this.awaited.length + this.unawaited.length === 0;
+  }
+
+  /** Updates the lists, and logs the failures that would otherwise fail the run at its end. Branches must be at rest. */
+  review(): void {
+    const { journal, branch } = this;
+    this.#open = [...this.#open, ...branch.calls.slice(this.#reviewed)].filter(({ number }) => !number);
+    this.#reviewed = branch.calls.length;
+    this.awaited = this.#open.filter((call) => journal.isWatched(call));
+    this.unawaited = this.#open.filter((call) => !journal.isWatched(call) && this.#runsOn(call));
+    for (const call of this.#forgotten) {
+      const { key, number, entry } = call;
+      if (number) this.#forgotten.delete(call);
+      if (entry?.outcome === "failed") this.log(`the step ${key} has failed after its handler: ${entry.message}`);
+    }
+    for (const error of journal.takeFailures(branch)) {
+      this.log(`a handler's branch has failed: ${failureOf(error).message}`);
+    }
+  }
+
+  /** Ends with the branches' next result, or else with all other work. A lost wait must not go on to take a signal. */
+  nextResult(): Promise<undefined> {
+    return this.#group(this.awaited.length > 0);
+  }
+
+  /** Waits for all that ends by itself. `pause` lets the branches make their next calls. */
+  async finish(pause: () => Promise<void>): Promise<void> {
+    this.review();
+    const isRunning = (call: Call) => !call.isEndless && !this.journal.hasClosed(call.key);
+    const running = [...this.awaited, ...this.unawaited].find(isRunning);
+    if (running) this.log(`the entity must restart, so new messages wait for the ${running.key.kind} ${running.key}`);
+    while (this.unawaited.length > 0 || !this.awaited.every(isEndless)) {
+      await this.#group(!this.awaited.every(isEndless));
+      if (this.awaited.length > 0) await pause();
+      this.review();
+    }
+    if (!this.isEmpty) this.log("ctx.serve ends, and gives up on a handler's branch that waits without a timeout");
+  }
+
+  #group(isForBranches: boolean): Promise<undefined> {
+    return this.journal.waitFor(isForBranches ? this.awaited : this.unawaited, { isAll: !isForBranches });
+  }
+
+  /** A step that has lost `ctx.first` does not count, because the handler has had no more use for it. */
+  #runsOn(call: Call): boolean {
+    if (call.isWithdrawn || !call.isOwnWork || call.isMarker) return false;
+    if (call.key.kind === "step" && !this.journal.wasWatched(call)) this.#forgotten.add(call);
+    return call.key.kind === "call" || this.#forgotten.has(call);
+  }
+}

@@ -1,0 +1,187 @@
+// All that entities and batches may use of the runtime, beside the context's public calls.
+import type { Raw } from "../base/json.js";
+import { isBug } from "./bugs.js";
+import type { Driver } from "./driver.js";
+import type { Entry, Key } from "./entries.js";
+import { Pending } from "./handles.js";
+import { Branch, Call, Group } from "./machine/calls.js";
+import { Claim, countByName } from "./machine/signals.js";
+import { Scope, scopeOf } from "./scope.js";
+
+export { Branch, type Call, Claim, countByName };
+
+export class JournalAccess {
+  readonly #driver: Driver;
+
+  constructor(driver: Driver) {
+    this.#driver = driver;
+  }
+
+  get #machine() {
+    return this.#driver.machine;
+  }
+
+  // The journal. A replay may see more of it, so a decision that rests on it must be recorded.
+
+  closedEntries(): Entry[] {
+    return this.#machine.ledger.closedEntries();
+  }
+
+  closedEntry(key: Key): Entry | undefined {
+    return this.#machine.ledger.closed.get(key.id);
+  }
+
+  hasClosed(key: Key): boolean {
+    return this.#machine.ledger.hasClosed(key);
+  }
+
+  get knownNumber(): number {
+    return this.#machine.ledger.knownNumber;
+  }
+
+  /** Whether an earlier attempt has asked for this entry, and this one has not. */
+  isUnasked(key: Key): boolean {
+    return this.#machine.matcher.unasked.has(key.id);
+  }
+
+  get hasUnasked(): boolean {
+    return this.#machine.matcher.unasked.size > 0;
+  }
+
+  untakenSignals(): Entry[] {
+    return this.#machine.signals.untaken();
+  }
+
+  get streamBytes(): number {
+    return this.#driver.steps.streamBudget.usedBytes;
+  }
+
+  get isReplaying(): boolean {
+    return this.#machine.isReplaying;
+  }
+
+  /** False in tests and dry runs, whose replays are not worth avoiding. */
+  get paysForReplays(): boolean {
+    const { hasNode, replaysAlways } = this.#machine.policy;
+    return hasNode && !replaysAlways;
+  }
+
+  // The function. A replay sees the same.
+
+  get calls(): readonly Call[] {
+    return this.#machine.calls;
+  }
+
+  get shouldRestart(): boolean {
+    return this.#machine.progress.shouldRestart;
+  }
+
+  /** The count of the last signal of this name that the function has taken. */
+  takenSignals(name: string): number {
+    return this.#machine.signals.taken(name);
+  }
+
+  isWatched(call: Call): boolean {
+    return this.#machine.waits.isWatched(call);
+  }
+
+  wasWatched(call: Call): boolean {
+    return this.#machine.waits.wasWatched(call);
+  }
+
+  /** Whether other code awaits a call or runs in a shield. */
+  get hasOtherBranches(): boolean {
+    return this.#machine.waits.roots.size > 0 || this.#machine.openShields > 0;
+  }
+
+  /** Whether the function has ended, or has asked for a restart. */
+  get isEnding(): boolean {
+    return this.#driver.hasFunctionEnded || this.#machine.restartReport !== undefined;
+  }
+
+  /** Rises whenever the function makes a call or begins to wait. */
+  get actionCount(): number {
+    return this.calls.length + this.#machine.waits.turns;
+  }
+
+  /** How many results the function has received. A whole batch is one. */
+  get resultCount(): number {
+    return this.#machine.waits.resultCount;
+  }
+
+  // Calls and branches
+
+  /** Records a completed step without running anything. `isQuiet`: another record follows, which brings the news. */
+  record(name: string, value: Raw | undefined, how: { isRejection: boolean; isQuiet: boolean }): Promise<void> {
+    const fingerprint = how.isRejection ? "rejection" : "state";
+    const body = { step: { outcome: "completed" as const, value } };
+    const call = this.#driver.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
+    return Pending.of(this.#driver, call, () => undefined);
+  }
+
+  /** Waits for all or the first of these calls, and ignores their outcomes. */
+  waitFor(calls: readonly Call[], { isAll }: { isAll: boolean }): Promise<undefined> {
+    return new Pending(this.#driver, new Group(calls, isAll), () => undefined);
+  }
+
+  /** Runs code whose calls belong to these branches. `what` names the caller in messages. */
+  runIn<Value>(what: string, branches: readonly Branch[], code: () => Value): Value {
+    const outer = this.#driver.scopeFor(what);
+    return new Scope(outer.activity, outer, { branches }).run(code);
+  }
+
+  cancel(branch: Branch): void {
+    this.#driver.cancel(branch);
+  }
+
+  /** Returns the unhandled errors of a branch, which then count as handled. A bug stays, and so parks the run. */
+  takeFailures(branch: Branch): unknown[] {
+    const { activity } = this.#driver.link;
+    const failures = [...activity.unhandled].filter(
+      ([promise, error]) => !isBug(error, undefined) && scopeOf(promise)?.branches.includes(branch),
+    );
+    for (const [promise] of failures) activity.noteHandled(promise);
+    return failures.map(([, error]) => error);
+  }
+
+  // Claims on signals
+
+  /** Makes a promise of the context a part of a batch. Returns its call, unless that was refused. */
+  claim(promise: Promise<unknown>, claim: Claim): Call | undefined {
+    const call = promise instanceof Pending ? promise.wait : undefined;
+    if (!(call instanceof Call && call.isAdmitted)) return undefined;
+    this.#driver.tell(({ signals }) => signals.claim(call, claim));
+    return call;
+  }
+
+  /** The next waits get the claim's signals again. */
+  giveBack(claim: Claim): void {
+    this.#driver.tell(({ waits }) => waits.giveBack(claim));
+  }
+
+  endBatch(claim: Claim, how: { hasReturned: boolean }): void {
+    this.#driver.tell(({ waits }) => waits.endBatch(claim, how.hasReturned));
+  }
+
+  // The attempt
+
+  /** Whether an error that the function does not catch calls for a fix of its code. */
+  isBug(error: unknown): boolean {
+    return isBug(error, this.#driver.link.task.config.retryIf);
+  }
+
+  /** From now on, a bug parks the run even if it has recorded nothing. */
+  keepKey(): void {
+    this.#driver.tell((machine) => machine.tookRequest({ expectsReply: false }));
+  }
+
+  /** Sets the one listener that is called if the function is suspended with nothing left to do. */
+  onSuspension(listener: (() => void) | undefined): void {
+    this.#driver.onSuspension(listener);
+  }
+
+  /** Warns of the run's state, also in a replay. A dry run judges only the code, so it ignores this. */
+  warn(message: string): void {
+    if (this.#machine.policy.startsWork) this.#driver.link.warn(message);
+  }
+}

@@ -1,0 +1,322 @@
+// Connects the machine of one attempt with the function's promises, the event loop and a link. It decides nothing.
+import { setTimeout as sleep } from "node:timers/promises";
+import { HiveError, TaskStoppedError } from "../base/errors.js";
+import type { Answer } from "../reports/advice.js";
+import { finalFailure } from "../reports/failures.js";
+import type { Body } from "../reports/reporter.js";
+import { checkName } from "./entries.js";
+import { type Link, requireLevel } from "./link.js";
+import { type Branch, Call, type CallSpec, type Wait } from "./machine/calls.js";
+import { Machine, restartExit } from "./machine/core.js";
+import type { Page } from "./machine/ledger.js";
+import { misuse } from "./machine/policy.js";
+import type { Action, End, Exit, Host, Idle, Send } from "./machine/protocol.js";
+import { Objections } from "./objections.js";
+import { type Thrown, unfitSignal } from "./outcomes.js";
+import { Restart } from "./restart.js";
+import { type Scope, unscoped } from "./scope.js";
+import { Steps } from "./steps.js";
+import { StrayErrors } from "./stray_errors.js";
+
+const LOOK_MS_MAX = 60_000;
+const POLL_PAUSE_MS = 20;
+
+export class Driver {
+  /** Others may read it, and change it only through {@link tell}. */
+  readonly machine: Machine;
+  readonly steps: Steps;
+  readonly errors: StrayErrors;
+  readonly objections: Objections;
+  readonly restart = new Restart(this);
+  readonly #host: Host;
+  /** Resumes the code that awaits each watched wait. */
+  readonly #resumers = new Map<Wait, () => void>();
+  /** How the function has ended, until the machine is told at the next rest. */
+  #exit: Exit | undefined;
+  #onEnd: (() => void) | undefined;
+  #onSuspension: (() => void) | undefined;
+  #calledAt = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #poll: AbortController | undefined;
+  #isScheduled = false;
+  #isActing = false;
+
+  constructor(readonly link: Link) {
+    this.machine = new Machine(link.assignment.journal ?? {}, link.policy, performance.now());
+    this.steps = new Steps(this);
+    this.errors = new StrayErrors(link, this.machine);
+    this.objections = new Objections(link);
+    this.#host = {
+      isDraining: () => link.services.isDraining(),
+      isFull: () => link.services.isFull(),
+      objection: (decision) => this.objections.to(decision),
+      rivalTimers: () => this.objections.rivalTimers(),
+      reportBranchErrors: () => this.errors.reportBranches(),
+      takeBranchError: () => this.errors.takeBranchError(),
+    };
+  }
+
+  /** Gives the machine an input, and carries out the actions that follow. */
+  tell<Result>(input: (machine: Machine) => Result): Result {
+    const result = input(this.machine);
+    if (!this.#isActing) this.#act();
+    return result;
+  }
+
+  // For the function's calls
+
+  /** The scope of the running code. A step's body must not use the journal, because a replay would skip that call. */
+  scopeFor(what: string): Scope {
+    const { activity } = this.link;
+    const { scope } = activity;
+    if (!scope.step?.isRunning) return scope.step ? activity.root : scope;
+    const message = `the step ${scope.step.name} calls ${what}, but a step cannot use the journal`;
+    this.bug(message);
+    throw new HiveError("failed_precondition", message);
+  }
+
+  /** The same for a call that older nodes do not know. */
+  scopeForNew(what: string): Scope {
+    requireLevel(this.link.policy, what);
+    return this.scopeFor(what);
+  }
+
+  call(spec: CallSpec): Call {
+    checkName(spec.name);
+    const call = new Call(spec);
+    const scope = this.scopeFor(call.title);
+    this.#calledAt = performance.now();
+    this.tell((machine) => machine.call(call, scope));
+    return call;
+  }
+
+  /** Calls `resume` when the result has its turn. After a suspension or a bug, that never happens. */
+  watch(wait: Wait, resume: () => void): void {
+    this.#resumers.set(wait, resume);
+    this.tell((machine) => machine.watch(wait));
+  }
+
+  unwatch(wait: Wait): void {
+    this.#resumers.delete(wait);
+    this.tell((machine) => machine.unwatch(wait));
+  }
+
+  cancel(target: Wait | Branch): void {
+    const { shields } = this.scopeForNew("cancel()");
+    this.tell((machine) => machine.cancel(target, shields));
+  }
+
+  bug(message: string): void {
+    this.tell((machine) => machine.found(misuse(message)));
+  }
+
+  /** Sets the one listener that is called if the function is suspended with nothing left to do. */
+  onSuspension(listener: (() => void) | undefined): void {
+    this.#onSuspension = listener;
+  }
+
+  /** Ends the function with a restart, even if it is still running. */
+  restartWith(report: Body): void {
+    this.#noteExit(restartExit(report));
+  }
+
+  // For the attempt
+
+  get hasFunctionEnded(): boolean {
+    return Boolean(this.#exit ?? this.machine.closing);
+  }
+
+  /** Since when the function has neither made nor awaited a call. 0 if it has made none. */
+  get idleSince(): number {
+    const { waits, ending } = this.machine;
+    return waits.roots.size > 0 || this.hasFunctionEnded || ending ? Number.POSITIVE_INFINITY : this.#calledAt;
+  }
+
+  hear(page: Page): void {
+    this.tell((machine) => machine.heard(page, performance.now()));
+  }
+
+  /** The node has said that a cancel is pending. */
+  noteCancel(lastNumber: number): void {
+    const { calls, policy, published } = this.machine;
+    const hasNoCall = calls.length === 0; // so only its abort signal can tell the function
+    this.hear({ last_number: lastNumber, is_cancel_pending: true });
+    if (hasNoCall && (policy.cancelIsFinal || published.isUsed)) this.link.interrupt();
+  }
+
+  /** The attempt is over for the node, or for the worker. */
+  stop(reason = new TaskStoppedError("the task was canceled, or has timed out")): void {
+    this.tell((machine) => {
+      machine.end("stopped");
+      this.steps.noteStop(reason);
+    });
+  }
+
+  /** After the function's end, waits for the work that it has left behind. Resolves with the attempt's error, if any. */
+  async finish(ownError: Thrown | undefined): Promise<Thrown | undefined> {
+    const thrown = this.restart.conclude(ownError);
+    const misfit = unfitSignal(thrown?.error);
+    if (misfit) this.tell(({ signals }) => signals.noteMisfit(misfit));
+    this.#noteExit(this.errors.noteEnd(thrown));
+    await new Promise<void>((resolve) => {
+      this.#onEnd = resolve;
+    });
+    return this.errors.thrown;
+  }
+
+  /** The function is called again, by a hook that retries it. */
+  reopen(): void {
+    this.#exit = this.#onEnd = undefined;
+    this.errors.reopen();
+    this.tell((machine) => machine.reopen());
+  }
+
+  /** Adds the journal's note to the attempt's last report. */
+  close(report: Body): Body {
+    const note = this.tell((machine) => machine.lastNote(report));
+    this.steps.close();
+    return note ? { ...report, journal: { ...report.journal, ...note } } : report;
+  }
+
+  #noteExit(exit: Exit): void {
+    if (this.link.policy.ownsWork) this.#exit ??= exit;
+    else this.tell((machine) => machine.functionEnded(exit, this.#host));
+    this.#wake();
+  }
+
+  // Actions
+
+  /** An action can run user code, whose inputs only add to the queue. */
+  #act(): void {
+    const { actions } = this.machine;
+    this.#isActing = true;
+    try {
+      for (let action = actions.shift(); action; action = actions.shift()) this.#carryOut(action);
+    } finally {
+      this.#isActing = false;
+    }
+  }
+
+  #carryOut(action: Action): void {
+    switch (action.type) {
+      case "wake":
+        this.#wake();
+        break;
+      case "send":
+        this.#send(action);
+        break;
+      case "runStep":
+        void this.steps.run(action);
+        break;
+      case "stopStep":
+        this.steps.stop(action);
+        break;
+      case "found":
+        this.link.noteFinding(action.finding);
+        break;
+      case "warn":
+        this.link.reporter.log(`hive: ${action.message}`, "stderr");
+        break;
+    }
+  }
+
+  /** The files that a record names must still be stored when it arrives. */
+  #send(send: Send): void {
+    const { link } = this;
+    const { record, note, call } = send;
+    const onAnswer = (answer: Answer) => this.#answered(send, answer);
+    const renewal = link.renewFiles(record.call ?? record.send?.value);
+    if (!renewal) {
+      link.ask({ record, journal: note }, onAnswer);
+      return;
+    }
+    if (note) link.ask({ record: { is_quiet: true }, journal: note }, () => {}); // later notes must not overtake it
+    const onFailure = ({ message }: Error) => {
+      this.tell((machine) => machine.end({ failed: finalFailure(`the ${call?.key.kind} ${call?.key}: ${message}`) }));
+      onAnswer({});
+    };
+    renewal.then(() => link.ask({ record }, onAnswer), onFailure);
+  }
+
+  #answered(send: Send, answer: Answer): void {
+    if (!send.id) return;
+    if (answer.advice?.action === "stop_attempt") this.stop();
+    this.tell((machine) => machine.answered(send, answer, performance.now()));
+  }
+
+  // Verdicts
+
+  /** Each turn comes after the function's promise callbacks have run, so it finds the function at rest. */
+  #wake(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    unscoped(() => setImmediate(() => this.#turn()));
+  }
+
+  #turn(): void {
+    this.#isScheduled = false;
+    clearTimeout(this.#timer);
+    const exit = this.#exit;
+    this.#exit = undefined;
+    if (exit) this.tell((machine) => machine.functionEnded(exit, this.#host));
+    if (!this.errors.raiseMisfit()) this.#rest();
+  }
+
+  #rest(): void {
+    const verdict = this.tell((machine) => machine.atRest(performance.now(), this.#host));
+    switch (verdict.type) {
+      case "deliver":
+        this.#deliver(verdict.waits);
+        break;
+      case "idle":
+        this.#idle(verdict);
+        break;
+      case "stuck":
+        this.link.waitInPlace?.(verdict.keys);
+        break;
+      case "settled":
+        this.tell((machine) => machine.conclude(this.errors.conclude(), this.#host));
+        this.#rest();
+        break;
+      case "end":
+        this.#end(verdict);
+        break;
+    }
+  }
+
+  #deliver(waits: readonly Wait[]): void {
+    for (const wait of waits) {
+      this.#resumers.get(wait)?.();
+      this.#resumers.delete(wait);
+    }
+    this.#calledAt = performance.now();
+    this.objections.noteProgress();
+    this.#wake();
+  }
+
+  #idle({ ms, polls }: Idle): void {
+    if (Number.isFinite(ms)) this.#timer = setTimeout(() => this.#wake(), Math.min(Math.max(ms, 0), LOOK_MS_MAX));
+    if (polls && !this.#poll) void this.#readNews();
+  }
+
+  async #readNews(): Promise<void> {
+    const { ledger } = this.machine;
+    this.#poll = new AbortController();
+    const query = { after: ledger.knownNumber, only_closed: true, wait_ms: 1000 };
+    // After a failure, the suspension or the next record finds out what is wrong.
+    const page = await this.link.readJournal(query, this.#poll.signal).catch(() => ({}));
+    const { knownNumber } = ledger;
+    this.hear(page);
+    if (ledger.knownNumber === knownNumber) await sleep(POLL_PAUSE_MS);
+    this.#poll = undefined;
+    this.#wake();
+  }
+
+  #end({ abandonsFunction }: End): void {
+    const { ending, isWithholding } = this.machine;
+    this.#poll?.abort();
+    if (ending !== "stopped" && ending?.suspended && !isWithholding) this.#onSuspension?.();
+    if (abandonsFunction) this.link.abandon();
+    this.#onEnd?.();
+  }
+}

@@ -1,0 +1,199 @@
+// A function's journal calls, and groups of them. The driver makes and reads these objects; the machine changes them.
+import type * as Api from "../../generated/api.js";
+import { type Entry, Key, type Kind } from "../entries.js";
+
+/** The number of a result that has no entry: that of an empty group or a dropped call. */
+export const AT_ONCE = -1;
+
+export type RecordBody = Pick<Api.JournalRecord, "step" | "wait" | "call" | "open" | "withdraw" | "send" | "reply">;
+export type StepEnd = NonNullable<RecordBody["step"]>;
+
+/** The body of a step whose function the driver runs. */
+export const RUN: RecordBody = {};
+/** The body of a marker, which records the answer of a guard, `ctx.changed`. */
+export const MARK: RecordBody = {};
+
+/** Where the function stood in its journal when it asked for something. */
+export interface Origin {
+  /** The highest number that it had received. */
+  readonly seenNumber: number;
+  /** The same, ignoring inserted entries. */
+  readonly position: number;
+}
+
+const START: Origin = { seenNumber: 0, position: 0 };
+
+/** Where a call is made in the function's code. Both lists end with the innermost. */
+export interface Place {
+  /** The ids of the shields around it, which are above 0. */
+  readonly shields: readonly number[];
+  readonly branches: readonly Branch[];
+}
+
+/** Why a call ends without an entry: the task's cancel, the function's end, its branch's cancel, or a restart. */
+export type DropCause = "cancel" | "end" | "branch" | "restart";
+
+export interface CallSpec {
+  /** A wait for a signal has the kind of its timeout. */
+  readonly kind: Kind;
+  readonly name: string;
+  /** The fields of its record, {@link RUN} or {@link MARK}. A wait for a signal without a timeout has none. */
+  readonly body?: RecordBody;
+  /** Identifies the arguments. Without it, the call is matched by its count. */
+  readonly fingerprint?: string;
+  /** The child whose id this step reads, or that it signals. */
+  readonly child?: Call;
+  /** The child outlives the task. */
+  readonly isDetached?: boolean;
+  /** It records the answer to a request. Its fingerprint then says only whether that is a rejection. */
+  readonly isAnswer?: boolean;
+  /** The answer to its record need not bring news. */
+  readonly isQuiet?: boolean;
+}
+
+/** A result that a function can wait for. */
+export type Wait = Call | Group;
+
+/** One step, sleep, approval, child or wait for a signal. */
+export class Call {
+  /** Its count is 0 unless the call was admitted, and negative while the call is deferred. */
+  key: Key;
+  digest: string | undefined;
+  /** The id of the innermost shield around the call; 0 for none. */
+  shield = 0;
+  origin = START;
+  /** Set once the function has canceled it. */
+  withdrawnAt: Origin | undefined;
+  /** The result's place in the journal; 0 until it has been delivered. */
+  number = 0;
+  /** The delivered result. It is the ledger's own entry, which must not change. */
+  entry: Entry | undefined;
+  droppedBy: DropCause | undefined;
+
+  constructor(readonly spec: CallSpec) {
+    this.key = new Key(spec.kind, spec.name, 0);
+  }
+
+  /** How messages name a call that has no entry. */
+  get title(): string {
+    return `the ${this.isSignal ? "signal" : this.key.kind} ${this.key.name}`;
+  }
+
+  get isSignal(): boolean {
+    return this.key.kind === "timeout";
+  }
+
+  get isMarker(): boolean {
+    return this.spec.body === MARK;
+  }
+
+  /** Whether it is a step whose function the driver runs. */
+  get runsCode(): boolean {
+    return this.spec.body === RUN;
+  }
+
+  /** Whether it waits for a signal without a timeout. */
+  get isEndless(): boolean {
+    return this.spec.body === undefined;
+  }
+
+  /** Whether it is a step, or a child that ends with its parent. */
+  get isOwnWork(): boolean {
+    return this.key.kind === "step" || (this.key.kind === "call" && !this.spec.isDetached);
+  }
+
+  get isAdmitted(): boolean {
+    return this.key.count !== 0;
+  }
+
+  /** Whether its entry is still to be chosen. */
+  get isDeferred(): boolean {
+    return this.key.count < 0;
+  }
+
+  get isShielded(): boolean {
+    return this.shield > 0;
+  }
+
+  get isWithdrawn(): boolean {
+    return this.withdrawnAt !== undefined;
+  }
+
+  place(shield: number, origin: Origin): void {
+    this.shield = shield;
+    this.origin = origin;
+  }
+
+  /** Names its entry. */
+  match(count: number, digest?: string): void {
+    this.key = new Key(this.key.kind, this.key.name, count);
+    this.digest = digest;
+  }
+
+  withdraw(origin: Origin): void {
+    this.withdrawnAt = origin;
+  }
+
+  settle(entry: Entry): void {
+    this.entry = entry;
+    this.number = entry.number;
+  }
+
+  drop(cause: DropCause): void {
+    this.droppedBy = cause;
+    this.number = AT_ONCE;
+  }
+}
+
+/** All of several waits, or the first of them. */
+export class Group {
+  /** The number of the result that has ended the group; 0 until then. */
+  number = 0;
+  /** The member with that result. */
+  winner: Wait | undefined;
+  readonly isShielded: boolean;
+
+  constructor(
+    readonly members: readonly Wait[],
+    readonly isAll: boolean,
+  ) {
+    this.isShielded = members.every((member) => member.isShielded);
+  }
+
+  settle(winner: Wait | undefined): void {
+    this.winner = winner;
+    this.number = winner?.number ?? AT_ONCE;
+  }
+}
+
+/** Whether a cancel by code inside `shields` reaches a call whose innermost shield is `shield`. */
+export function reaches(shields: readonly number[], shield: number): boolean {
+  return shield === 0 || shields.includes(shield);
+}
+
+/** Code whose calls can be canceled together, also those that it has yet to make. */
+export class Branch {
+  readonly #calls: Call[] = [];
+  /** The shields around each cancel. */
+  readonly #cancels = new Set<readonly number[]>();
+
+  constructor(private readonly how = { sparesDetached: false }) {}
+
+  get calls(): readonly Call[] {
+    return this.#calls;
+  }
+
+  add(call: Call): void {
+    this.#calls.push(call);
+  }
+
+  /** Returns the calls to cancel. */
+  cancel(shields: readonly number[]): Call[] {
+    this.#cancels.add(shields);
+    return this.#calls.filter(({ spec }) => !(spec.isDetached && this.how.sparesDetached));
+  }
+
+  refuses(shield: number): boolean {
+    return [...this.#cancels].some((shields) => reaches(shields, shield));
+  }
+}

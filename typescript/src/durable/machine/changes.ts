@@ -1,0 +1,131 @@
+// Compares the code with its journal: what lies ahead of a call, and whether the two have diverged.
+import { type Entry, Key } from "../entries.js";
+import type { Page } from "./ledger.js";
+import { ADVICE, type Matcher } from "./matching.js";
+import { changeFinding, type Finding, type Policy } from "./policy.js";
+import type { RivalTimers } from "./protocol.js";
+
+const NAMES_TOLD = 20;
+export const STEP_ADVICE = "move it into a step, or use ctx.sleep";
+
+function positionOf(entry: Entry | undefined): number {
+  return entry?.position ?? 0;
+}
+
+function isTrue(entry: Entry): boolean {
+  return Boolean(entry.is_marker) && entry.value === true;
+}
+
+/** Its answers hold only when the code is at rest. */
+export class Changes {
+  /** The code has been compared with the journal, which happens once, before its first new work. */
+  isJudged = false;
+  /** The position of the last suspension, or -1. */
+  readonly suspendedPosition: number;
+  readonly #entries: readonly Entry[];
+  /** The entries by position. The last is the highest one that may be left. */
+  readonly #byPosition: Entry[];
+  /** The same without markers. */
+  readonly #workByPosition: Entry[];
+  readonly #lastWork: Entry | undefined;
+  /** The true markers after which an attempt was lost before it had recorded anything else. */
+  #lastOfLost: Entry[];
+
+  constructor(
+    private readonly policy: Policy,
+    private readonly matcher: Matcher,
+    page: Page,
+  ) {
+    this.suspendedPosition = page.suspended_position ?? -1;
+    this.#entries = page.entries ?? [];
+    const placed = policy.hasDigests ? [...matcher.left] : [];
+    this.#byPosition = placed.sort((left, right) => positionOf(left) - positionOf(right));
+    this.#workByPosition = placed.filter((entry) => !entry.is_marker);
+    this.#lastWork = this.#workByPosition.at(-1);
+    const [lostAfter, highest] = [page.lost_after_number ?? 0, positionOf(placed.at(-1))];
+    this.#lastOfLost = placed.filter((entry) => isTrue(entry) && entry.number <= lostAfter && entry.number > highest);
+  }
+
+  /** Whether the function is expected to ask for more recorded entries. */
+  get hasEntriesAhead(): boolean {
+    return !this.isJudged && this.matcher.unasked.size > 0;
+  }
+
+  /**
+   * Whether an earlier attempt has got past a call that is made at this position. Markers lie ahead only of markers, or
+   * all work after a deleted guard would count as inserted.
+   */
+  isInserted(position: number, isMarker: boolean): boolean {
+    if (isMarker && !this.policy.hasDigests) return this.matcher.unasked.size > 0;
+    if (this.suspendedPosition >= position) return true;
+    const entries = isMarker ? this.#byPosition : this.#workByPosition;
+    while (entries.length > 0 && !this.matcher.left.has(entries.at(-1) as Entry)) entries.pop();
+    return entries.length > 0 && positionOf(entries.at(-1)) >= position;
+  }
+
+  /** The names of the first unasked entries. */
+  passedBy(): string[] {
+    return [...this.matcher.unasked.values()].slice(0, NAMES_TOLD).map(String);
+  }
+
+  /** New work starts. Finds a skipped guard whose branch may have been running when an attempt was lost. */
+  judge(position: number): Finding | undefined {
+    const hasDiverged = this.hasEntriesAhead;
+    this.isJudged = true;
+    const guard = this.#skippedGuard(this.#lastOfLost, position);
+    if (!guard) return undefined;
+    this.#lastOfLost = [];
+    if (hasDiverged) return undefined; // that finding has named the guard
+    return this.#blameGuard(`the code has changed: it starts new work, but has not asked for ${guard}`, guard);
+  }
+
+  /** The function does `act`, although entries are unasked. */
+  divergence(act: string, position: number, timers: RivalTimers): Finding {
+    const { policy } = this;
+    const message = `the code has changed: it ${act}, but has not asked for ${this.passedBy().join(", ")}`;
+    const guard = this.#skippedGuard(this.matcher.left, position);
+    if (guard) return this.#blameGuard(message, guard);
+    // A timer that is still pending has not beaten a signal, because the function is suspended before it fires.
+    if (timers !== "none" && this.#mayFollowRace(timers === "fired")) return this.#blameTimer(message);
+    return changeFinding(policy, "unasked", policy.checksEnd ? `${message}; ${ADVICE}` : message);
+  }
+
+  /** A guard that this run has passed as true, and that the code has skipped on its way to `position`. */
+  #skippedGuard(entries: Iterable<Entry>, position: number): Key | undefined {
+    for (const entry of entries) {
+      if (isTrue(entry) && this.matcher.left.has(entry) && positionOf(entry) <= position) return Key.of(entry);
+    }
+    return undefined;
+  }
+
+  #blameGuard(message: string, guard: Key): Finding {
+    const cause = `newer code has passed ctx.changed as true at ${guard}, so this run needs the code with that guard`;
+    return changeFinding(this.policy, "marker", `${message}; ${cause}`);
+  }
+
+  /**
+   * If the journal ends with a sleep or an approval that the code has not reached, the code is on another path. An
+   * earlier one does not count: it may belong to a reminder, which a task of release 1.1.0 could skip and still finish.
+   */
+  #blameTimer(divergence: string): Finding {
+    const message = `${divergence}; a timer outside steps may have decided this; ${STEP_ADVICE}`;
+    const last = this.#lastWork;
+    const missesLastWait = last && this.matcher.left.has(last) && ["sleep", "approval"].includes(last.key.kind);
+    if (missesLastWait) return { kind: "lost_timer", message, isBug: true };
+    return changeFinding(this.policy, "lost_timer", message);
+  }
+
+  /**
+   * Whether the first unasked entry began while another call was unfinished, so that a race may have led to it. A wait
+   * for a signal leaves no trace, so `withSignals` counts every later signal. Without positions, nothing shows a race.
+   */
+  #mayFollowRace(withSignals: boolean): boolean {
+    const { left } = this.matcher;
+    const first = this.#workByPosition.find((entry) => left.has(entry));
+    if (!first) return false;
+    const position = positionOf(first);
+    const isRival = (entry: Entry) =>
+      entry.key.kind === "signal" ? withSignals : !left.has(entry) && positionOf(entry) <= position;
+    return this.#entries.some((entry) => entry.number > position && isRival(entry));
+  }
+}

@@ -1,0 +1,225 @@
+// Which unfinished calls a function's end awaits, and which it cancels.
+import type { Body } from "../../reports/reporter.js";
+import type { Entry, Key } from "../entries.js";
+import { type Call, Group, type Wait } from "./calls.js";
+import type { Ledger } from "./ledger.js";
+import type { Policy } from "./policy.js";
+import type { Progress } from "./progress.js";
+import type { Action, Exit } from "./protocol.js";
+import { countByName, type Signals } from "./signals.js";
+import type { Waits } from "./waits.js";
+
+/** How many cancels a branch may swallow. */
+export const REFUSALS_MAX = 1000;
+const NAMES_LENGTH_MAX = 1000;
+const MISSED_CANCEL =
+  "the cancel has reached only work that the function was not awaiting, so the function has run no cleanup for it; " +
+  "await that work inside the try block";
+
+/** The parts of the machine that an end looks at. */
+interface Parts {
+  readonly policy: Policy;
+  readonly ledger: Ledger;
+  readonly progress: Progress;
+  readonly signals: Signals;
+  readonly waits: Waits;
+  readonly calls: readonly Call[];
+  readonly actions: { push(action: Action): void };
+  cancel(call: Call): void;
+}
+
+/**
+ * Cancels the branches that a function leaves behind, so that they can clean up. Promises do not show which branch they
+ * belong to, so every wait that is still watched counts as one.
+ */
+class Unwinding {
+  readonly hasBranches: boolean;
+  /** The waits that have not been cut short yet. */
+  readonly #fresh: Wait[];
+  /** For each wait, how many unshielded waits its branch has begun since the function's end. */
+  readonly #depths = new Map<Wait, number>();
+  /** The same for the branch that has run last. */
+  #depth = 0;
+
+  constructor(private readonly machine: Parts) {
+    this.#fresh = [...machine.waits.roots];
+    this.hasBranches = this.#fresh.length > 0;
+  }
+
+  /** Whether a branch may be on its way from its cancel to its cleanup. One that tries its call again is not. */
+  get expectsCleanup(): boolean {
+    return this.hasBranches && this.#depth === 0;
+  }
+
+  /** A branch begins to wait. */
+  noteWatch(wait: Wait): void {
+    this.#depths.set(wait, this.#depth + (wait.isShielded ? 0 : 1));
+    this.#fresh.push(wait);
+  }
+
+  /** A branch gets its result, and runs next. */
+  noteDelivery(wait: Wait): void {
+    this.#depth = this.#depths.get(wait) ?? 0;
+  }
+
+  /** Cancels the unshielded calls that branches are awaiting. Gives up on a branch that cannot end. */
+  cutShort(): void {
+    for (const root of this.#fresh.splice(0)) {
+      const calls = this.#unfinishedCalls(root);
+      for (const call of calls) this.#cutShort(call);
+      const isEndless = (this.#depths.get(root) ?? 0) > REFUSALS_MAX || calls.some((call) => !call.isAdmitted);
+      if (isEndless) this.machine.waits.unwatch(root);
+    }
+  }
+
+  #unfinishedCalls(wait: Wait): Call[] {
+    if (!(wait instanceof Group)) return wait.number ? [] : [wait];
+    return this.machine.waits.membersLeft(wait).flatMap((member) => this.#unfinishedCalls(member));
+  }
+
+  #cutShort(call: Call): void {
+    const endsAtOnce = call.key.kind === "step" && !call.runsCode; // a marker, a reply, or a message to a child
+    if (endsAtOnce || call.isShielded || call.isWithdrawn) return;
+    if (call.spec.isDetached) this.machine.waits.drop(call, "end");
+    else this.machine.cancel(call);
+  }
+}
+
+/**
+ * Every end awaits shielded work. If the function owns its work, a return also awaits the steps that nobody has
+ * awaited, and a final end cancels the other steps. An end that is retried leaves them for the next attempt.
+ */
+export class Closing {
+  /** Set if the end cancels the function's other branches. */
+  unwinding: Unwinding | undefined;
+  /** False once unshielded calls are skipped. */
+  takesCalls = true;
+  /** Whether the function may still be running, because a report has ended it. */
+  readonly isImposed: boolean;
+  readonly #returnsUncanceled: boolean;
+  #hasFailed = false;
+  #hasTakenOver = false;
+  /** The calls before this index were searched for shielded work. */
+  #searched = 0;
+  /** The calls that must close first. Some of them may have closed. */
+  readonly #duties: Call[] = [];
+  readonly #unawaited: Call[] = [];
+
+  constructor(
+    private readonly machine: Parts,
+    public exit: Exit,
+  ) {
+    this.isImposed = exit.report !== undefined;
+    this.#returnsUncanceled = !exit.hasThrown && !machine.progress.cancel;
+  }
+
+  /** The report that ends the attempt, unless a failure has taken its place. */
+  get report(): Body | undefined {
+    return this.#hasFailed ? undefined : this.exit.report;
+  }
+
+  /** The error of a branch or a step replaces the function's result. */
+  fail(exit = this.exit): void {
+    this.#hasFailed = true;
+    this.exit = exit;
+  }
+
+  skipCalls(): void {
+    this.takesCalls = false;
+  }
+
+  /** Decides whether the other branches are canceled. Returns whether they still get results. */
+  begin(): boolean {
+    const { policy, progress } = this.machine;
+    const isCanceled = this.exit.fate === "canceled";
+    // A cancel that the function has not met may have come during the unwinding, which a replay must repeat.
+    const unwinds = policy.ownsWork && (isCanceled ? !progress.cancel : this.exit.act);
+    // Promise.all passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup.
+    if (!unwinds) return isCanceled;
+    this.unwinding = new Unwinding(this.machine);
+    this.#takeOverSteps();
+    return true;
+  }
+
+  /** The branches have ended. Cancels the calls that must not go on, and notes those that the end must wait for. */
+  takeOver(): void {
+    const { policy, calls } = this.machine;
+    if (policy.ownsWork && !this.#hasTakenOver) {
+      this.#hasTakenOver = true;
+      this.skipCalls();
+      if (!this.unwinding && this.exit.fate !== "retried") this.#takeOverSteps();
+      if (policy.ownsChildren && this.exit.act) this.#takeOverChildren();
+    }
+    for (const call of calls.slice(this.#searched)) if (call.isShielded && call.isOwnWork) this.#duties.push(call);
+    this.#searched = calls.length;
+  }
+
+  get hasDuties(): boolean {
+    const duties = this.#duties;
+    while (duties.length > 0 && this.#entryOf(duties.at(-1) as Call)) duties.pop();
+    return duties.length > 0;
+  }
+
+  /** The entries that the end is waiting for. */
+  awaited(): Key[] {
+    return [...new Set(this.#duties)].filter((call) => !this.#entryOf(call)).map(({ key }) => key);
+  }
+
+  /** The failed steps that nobody has awaited, in order. Their errors become the function's. */
+  failedSteps(): Entry[] {
+    return this.#unawaited
+      .filter((call) => !this.machine.waits.wasWatched(call))
+      .flatMap((call) => this.#entryOf(call) ?? [])
+      .filter(({ outcome }) => outcome === "failed")
+      .sort((left, right) => left.number - right.number);
+  }
+
+  /** Names the cancel or the signals that the function has ended without. */
+  warnOfLosses(hasRestarted: boolean): void {
+    const { policy, ledger, signals } = this.machine;
+    if (this.exit.fate === "retried") return;
+    for (const loss of signals.lossesOfBatches()) this.#warn(loss);
+    if (!policy.ownsWork || !this.#returnsUncanceled) return;
+    if (ledger.canceledNumber > 0) {
+      this.#warn(MISSED_CANCEL);
+    } else if (!this.#hasFailed && !this.isImposed) {
+      const dropped = [...countByName(signals.dropped(hasRestarted))].map(([name, count]) => `${name} (${count})`);
+      const names = dropped.sort().join(", ").slice(0, NAMES_LENGTH_MAX);
+      if (names) this.#warn(`the function has returned, so its untaken signals are dropped: ${names}`);
+    }
+  }
+
+  #takeOverSteps(): void {
+    const { calls, ledger, waits } = this.machine;
+    const hasReturned = this.exit.fate === "returned";
+    for (const call of calls) {
+      if (call.key.kind !== "step" || call.isMarker || call.isWithdrawn) continue;
+      if (hasReturned && !waits.wasWatched(call)) {
+        this.#unawaited.push(call);
+        this.#duties.push(call);
+      } else if (call.runsCode && !call.isShielded && !ledger.hasClosed(call.key)) {
+        // A loser of ctx.first is no longer watched. Any other step may have been meant to finish.
+        const text = `the step ${call.key} is canceled, because the function has ended before it`;
+        if (hasReturned && waits.isWatched(call)) this.#warn(text);
+        this.machine.cancel(call);
+      }
+    }
+  }
+
+  /** The next run under the same limits must not overlap the children's cleanup. */
+  #takeOverChildren(): void {
+    for (const call of this.machine.calls) {
+      if (call.key.kind !== "call" || !call.isOwnWork) continue;
+      this.machine.cancel(call);
+      this.#duties.push(call);
+    }
+  }
+
+  #entryOf({ key }: Call): Entry | undefined {
+    return this.machine.ledger.closed.get(key.id);
+  }
+
+  #warn(message: string): void {
+    this.machine.actions.push({ type: "warn", message });
+  }
+}

@@ -1,0 +1,612 @@
+// One attempt of a durable function: replays what is recorded, starts what is new, and decides how the attempt ends.
+//
+// Nothing in this folder has a clock, timer, promise, socket or user object. docs/internals/workflow-runtime.md
+// explains the design.
+import { Queue } from "../../base/queue.js";
+import type * as Api from "../../generated/api.js";
+import type { Answer } from "../../reports/advice.js";
+import { finalFailure } from "../../reports/failures.js";
+import type { Body } from "../../reports/reporter.js";
+import { Branch, Call, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
+import { Changes } from "./changes.js";
+import { Closing } from "./closing.js";
+import { Ledger, type Page } from "./ledger.js";
+import { Matcher } from "./matching.js";
+import { bugReport, type Finding, misuse, type Policy } from "./policy.js";
+import { Progress } from "./progress.js";
+import type { Action, Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
+import { Phase, WAKE } from "./protocol.js";
+import { Published } from "./published.js";
+import { Records } from "./records.js";
+import { Refusals } from "./refusals.js";
+import { Signals } from "./signals.js";
+import { Suspension } from "./suspension.js";
+import { Waits } from "./waits.js";
+import { type Job, Work } from "./work.js";
+
+const WARNINGS_MAX = 20; // of one attempt, because changed arguments can affect every call
+const UNTIL_WOKEN: Idle = { type: "idle", ms: Number.POSITIVE_INFINITY };
+
+/** The exit of a function that restarts with this report. */
+export function restartExit(report: Body): Exit {
+  return { fate: "returned", act: "restarts", report };
+}
+
+/** Whether others than this worker may end the wait. */
+function needsNews(wait: Wait): boolean {
+  return !(wait instanceof Call) || wait.key.kind !== "step";
+}
+
+/**
+ * A driver tells it what the function, the steps and the node have done, and then carries out {@link actions}. Whenever
+ * the function's code cannot go on, the driver asks {@link atRest} what happens next.
+ *
+ * `now` is in milliseconds, on any clock that never goes back.
+ */
+export class Machine {
+  phase = Phase.RUNNING;
+  /** Set from `restart` until `takeRestart`. */
+  restartReport: Body | undefined;
+  /** Set once the function has ended. */
+  closing: Closing | undefined;
+  /** Set only in ENDED, and then takes the place of the function's result. */
+  ending: Ending | undefined;
+  /** How many async functions are running in shields. */
+  openShields = 0;
+  /** A result or a step is kept for the next attempt, so a suspension ends at once. */
+  isWithholding = false;
+  readonly actions = new Queue<Action>();
+
+  readonly ledger: Ledger;
+  readonly matcher: Matcher;
+  readonly changes: Changes;
+  readonly progress: Progress;
+  readonly signals: Signals;
+  readonly waits: Waits;
+  readonly published = new Published();
+  readonly #records: Records;
+  readonly #work: Work;
+  readonly #refusals = new Refusals(this, () => this.#endInPlace({ fate: "final", report: { canceled: {} } }));
+
+  readonly #page: Page;
+  /** Results above this number are withheld. */
+  readonly #horizon: number;
+  #activeAt: number;
+  #warnings = 0;
+  /** What `ctx.request` has given the function. */
+  #served: "nothing" | "signals" | "requests" = "nothing";
+
+  constructor(
+    page: Page,
+    readonly policy: Policy,
+    now: number,
+  ) {
+    this.ledger = new Ledger(page, now);
+    this.matcher = new Matcher(policy, page.entries ?? [], (finding) => this.found(finding));
+    this.changes = new Changes(policy, this.matcher, page);
+    this.progress = new Progress(this.ledger);
+    this.signals = new Signals(this.ledger.closed);
+    this.waits = new Waits(policy, this.ledger.closed, this.signals, this.progress);
+    this.#records = new Records(this.ledger, this.signals, this.actions);
+    this.#work = new Work(policy, this.ledger, this.changes, this.#records, this.actions);
+    this.#page = page;
+    this.#horizon = policy.replaysAlways ? this.ledger.knownNumber : Number.POSITIVE_INFINITY;
+    this.#activeAt = now;
+  }
+
+  // What the function does
+
+  /** Finds the entry of a new call and queues its work, unless the call comes too late. */
+  call(call: Call, { shields, branches }: Place): void {
+    const shield = shields.at(-1) ?? 0;
+    if (!this.#refusals.admit(call, shield, branches)) return;
+    call.place(shield, this.progress.origin);
+    for (const branch of branches) branch.add(call);
+    if (call.spec.child) this.#work.need(call.spec.child);
+    this.matcher.match(call);
+    if (!call.isDeferred) this.#work.add(call);
+    this.actions.push(WAKE);
+  }
+
+  /** The function begins to wait. */
+  watch(wait: Wait): void {
+    this.closing?.unwinding?.noteWatch(wait);
+    this.waits.watch(wait);
+    this.actions.push(WAKE);
+  }
+
+  /** The function no longer waits. The work goes on. */
+  unwatch(wait: Wait): void {
+    this.waits.unwatch(wait);
+  }
+
+  /**
+   * Code inside `shields` withdraws these calls, except those in another shield. An entry closes when its work has
+   * ended, so the result may still be a value.
+   */
+  cancel(target: Wait | Branch, shields: readonly number[] = []): void {
+    if (target instanceof Call) {
+      if (reaches(shields, target.shield)) this.#withdraw(target);
+      return;
+    }
+    for (const part of target instanceof Branch ? target.cancel(shields) : target.members) this.cancel(part, shields);
+  }
+
+  /** An async function begins or ceases to run in a shield. The function's end waits for what it awaits. */
+  countShield(change: 1 | -1): void {
+    this.openShields += change;
+  }
+
+  /** Takes a value's JSON, to be sent at the next rest. Throws beyond the limits. */
+  publish(name: string, text: string): void {
+    this.published.set(name, text);
+    this.actions.push(WAKE);
+  }
+
+  /** The function serves messages. The node must learn that a request is taken before that has an effect. */
+  tookRequest({ expectsReply }: { expectsReply: boolean }): void {
+    if (this.#served !== "requests") this.#served = expectsReply ? "requests" : "signals";
+    if (expectsReply) this.#work.openAllSteps();
+  }
+
+  /** Closes the timeout of a wait that has ended. A loop would pile up open ones, which every waking has to carry. */
+  closeTimeout(call: Call): void {
+    if (!this.#work.isBusy(call) && !this.ledger.has(call.key)) return;
+    this.#work.withdraw(call, this.progress.origin);
+    this.actions.push(WAKE);
+  }
+
+  /** The function asks for a restart. Unless it may clean up, it ends where it stands. */
+  restart(report: Body): void {
+    if (!this.policy.restartCleansUp) {
+      this.#endInPlace(restartExit(report));
+      return;
+    }
+    this.restartReport = report;
+    this.#enter(Phase.RESTARTING);
+    // The next payload is fixed, so a signal that these waits took would be lost.
+    for (const call of this.calls) {
+      if (!call.isSignal || call.number || call.isShielded || call.isWithdrawn) continue;
+      // An open timeout would use up a cancel that nobody receives.
+      if (!call.isEndless && this.waits.isWatched(call)) this.#withdraw(call);
+      this.waits.drop(call, "restart");
+    }
+  }
+
+  /** The function's cleanup for a restart is over. Returns the report for its exit, which an error may replace. */
+  takeRestart(): Body | undefined {
+    const report = this.restartReport;
+    this.restartReport = undefined;
+    return report;
+  }
+
+  /** The first exit counts. If the function owns its work, its other branches must be at rest. */
+  functionEnded(exit: Exit, host: Host): void {
+    if (this.closing) return;
+    this.closing = new Closing(this, exit);
+    if (this.ending) return;
+    this.#takeBranchError(this.closing, host);
+    if (this.phase < Phase.PARKING) this.#enter(this.closing.begin() ? Phase.UNWINDING : Phase.CLOSING);
+  }
+
+  /** Ends the closing, after the verdict `settled`. `hasFailed`: an unawaited step's error is now the function's. */
+  conclude(hasFailed: boolean, host: Host): void {
+    const closing = this.closing as Closing;
+    if (hasFailed) closing.fail();
+    const act = this.#prematureAct(closing);
+    if (act) this.#diverge(act, host);
+    else closing.warnOfLosses(Boolean(this.#page.generation));
+    this.#enter(Phase.FINISHING);
+  }
+
+  /** The function is called again, by a hook that retries it. */
+  reopen(): void {
+    this.closing = undefined;
+    if (!this.ending) this.phase = Phase.RUNNING;
+  }
+
+  // What the steps, the node and the worker do
+
+  /**
+   * A try is completed, failed, or canceled because it was asked to stop. A completed step is always recorded, because
+   * its effect has happened.
+   */
+  stepEnded(call: Call, end: StepEnd, now: number): void {
+    const isWithdrawn = call.isWithdrawn && end.outcome === "canceled";
+    if (end.outcome === "completed" || !(this.ending || isWithdrawn)) {
+      this.#work.recordTry(call, end, now);
+      return;
+    }
+    const withdrawal = this.#work.dropTry(call);
+    if (withdrawal && this.phase < Phase.PARKING) this.#work.start([withdrawal], now);
+    this.actions.push(WAKE);
+  }
+
+  /** Takes the node's answer to a record. */
+  answered(send: Send, answer: Answer, now: number): void {
+    this.#activeAt = now;
+    this.#records.answered(send);
+    if (answer.status) {
+      this.#heedRefusal(send, answer, now);
+      return;
+    }
+    this.#heed(this.ledger.addAnswer(answer.journal ?? {}, now, Boolean(send.record.is_quiet)));
+    this.#work.accepted(send);
+    // An opened step need not wait for the next rest, unless a result may come first and make the function cancel it.
+    const isAlone = send.record.open && this.#records.unanswered === 0 && !this.#nextNumber();
+    const runsStep = isAlone && this.phase < Phase.PARKING && this.#work.runOpened(now);
+    // Code that waits beside a step must now watch the node.
+    if (!runsStep || this.matcher.hasWaits) this.actions.push(WAKE);
+  }
+
+  /** Takes news that no record has asked for. The page may only say that a cancel is pending. */
+  heard(page: Page, now: number): void {
+    this.#heed(this.ledger.addPage(page, now));
+    this.actions.push(WAKE);
+  }
+
+  /** Warns, or ends the attempt for a bug. No cleanup runs then, as in a suspension. */
+  found(finding: Finding): void {
+    if (finding.isBug ? this.ending : ++this.#warnings > WARNINGS_MAX) return;
+    this.actions.push({ type: "found", finding });
+    if (finding.isBug) this.end(bugReport(this.policy, finding.message));
+  }
+
+  /**
+   * Decides how the attempt ends; the first decision counts. Only `stopped` stops the running steps, even shielded
+   * ones: the attempt is over for the node, or for the worker.
+   */
+  end(ending: Ending): void {
+    this.ending ??= ending;
+    this.#enter(Phase.ENDED);
+    if (ending === "stopped") this.#work.interrupt({ sparesShields: false });
+    this.actions.push(WAKE);
+  }
+
+  /** Ends the attempt, and returns the note for its last report. */
+  lastNote(report: Body): Api.JournalNote | undefined {
+    this.end(report);
+    // The node fails a run that has recorded nothing, instead of parking it. An entity would then give up its key.
+    if (report.parked && this.#served !== "nothing") this.#records.tell({ is_quiet: true });
+    // Code that has left the recorded path has wrong values.
+    const hasDiverged = report.parked && this.matcher.unasked.size > 0;
+    if (!report.returned && !hasDiverged) this.#stagePublished();
+    // Any note tells the node that step keys may be in use.
+    return this.#records.lastNote() ?? (this.#work.hasRun && this.policy.hasDigests ? {} : undefined);
+  }
+
+  // What happens next
+
+  /** None of the function's code can run. Delivers one result, or else starts new work, and then waits or suspends. */
+  atRest(now: number, host: Host): Verdict {
+    const pause = this.closing && this.#followBranches(this.closing, host);
+    const verdict = this.phase < Phase.PARKING ? this.#advance(now, host) : UNTIL_WOKEN;
+    if (this.phase >= Phase.PARKING) return this.#isBusy ? UNTIL_WOKEN : this.#finish();
+    return pause && verdict.type === "idle" ? pause : verdict;
+  }
+
+  #advance(now: number, host: Host): Verdict {
+    const earlier = this.#beforeWork(now, host);
+    if (earlier) return earlier;
+    if (this.closing && this.phase >= Phase.CLOSING) return this.#close(this.closing, now, host);
+    const pause = this.#startWork(now, host);
+    if (pause) return pause;
+    if (this.#isBusy || this.waits.roots.size === 0) return this.#waitInPlace(now);
+    const retries = this.#work.retries().map(({ call }) => call.key);
+    return this.#lingerOrSuspend(Suspension.of(this.waits, this.ledger, [...this.waits.roots], retries), now, host);
+  }
+
+  // Questions
+
+  /** The admitted calls, in order. */
+  get calls(): readonly Call[] {
+    return this.matcher.calls;
+  }
+
+  /** Whether the code that runs now has run before. */
+  get isReplaying(): boolean {
+    if (this.changes.isJudged || (this.closing && this.phase >= Phase.CLOSING)) return false;
+    return this.changes.hasEntriesAhead || this.progress.seenNumber < (this.#page.first_new_number ?? 0);
+  }
+
+  /** Whether the task ends as canceled, whatever its function returns. */
+  get isCanceledForGood(): boolean {
+    return this.policy.cancelIsFinal && this.ledger.canceledNumber > 0;
+  }
+
+  /** Whether a call is awaited, queued or running. */
+  get isInCall(): boolean {
+    return this.waits.roots.size > 0 || this.#work.queue.size > 0 || this.#work.isRunning;
+  }
+
+  /** Whether work is under way whose record resets the task's count of failures. */
+  get willResetFailures(): boolean {
+    const work = this.#work;
+    if (this.ledger.hasCancel) return false;
+    return (this.#isBusy && work.hasStarted) || [...work.queue].some((job) => !work.isObsolete(job));
+  }
+
+  get #isBusy(): boolean {
+    return this.#records.unanswered > 0 || this.#work.isRunning;
+  }
+
+  // Delivering. These methods return a verdict to end this rest, and undefined to go on.
+
+  /** Everything that goes before new work, in order. */
+  #beforeWork(now: number, host: Host): Verdict | undefined {
+    const pause = this.phase < Phase.CLOSING && this.isInCall ? this.#putOff("proceed", host) : undefined;
+    return pause ?? this.#passGuards(now, host) ?? this.#matchDeferred(now, host) ?? this.#deliver(now);
+  }
+
+  /** Records and delivers the markers of false guards. */
+  #passGuards(now: number, host: Host): Verdict | undefined {
+    const markers = this.#work.falseMarkers();
+    if (markers.length > 0) {
+      const unsent = markers.filter((marker) => this.#work.queue.has(marker));
+      const pause = unsent.length > 0 && this.#putOff("guard", host);
+      if (pause) return pause;
+      this.#work.start(unsent, now);
+      if (this.#isBusy) return UNTIL_WOKEN;
+    }
+    return this.#nextNumber() && this.waits.isGuardNext ? this.#deliver(now) : undefined;
+  }
+
+  #matchDeferred(now: number, host: Host): Verdict | undefined {
+    if (!this.matcher.hasDeferred) return undefined;
+    const earlier = (this.policy.deliversBeforeMatching && this.#deliver(now)) || this.#putOff("match", host);
+    if (earlier) return earlier;
+    for (const [call, interimKey] of this.matcher.decide()) {
+      this.waits.review(interimKey.id);
+      this.#work.add(call);
+      if (call.withdrawnAt) this.#work.withdraw(call, call.withdrawnAt);
+    }
+    return this.ending && UNTIL_WOKEN;
+  }
+
+  /** Delivers results until one reaches the function. The members of a group do not. */
+  #deliver(now: number): Deliver | undefined {
+    // A running step prevents a suspension, and the function may need a new result to cancel that step.
+    const horizon = this.policy.ownsWork && this.#work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
+    for (let number = this.#nextNumber(); number; number = this.#nextNumber()) {
+      if (number > horizon && !this.waits.isGuardNext) {
+        this.isWithholding = true;
+        break;
+      }
+      this.#activeAt = now;
+      const waits = this.waits.deliver();
+      const last = waits.at(-1);
+      if (!last) continue;
+      this.closing?.unwinding?.noteDelivery(last);
+      if (this.phase >= Phase.CLOSING) this.closing?.skipCalls(); // the code after the shield must start nothing
+      return { type: "deliver", waits };
+    }
+    return undefined;
+  }
+
+  #nextNumber(): number {
+    return this.waits.nextNumber(this.phase >= Phase.CLOSING);
+  }
+
+  #putOff(decision: Decision, host: Host): Idle | undefined {
+    const objection = host.objection(decision);
+    if (objection?.finding) this.found(objection.finding);
+    if (this.ending) return UNTIL_WOKEN;
+    return objection?.ms ? { type: "idle", ms: objection.ms } : undefined;
+  }
+
+  // Starting work
+
+  #startWork(now: number, host: Host): Idle | undefined {
+    const due = this.#dueJobs(now, host);
+    if (due.length === 0) return undefined;
+    const markers = due.filter((job) => job.isMarker);
+    const { hasEntriesAhead } = this.changes;
+    const pause = hasEntriesAhead && this.#putOff(markers.length > 0 ? "guard" : "judge", host);
+    if (pause) return pause;
+    // The code behind a marker, or behind a result that is still to come, may yet ask for the entries.
+    const mayStillAsk = hasEntriesAhead && (markers.length > 0 || this.#isBusy || this.isWithholding);
+    if (mayStillAsk || markers.length === due.length) {
+      this.#work.start(markers, now);
+      return undefined;
+    }
+    this.#judge(host);
+    if (!this.policy.startsWork) this.#suspend(new Suspension(due.map(({ call }) => call.key)));
+    if (this.ending) return UNTIL_WOKEN;
+    this.#stagePublished();
+    this.#work.start(due, now);
+    this.#records.sendStaged();
+    return undefined;
+  }
+
+  /** A worker that wants to stop leaves new steps to the next attempt. */
+  #dueJobs(now: number, host: Host): Job[] {
+    const due = this.#work.due(now);
+    const mustFinish = this.phase >= Phase.CLOSING || this.ledger.isCancelPending;
+    if (due.length === 0 || mustFinish || !host.isDraining()) return due;
+    const brief = due.filter((job) => !job.runsCode);
+    this.isWithholding ||= brief.length < due.length;
+    return brief;
+  }
+
+  /** Compares the code with its journal, before new work. */
+  #judge(host: Host): void {
+    const { changes, closing } = this;
+    if (changes.hasEntriesAhead) this.#diverge((closing?.unwinding && closing.exit.act) ?? "starts new work", host);
+    const finding = changes.judge(this.progress.position);
+    if (finding) this.found(finding);
+  }
+
+  #diverge(act: string, host: Host): void {
+    this.#records.tell({ known_number: this.ledger.knownNumber, passed_by: this.changes.passedBy() });
+    this.found(this.changes.divergence(act, this.progress.position, host.rivalTimers()));
+  }
+
+  /** The function must have had all recorded results, because the node ignores values from the middle of a replay. */
+  #stagePublished(): void {
+    const { policy, progress, published } = this;
+    if (!published.hasChanges || !policy.startsWork) return;
+    this.#records.stage(published.take(policy.hasDigests ? progress.position : progress.seenNumber));
+  }
+
+  #sendPublished(): void {
+    this.#stagePublished();
+    this.#records.sendStaged();
+  }
+
+  // Waiting
+
+  /** Work is under way, or the function waits for something other than its journal. */
+  #waitInPlace(now: number): Idle {
+    const waitsBesideStep = this.#work.isRunning && this.matcher.hasWaits && this.phase < Phase.CLOSING;
+    const ms = this.isWithholding ? Number.POSITIVE_INFINITY : this.#work.nextRetryAt - now;
+    return this.#idle(ms, waitsBesideStep && [...this.waits.roots].some(needsNews));
+  }
+
+  /** The function only waits for entries that others close. */
+  #lingerOrSuspend(awaited: Suspension, now: number, host: Host): Verdict {
+    const suspension = this.isWithholding ? new Suspension() : awaited;
+    const suspendsAt = this.#activeAt + this.#patienceMs(suspension, host);
+    if (suspendsAt > now) return this.#idle(Math.min(suspendsAt, this.#work.nextRetryAt) - now, true);
+    const pause = this.phase < Phase.CLOSING && this.#putOff("suspend", host);
+    if (pause) return this.#idle(pause.ms, !this.isWithholding);
+    const mistake = this.policy.ownsWork && !this.closing && host.reportBranchErrors();
+    // A withheld result may still lead to a handler, and a cancel must get to its cleanup.
+    if (mistake && !this.isWithholding && !this.ledger.hasCancel) {
+      this.found(misuse(mistake));
+    } else if (this.policy.hasNode || !this.policy.startsWork) {
+      this.#suspend(suspension);
+    } else {
+      this.#sendPublished();
+      if (!this.#isBusy) return { type: "stuck", keys: suspension.keys };
+    }
+    return UNTIL_WOKEN;
+  }
+
+  #patienceMs(suspension: Suspension, host: Host): number {
+    if (!this.policy.lingers || this.ledger.isCancelPending || host.isFull() || host.isDraining()) return 0;
+    return suspension.patienceMs(this.ledger, this.#activeAt, this.#served === "requests");
+  }
+
+  /** Published changes gather while earlier ones are on their way. */
+  #idle(ms: number, polls: boolean): Idle {
+    if (!this.isReplaying && !this.#records.isPublishing) this.#sendPublished();
+    return { type: "idle", ms, polls };
+  }
+
+  #suspend(suspension: Suspension): void {
+    this.end({ suspended: suspension.report(this.progress, this.policy.hasDigests) });
+  }
+
+  // News and cancels
+
+  /** The ledger has changed, and the entries with these ids have closed. */
+  #heed(closed: readonly string[]): void {
+    if (this.ledger.takeCancel()) this.#work.interrupt({ sparesShields: true });
+    for (const id of closed) this.waits.review(id);
+    if (this.phase < Phase.CLOSING || (this.phase < Phase.PARKING && this.#hasDuties)) this.#records.catchUp();
+  }
+
+  #heedRefusal(send: Send, { status, advice }: Answer, now: number): void {
+    if (advice?.action === "fail_step" && this.#work.failInstead(send, advice.message ?? "", now)) return;
+    const what = send.call ? `the ${send.call.key.kind} ${send.call.key}` : "the journal";
+    const failure = finalFailure(`the node refused ${what}: ${status?.message}`);
+    if (advice?.action === "stop_attempt") this.end("stopped");
+    else this.end({ failed: { ...failure, is_retryable: advice?.is_retryable ?? false } });
+  }
+
+  #withdraw(call: Call): void {
+    if (!call.isAdmitted || call.entry || call.isWithdrawn) return;
+    const { origin } = this.progress;
+    call.withdraw(origin);
+    const claim = call.isSignal && this.signals.claimOf(call);
+    if (claim) this.waits.giveBack(claim);
+    if (!call.isDeferred) this.#work.withdraw(call, origin);
+    this.actions.push(WAKE);
+  }
+
+  // The end
+
+  #enter(phase: Phase): void {
+    this.phase = Math.max(this.phase, phase);
+  }
+
+  /** Ends the function where it stands. Work that it has asked for, such as a detached child, still starts. */
+  #endInPlace(exit: Exit): void {
+    this.closing ??= new Closing(this, exit);
+    this.closing.skipCalls();
+    this.#enter(Phase.CLOSING);
+    this.actions.push(WAKE);
+  }
+
+  /** Cancels the branches before any gets another result, and enters CLOSING once they have ended. */
+  #followBranches(closing: Closing, host: Host): Idle | undefined {
+    if (this.phase === Phase.UNWINDING) {
+      const { unwinding } = closing;
+      unwinding?.cutShort();
+      if (this.waits.roots.size > 0) return undefined;
+      const pause = unwinding && (unwinding.expectsCleanup || this.openShields > 0) && this.#putOff("close", host);
+      if (pause) return pause;
+      this.#enter(Phase.CLOSING);
+    }
+    if (this.phase === Phase.CLOSING) this.#takeBranchError(closing, host);
+    return undefined;
+  }
+
+  #takeBranchError(closing: Closing, host: Host): void {
+    const exit = this.policy.ownsWork && closing.exit.fate === "returned" && host.takeBranchError();
+    if (exit) closing.fail(exit);
+    if (closing.exit.fate === "parked") this.#enter(Phase.PARKING);
+  }
+
+  /** A rest in CLOSING or FINISHING, with no result left to deliver. */
+  #close(closing: Closing, now: number, host: Host): Verdict {
+    if (this.#prematureAct(closing)) return this.#putOff("close", host) ?? { type: "settled" };
+    closing.takeOver();
+    const hasDuties = this.#hasDuties;
+    if (hasDuties) this.#records.catchUp();
+    const pause = this.#startWork(now, host);
+    if (pause) return pause;
+    if (this.#isBusy) {
+      // The steps of a function that is retried cannot change its end.
+      const isSettled = !hasDuties && this.phase === Phase.CLOSING && closing.exit.fate === "retried";
+      return isSettled ? { type: "settled" } : this.#waitInPlace(now);
+    }
+    if (!hasDuties) return this.#settle(closing, host);
+    const suspension = Suspension.of(this.waits, this.ledger, this.#shieldedRoots(), closing.awaited());
+    return this.#lingerOrSuspend(suspension, now, host);
+  }
+
+  /** No work is left, but shielded code may be about to make more calls. */
+  #settle(closing: Closing, host: Host): Verdict {
+    const pause = this.openShields > 0 && this.#putOff("close", host);
+    if (pause) return pause;
+    if (this.phase === Phase.CLOSING) {
+      const hasRestartedInPlace = closing.isImposed && !this.policy.restartCleansUp;
+      if (!hasRestartedInPlace) return { type: "settled" };
+      this.conclude(false, host);
+    }
+    if (closing.report) this.end(closing.report);
+    this.#enter(Phase.ENDED);
+    return UNTIL_WOKEN;
+  }
+
+  /** How the code ends the run, if it may do that only after it has asked for all entries. */
+  #prematureAct({ exit }: Closing): string | undefined {
+    return this.policy.checksEnd && this.matcher.unasked.size > 0 ? exit.act : undefined;
+  }
+
+  get #hasDuties(): boolean {
+    return this.closing?.hasDuties || this.#shieldedRoots().length > 0;
+  }
+
+  /** What shielded code is waiting for. */
+  #shieldedRoots(): Wait[] {
+    return this.openShields > 0 ? [...this.waits.roots].filter((wait) => wait.isShielded) : [];
+  }
+
+  #finish(): Verdict {
+    this.#enter(Phase.ENDED);
+    const waitsInVain = this.ending !== undefined && this.waits.roots.size > 0;
+    return { type: "end", abandonsFunction: waitsInVain || Boolean(this.closing?.isImposed) };
+  }
+}

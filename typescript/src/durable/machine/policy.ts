@@ -1,0 +1,121 @@
+// What the options of a function, a run and a worker mean. The rest of the runtime never reads an option.
+import { finalFailure } from "../../reports/failures.js";
+import type { Body } from "../../reports/reporter.js";
+
+const CHANGES = ["unasked", "marker", "swapped", "ambiguous", "lost_timer"] as const;
+
+export type FindingKind = (typeof CHANGES)[number] | "arguments" | "outside" | "skipped" | "usage";
+
+/** A warning for the user, or a bug that ends the attempt. */
+export interface Finding {
+  readonly kind: FindingKind;
+  readonly message: string;
+  readonly isBug: boolean;
+}
+
+/** The policy of a plain task on a worker. */
+const PLAIN = {
+  /** The kinds of finding that end the attempt. The others are warnings. */
+  bugs: ["usage"] as readonly FindingKind[],
+  /** A bug parks the task instead of failing it. */
+  parks: false,
+
+  /** Entries have digests and positions. Otherwise calls are matched by their count. */
+  hasDigests: true,
+  /** Recorded results go before deferred calls are matched, so that all other calls claim their entries first. */
+  deliversBeforeMatching: false,
+  /** A return, a restart or a final failure is a bug while entries are unasked. */
+  checksEnd: false,
+  /** Each step has an entry before its body runs, so that changed code cannot overlook a lost one. */
+  opensSteps: false,
+
+  /** After the task's cancel only shielded calls start, and the run ends as canceled. */
+  cancelIsFinal: false,
+  /** The function's end awaits or cancels its steps and branches, and takes over their errors. */
+  ownsWork: false,
+  /** Such an end also cancels and awaits the children, which would outlast the run's limits. */
+  ownsChildren: false,
+  /** Calls go on during a restart, but only shielded waits take signals. */
+  restartCleansUp: false,
+
+  /** A timer outside steps may be a deadline, so new calls do not wait for it. */
+  allowsDeadlines: true,
+  /** How long outside work may take. */
+  outsideMs: 10_000,
+  /** Reading `ctx.stepKey` outside a step is an error. */
+  needsStepForKey: false,
+  /** Creating a task or sending a signal outside a step is a bug. */
+  needsStepForCreates: false,
+  /** A sleep without a time is an error. */
+  needsSleepTime: false,
+
+  hasNode: true,
+  /** The node takes shields, withdrawals, sends and parking. */
+  hasLevel: true,
+  /** A function that only waits may keep its slot for a moment. */
+  lingers: true,
+  /** New results are withheld, so that only a replay receives them. */
+  replaysAlways: false,
+  /** Otherwise new work ends the attempt. */
+  startsWork: true,
+};
+
+/** How one attempt behaves. */
+export type Policy = Readonly<typeof PLAIN>;
+
+/** What each trait changes. A later row overrides an earlier one, except that bugs add up. */
+const ROWS = {
+  workflow: { needsSleepTime: true, needsStepForCreates: true, needsStepForKey: true },
+  structured: {
+    bugs: ["lost_timer"],
+    allowsDeadlines: false,
+    cancelIsFinal: true,
+    opensSteps: true,
+    ownsWork: true,
+    restartCleansUp: true,
+  },
+  fail: { bugs: CHANGES, allowsDeadlines: false },
+  strict: {
+    bugs: [...CHANGES, "arguments", "outside"],
+    allowsDeadlines: false,
+    checksEnd: true,
+    deliversBeforeMatching: true,
+    opensSteps: true,
+    outsideMs: 60_000,
+  },
+  parks: { parks: true },
+  limits: { lingers: false },
+  kept_limits: { ownsChildren: true },
+  replay_always: { lingers: false, replaysAlways: true },
+  old_journal: { hasDigests: false },
+  old_node: { hasLevel: false, opensSteps: false, parks: false },
+  local: { hasNode: false, lingers: false },
+  dry: { hasNode: false, lingers: false, startsWork: false },
+} satisfies Record<string, Partial<Policy>>;
+
+export type Trait = keyof typeof ROWS;
+
+/** The policy with these rows of the table. */
+export function policyOf(traits: Partial<Record<Trait, boolean>>): Policy {
+  const policy = { ...PLAIN };
+  for (const [trait, row] of Object.entries<Partial<Policy>>(ROWS)) {
+    if (traits[trait as Trait]) Object.assign(policy, row, { bugs: policy.bugs.concat(row.bugs ?? []) });
+  }
+  return policy;
+}
+
+/** A sign of changed code: a bug or a warning, as the policy has it. */
+export function changeFinding(policy: Policy, kind: FindingKind, message: string): Finding {
+  const advice = 'with onChange: "strict", the default of workflow(), the run would stop here';
+  const isBug = policy.bugs.includes(kind);
+  return { kind, isBug, message: isBug ? message : `${message}; ${advice}` };
+}
+
+/** The function does what no replay could repeat. */
+export function misuse(message: string): Finding {
+  return { kind: "usage", message, isBug: true };
+}
+
+export function bugReport(policy: Policy, message: string): Body {
+  return policy.parks ? { parked: finalFailure(message) } : { failed: finalFailure(message) };
+}

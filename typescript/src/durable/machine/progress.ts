@@ -1,0 +1,52 @@
+// How far a function has come in its journal.
+import { jsonBytes } from "../../base/json.js";
+import type { Entry } from "../entries.js";
+import type { Origin } from "./calls.js";
+import type { Ledger } from "./ledger.js";
+
+const RESTART_RESULTS = 1000;
+const RESTART_BYTES = 8 << 20;
+
+/** Follows from the results that the function has received. */
+export class Progress {
+  seenNumber = 0;
+  /** The highest number received, ignoring inserted entries. */
+  position = 0;
+  /** The first canceled entry that the function has received. */
+  cancel: Entry | undefined;
+  /** Whether the function has had results that a cancel does not reach: shielded or inserted ones. */
+  #mayPassCancel = false;
+  /** The results that count toward a restart. They are measured only if the function asks. */
+  readonly #results = new Set<Entry>();
+  #unmeasured: Entry[] = [];
+  #resultBytes = 0;
+
+  constructor(private readonly ledger: Ledger) {}
+
+  /** Depends only on the results received so far, so a replay gives the same answer at the same place. */
+  get shouldRestart(): boolean {
+    if (this.#results.size >= RESTART_RESULTS) return true;
+    for (const { value } of this.#unmeasured) this.#resultBytes += jsonBytes(value);
+    this.#unmeasured = [];
+    return this.#resultBytes >= RESTART_BYTES;
+  }
+
+  /** The origin of a new call. Shielded and inserted results do not carry it past a cancel that is still to come. */
+  get origin(): Origin {
+    const cancelAhead = this.#mayPassCancel && !this.cancel ? this.ledger.firstCanceledNumber : 0;
+    const seenNumber = cancelAhead ? Math.min(this.seenNumber, cancelAhead - 1) : this.seenNumber;
+    return { seenNumber, position: this.position };
+  }
+
+  /** The function gets this result. */
+  receive(entry: Entry, isShielded: boolean): void {
+    this.seenNumber = Math.max(this.seenNumber, entry.number);
+    this.#mayPassCancel ||= isShielded || Boolean(entry.is_inserted);
+    if (entry.outcome === "canceled") this.cancel ??= entry;
+    if (entry.is_inserted) return;
+    this.position = Math.max(this.position, entry.number);
+    if (this.#results.size >= RESTART_RESULTS || this.#results.has(entry)) return;
+    this.#results.add(entry);
+    this.#unmeasured.push(entry);
+  }
+}

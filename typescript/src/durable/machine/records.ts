@@ -1,0 +1,97 @@
+// The records that an attempt sends, and the notes that travel with them.
+import type * as Api from "../../generated/api.js";
+import type { Call } from "./calls.js";
+import type { Ledger } from "./ledger.js";
+import type { Action, Send } from "./protocol.js";
+import type { Signals } from "./signals.js";
+
+/** At most one record on its way asks for news, or a thousand answers would each list the others. */
+export class Records {
+  /** How many records are on their way. */
+  unanswered = 0;
+  #lastId = 0;
+  /** The id of the record that asks for news, or 0. */
+  #newsId = 0;
+  /** The ids of the records that carry only published values. */
+  readonly #updateIds = new Set<number>();
+  /** The published values that the next record takes along. */
+  #staged: Api.JournalNote | undefined;
+  readonly #toldSignals = new Map<string, number>();
+
+  constructor(
+    private readonly ledger: Ledger,
+    private readonly signals: Signals,
+    private readonly actions: { push(action: Action): void },
+  ) {}
+
+  get isPublishing(): boolean {
+    return this.#updateIds.size > 0;
+  }
+
+  /** Completes and sends a record. The answer to a quiet one lists no other entries. Returns the id of its Send. */
+  send(record: Api.JournalRecord, call: Call | undefined, wantsQuiet: boolean): number {
+    const id = this.#newId();
+    if (wantsQuiet || this.#newsId) {
+      record.is_quiet = true;
+    } else {
+      record.known_number = this.ledger.knownNumber;
+      this.#newsId = id;
+    }
+    this.actions.push({ type: "send", id, record, note: this.#takeNote(), call });
+    return id;
+  }
+
+  /** Sends a record whose answer does not matter. */
+  tell(record: Api.JournalRecord): void {
+    this.actions.push({ type: "send", id: 0, record });
+  }
+
+  /** Asks for the entries that quiet answers have left out. */
+  catchUp(): void {
+    if (!this.#newsId && this.ledger.lastNumber > this.ledger.knownNumber) this.send({}, undefined, false);
+  }
+
+  answered({ id }: Send): void {
+    this.unanswered--;
+    if (id === this.#newsId) this.#newsId = 0;
+    else this.#updateIds.delete(id);
+  }
+
+  /** Keeps the last of these notes for the next record, and sends the others ahead. */
+  stage(updates: readonly Api.JournalNote[]): void {
+    for (const update of updates) {
+      this.sendStaged();
+      this.#staged = update;
+    }
+  }
+
+  /** Sends the published values that no record has taken along. */
+  sendStaged(): void {
+    if (!this.#staged) return;
+    const id = this.#newId();
+    this.#updateIds.add(id);
+    this.actions.push({ type: "send", id, record: { is_quiet: true }, note: this.#staged });
+    this.#staged = undefined;
+  }
+
+  /** The note for the attempt's last report, which names all taken signals again. */
+  lastNote(): Api.JournalNote | undefined {
+    this.#toldSignals.clear();
+    return this.#takeNote();
+  }
+
+  #newId(): number {
+    this.unanswered++;
+    return ++this.#lastId;
+  }
+
+  #takeNote(): Api.JournalNote | undefined {
+    const staged = this.#staged;
+    this.#staged = undefined;
+    if (!this.signals.hasTaken) return staged;
+    const untold = this.signals.kept().filter(([name, count]) => count > (this.#toldSignals.get(name) ?? 0));
+    if (untold.length === 0) return staged;
+    for (const [name, count] of untold) this.#toldSignals.set(name, count);
+    return { taken_signals: untold.map(([name, count]) => ({ kind: "signal", name, count })), ...staged };
+  }
+}

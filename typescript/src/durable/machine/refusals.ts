@@ -1,0 +1,80 @@
+// Which calls come too late to start anything, and what a function that keeps making them is told.
+import type { Body } from "../../reports/reporter.js";
+import type { Branch, Call, DropCause } from "./calls.js";
+import { type Closing, REFUSALS_MAX } from "./closing.js";
+import { type Finding, misuse, type Policy } from "./policy.js";
+import type { Progress } from "./progress.js";
+import type { Action } from "./protocol.js";
+
+export const SIGNAL_ADVICE = "after ctx.restart, only waits inside ctx.shield take signals";
+
+const WHY = { cancel: "the task was canceled", end: "the function has ended", branch: "its branch was canceled" };
+
+/** The parts of the machine that a refusal looks at. */
+interface Parts {
+  readonly policy: Policy;
+  readonly progress: Progress;
+  readonly closing: Closing | undefined;
+  readonly restartReport: Body | undefined;
+  readonly isReplaying: boolean;
+  readonly actions: { push(action: Action): void };
+  found(finding: Finding): void;
+}
+
+function warningOf(call: Call, cause: DropCause): string {
+  if (cause === "restart") return `the wait for ${call.title} was canceled by the function; ${SIGNAL_ADVICE}`;
+  return `${call.title} does not start, because ${WHY[cause]}; cleanup needs ctx.shield`;
+}
+
+/** A refused call is dropped, which gives the function an error, or else skipped, so that its result never comes. */
+export class Refusals {
+  readonly #counts = new Map<DropCause | Branch | "skip", number>();
+
+  /** `onIgnoredCancel` must end a function that goes on for ever after the task's cancel. */
+  constructor(
+    private readonly machine: Parts,
+    private readonly onIgnoredCancel: () => void,
+  ) {}
+
+  /** Returns false after refusing the call. */
+  admit(call: Call, shield: number, branches: readonly Branch[]): boolean {
+    const { policy, progress, closing, restartReport } = this.machine;
+    const isExposed = shield === 0;
+    const canceledBranch = branches.find((branch) => branch.refuses(shield));
+    if (isExposed && closing && !closing.takesCalls) this.#skip(call, closing);
+    else if (isExposed && policy.cancelIsFinal && progress.cancel) this.#drop(call, "cancel");
+    else if (isExposed && closing?.unwinding) this.#drop(call, "end");
+    else if (canceledBranch) this.#drop(call, "branch", canceledBranch);
+    else if (isExposed && restartReport && call.isSignal) this.#drop(call, "restart");
+    else return true;
+    return false;
+  }
+
+  #skip(call: Call, closing: Closing): void {
+    if (this.machine.policy.restartCleansUp || !closing.isImposed || this.#count("skip") > 1) return;
+    const message = `${call.title} is skipped, because it comes after ctx.restart`;
+    this.machine.found({ kind: "skipped", message, isBug: false });
+  }
+
+  #drop(call: Call, cause: DropCause, branch?: Branch): void {
+    const { machine } = this;
+    const count = this.#count(branch ?? cause);
+    if (count === 1 && !machine.isReplaying) machine.actions.push({ type: "warn", message: warningOf(call, cause) });
+    if (count <= REFUSALS_MAX || cause === "end") {
+      call.drop(cause); // the unwinding limits each branch by itself
+    } else if (cause === "cancel") {
+      this.onIgnoredCancel();
+    } else if (cause === "restart") {
+      machine.found(misuse(`a loop around ${call.title} must not catch TaskCanceledError; ${SIGNAL_ADVICE}`));
+    } else {
+      const problem = `a canceled branch has made ${REFUSALS_MAX} more calls`;
+      machine.found(misuse(`${problem}; it must not catch TaskCanceledError`));
+    }
+  }
+
+  #count(cause: DropCause | Branch | "skip"): number {
+    const count = (this.#counts.get(cause) ?? 0) + 1;
+    this.#counts.set(cause, count);
+    return count;
+  }
+}

@@ -1,0 +1,76 @@
+// What a function that only waits is waiting for, how long it keeps its slot, and the report that then suspends it.
+import type * as Api from "../../generated/api.js";
+import type { Key } from "../entries.js";
+import { Call, Group, type Origin, type Wait } from "./calls.js";
+import type { Ledger } from "./ledger.js";
+import type { Waits } from "./waits.js";
+
+const LINGER_MS = 1000;
+const SIGNAL_LINGER_MS = 250;
+
+/** The calls whose results can end a wait. */
+function deciding(waits: Waits, wait: Wait): Call[] {
+  if (wait instanceof Call) return wait.isAdmitted ? [wait] : [];
+  const left = waits.membersLeft(wait);
+  if (!wait.isAll) return left.flatMap((member) => deciding(waits, member));
+  // A group that needs all its members cannot end before the last one, so the others need not wake it. A cancel must
+  // find a member that it can close, though.
+  const last = left.findLast((member) => !member.isShielded) ?? left.at(-1);
+  return last ? deciding(waits, last) : [];
+}
+
+/** The awaited entries, if nothing can happen before all of them have closed. */
+function allNeeded(waits: Waits, roots: readonly Wait[], others: readonly Key[]): readonly Key[] | undefined {
+  const [only] = roots;
+  if (!only) return others.every(({ kind }) => kind === "call") ? others : undefined;
+  if (others.length > 0 || roots.length > 1 || !(only instanceof Group && only.isAll)) return undefined;
+  const left = waits.membersLeft(only);
+  const keys = left.flatMap((member) => (member instanceof Call && !member.isSignal ? [member.key] : []));
+  return keys.length === left.length ? keys : undefined;
+}
+
+/** The entries that would wake the function. With none, it is woken at once. */
+export class Suspension {
+  constructor(
+    readonly keys: readonly Key[] = [],
+    readonly needsAll = false,
+    /** The signals for which only shielded code waits. */
+    readonly shieldedSignals: readonly Key[] = [],
+  ) {}
+
+  /** The entries that decide the `roots`, and the `others`. A signal's timeout counts only if it was recorded. */
+  static of(waits: Waits, ledger: Ledger, roots: readonly Wait[], others: readonly Key[]): Suspension {
+    const all = allNeeded(waits, roots, others);
+    if (all) return new Suspension(all, true);
+    const keys = new Map<string, Key>();
+    const exposed = new Set<string>();
+    for (const call of roots.flatMap((root) => deciding(waits, root))) {
+      for (const key of waits.keysOf(call)) {
+        if (key.kind !== "timeout" || ledger.has(key)) keys.set(key.id, key);
+        if (!call.isShielded) exposed.add(key.id);
+      }
+    }
+    for (const key of others) keys.set(key.id, key);
+    const shieldedSignals = [...keys.values()].filter(({ kind, id }) => kind === "signal" && !exposed.has(id));
+    return new Suspension([...keys.values()], false, shieldedSignals);
+  }
+
+  /** How long after `activeAt` waiting in place is worth a slot. A sender that has got a reply often asks again soon. */
+  patienceMs(ledger: Ledger, activeAt: number, hasRequests: boolean): number {
+    if (this.keys.length === 0) return 0;
+    const each = this.keys.map(({ kind, id }): number => {
+      if (kind === "signal") return hasRequests ? LINGER_MS : SIGNAL_LINGER_MS;
+      const dueAt = ledger.due.get(id) ?? Number.POSITIVE_INFINITY;
+      return kind === "call" || dueAt < activeAt + LINGER_MS ? LINGER_MS : 0;
+    });
+    return each.reduce((left, right) => (this.needsAll ? Math.min(left, right) : Math.max(left, right)));
+  }
+
+  report({ seenNumber, position }: Origin, hasDigests: boolean): Api.JournalSuspension {
+    const awaited = this.keys.map((key) => key.toJSON());
+    const suspended: Api.JournalSuspension = { awaited, needs_all: this.needsAll, seen_number: seenNumber };
+    if (hasDigests) suspended.position = position;
+    if (this.shieldedSignals.length > 0) suspended.shielded_signals = this.shieldedSignals.map((key) => key.toJSON());
+    return suspended;
+  }
+}

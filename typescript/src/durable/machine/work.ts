@@ -1,0 +1,281 @@
+// The work that calls need, from the queue to the node's answer.
+//
+// A job is queued, and then sends one record. The job of a step may first open its entry, then runs, and then sends its
+// outcome. It is queued again if the entry stays open for another try.
+import type * as Api from "../../generated/api.js";
+import { finalFailure } from "../../reports/failures.js";
+import { type Call, MARK, type Origin, type RecordBody, RUN, type StepEnd } from "./calls.js";
+import type { Changes } from "./changes.js";
+import type { Ledger } from "./ledger.js";
+import type { Policy } from "./policy.js";
+import type { Action, Send } from "./protocol.js";
+import type { Records } from "./records.js";
+
+const OPEN: RecordBody = { open: {} };
+const WITHDRAW: RecordBody = { withdraw: {} };
+
+/** One record about a call, or the tries of a step. */
+export class Job {
+  /** Decided when it first starts. */
+  isInserted: boolean | undefined;
+  /** The body of its latest record. */
+  sent: RecordBody | undefined;
+  beganAt = 0;
+  isInterrupted = false;
+
+  constructor(
+    readonly call: Call,
+    readonly body: RecordBody,
+    readonly origin: Origin,
+  ) {}
+
+  get isMarker(): boolean {
+    return this.body === MARK;
+  }
+
+  get runsCode(): boolean {
+    return this.body === RUN;
+  }
+}
+
+/** The jobs of one attempt. The machine decides when they start. */
+export class Work {
+  hasStarted = false;
+  /** Whether a step's body has run, and so may have used its key. */
+  hasRun = false;
+  #opensSteps: boolean;
+  readonly #queue = new Set<Job>();
+  readonly #running = new Map<Call, Job>();
+  /** By the id of the Send. */
+  readonly #recording = new Map<number, Job>();
+  /** The calls whose jobs are running or recording. */
+  readonly #busy = new Set<Call>();
+  readonly #withdrawals = new Map<Call, Job>();
+  /** The children whose entries other steps need, even if the function cancels them. */
+  readonly #needed = new Set<Call>();
+  /** The queued or unanswered markers that may be false. */
+  #newMarkers: Job[] = [];
+
+  constructor(
+    private readonly policy: Policy,
+    private readonly ledger: Ledger,
+    private readonly changes: Changes,
+    private readonly records: Records,
+    private readonly actions: { push(action: Action): void },
+  ) {
+    this.#opensSteps = policy.opensSteps;
+  }
+
+  // The queue
+
+  get queue(): ReadonlySet<Job> {
+    return this.#queue;
+  }
+
+  get isRunning(): boolean {
+    return this.#running.size > 0;
+  }
+
+  /** Queues the job of a call that has its key, unless the entry needs none. */
+  add(call: Call): void {
+    const { body } = call.spec;
+    if (!body || !this.#needsJob(call)) return;
+    const job = new Job(call, body, call.origin);
+    this.#queue.add(job);
+    if (job.isMarker && this.policy.hasDigests) this.#newMarkers.push(job);
+  }
+
+  need(child: Call): void {
+    this.#needed.add(child);
+  }
+
+  /** Closes the call's entry as withdrawn, once its own job has ended. */
+  withdraw(call: Call, origin: Origin): void {
+    if (this.#running.has(call)) this.actions.push({ type: "stopStep", call, isWithdrawal: true });
+    const job = new Job(call, WITHDRAW, origin);
+    if (this.isObsolete(job)) return;
+    this.#queue.add(job);
+    this.#withdrawals.set(call, job);
+  }
+
+  /** The jobs that could start now. */
+  due(now: number): Job[] {
+    const due = [];
+    for (const job of this.#queue) {
+      if (this.isObsolete(job)) this.#queue.delete(job);
+      else if (this.#isReady(job) && (this.#retryAt(job) ?? now) <= now) due.push(job);
+    }
+    return due;
+  }
+
+  /** The queued steps that have a time for their next try. */
+  retries(): Job[] {
+    return [...this.#queue].filter((job) => this.#retryAt(job) !== undefined);
+  }
+
+  /** The earliest of those times, or Infinity. */
+  get nextRetryAt(): number {
+    let first = Number.POSITIVE_INFINITY;
+    for (const job of this.#queue) first = Math.min(first, this.#retryAt(job) ?? first);
+    return first;
+  }
+
+  isObsolete({ call, body }: Job): boolean {
+    if (body !== WITHDRAW) return !this.#needsJob(call);
+    return this.ledger.hasClosed(call.key) || Boolean(this.ledger.open.get(call.key.id)?.is_withdrawing);
+  }
+
+  isBusy(call: Call): boolean {
+    return this.#busy.has(call);
+  }
+
+  /** The new markers that are false and have not closed. The old code did not pause there, so nothing overtakes them. */
+  falseMarkers(): readonly Job[] {
+    if (this.#newMarkers.length === 0) return this.#newMarkers;
+    const isFalse = (job: Job) =>
+      job.isInserted ?? (!this.isObsolete(job) && this.changes.isInserted(job.origin.position, true));
+    this.#newMarkers = this.#newMarkers.filter((job) => isFalse(job) && !this.ledger.closed.has(job.call.key.id));
+    return this.#newMarkers;
+  }
+
+  /** A signal that has come makes its timeout needless. */
+  #needsJob(call: Call): boolean {
+    if (call.isWithdrawn && !this.#needed.has(call)) return false;
+    return call.runsCode ? !this.ledger.hasClosed(call.key) : !call.entry && !this.ledger.has(call.key);
+  }
+
+  /** Whether the work that must come first is done. */
+  #isReady({ call, body }: Job): boolean {
+    if (body === WITHDRAW) return !this.isBusy(call) && !this.#needsJob(call);
+    return !call.spec.child || this.ledger.has(call.spec.child.key);
+  }
+
+  /** A cancel does not wait for a step's backoff. */
+  #retryAt({ call, runsCode }: Job): number | undefined {
+    return runsCode && !this.#isReachedByCancel(call) ? this.ledger.due.get(call.key.id) : undefined;
+  }
+
+  // Starting
+
+  /** From now on, each step has an entry before its body runs. */
+  openAllSteps(): void {
+    this.#opensSteps = true;
+  }
+
+  /** Markers go first, or an attempt that is lost now could leave an entry that makes them false. */
+  start(jobs: readonly Job[], now: number): void {
+    for (const job of jobs) if (job.isMarker) this.#start(job, now);
+    for (const job of jobs) if (!job.isMarker) this.#start(job, now);
+  }
+
+  /** Runs the steps whose entries have just been opened, if nothing else is queued. Returns whether it has. */
+  runOpened(now: number): boolean {
+    const jobs = [...this.#queue];
+    if (jobs.length === 0 || jobs.some((job) => job.sent !== OPEN || this.isObsolete(job))) return false;
+    this.start(jobs, now);
+    return true;
+  }
+
+  #start(job: Job, now: number): void {
+    const { call, body } = job;
+    this.#queue.delete(job);
+    this.#busy.add(call);
+    this.hasStarted = true;
+    job.isInserted ??= this.changes.isInserted(job.origin.position, job.isMarker);
+    if (job.runsCode) this.#beginTry(job, now);
+    else if (job.isMarker) this.#send(job, { step: { outcome: "completed", value: !job.isInserted } });
+    else if (body.send) this.#send(job, { send: { ...body.send, call: call.spec.child?.key.toJSON() } });
+    else this.#send(job, body);
+  }
+
+  /** The node must know of a shield before a cancel comes, so a shielded step is always opened. */
+  #beginTry(job: Job, now: number): void {
+    const { call } = job;
+    job.beganAt = now;
+    job.isInterrupted = false;
+    if (this.#isReachedByCancel(call)) {
+      this.#sendEnd(job, { outcome: "canceled" }, now);
+    } else if ((this.#opensSteps || call.isShielded) && !this.ledger.has(call.key)) {
+      this.#send(job, OPEN);
+    } else {
+      this.hasRun = true;
+      this.#running.set(call, job);
+      this.actions.push({ type: "runStep", call, tryNumber: this.ledger.nextTry(call.key) });
+    }
+  }
+
+  /** A call that the function has made after it met the cancel is cleanup, unless the cancel is final. */
+  #isReachedByCancel(call: Call): boolean {
+    const { ledger } = this;
+    if (call.isShielded || !ledger.hasCancel) return false;
+    const isCleanup = call.origin.seenNumber >= ledger.firstCanceledNumber && !this.policy.cancelIsFinal;
+    return ledger.isCancelPending || !isCleanup;
+  }
+
+  // Ending
+
+  /** Asks the running steps to stop, each only once. */
+  interrupt({ sparesShields }: { sparesShields: boolean }): void {
+    for (const [call, job] of this.#running) {
+      if (job.isInterrupted || (sparesShields && call.isShielded)) continue;
+      job.isInterrupted = true;
+      this.actions.push({ type: "stopStep", call, isWithdrawal: false });
+    }
+  }
+
+  /** A running try has ended. */
+  recordTry(call: Call, end: StepEnd, now: number): void {
+    this.#sendEnd(this.#running.get(call) as Job, end, now);
+    this.#running.delete(call);
+  }
+
+  /** A running try has ended without a result to record. Returns the withdrawal that has waited for that. */
+  dropTry(call: Call): Job | undefined {
+    this.#running.delete(call);
+    this.#busy.delete(call);
+    const withdrawal = this.#withdrawals.get(call);
+    return withdrawal && !this.isObsolete(withdrawal) ? withdrawal : undefined;
+  }
+
+  /** The ledger has the answer to a record. */
+  accepted(send: Send): void {
+    const job = this.#takeRecording(send);
+    if (!job) return;
+    this.#busy.delete(job.call);
+    if (job.runsCode && !this.isObsolete(job)) this.#queue.add(job);
+  }
+
+  /** The node has refused a record. Returns whether a step now records this failure instead. */
+  failInstead(send: Send, message: string, now: number): boolean {
+    const job = this.#takeRecording(send);
+    if (!job?.runsCode) return false;
+    this.#sendEnd(job, { outcome: "failed", ...finalFailure(message) }, now);
+    return true;
+  }
+
+  #takeRecording({ id }: Send): Job | undefined {
+    const job = this.#recording.get(id);
+    this.#recording.delete(id);
+    return job;
+  }
+
+  #sendEnd(job: Job, end: StepEnd, now: number): void {
+    const step = { try_number: this.ledger.nextTry(job.call.key), ran_ms: Math.round(now - job.beganAt), ...end };
+    this.#send(job, { step });
+  }
+
+  #send(job: Job, body: RecordBody): void {
+    const { call, origin } = job;
+    const record: Api.JournalRecord = { key: call.key.toJSON(), seen_number: origin.seenNumber, ...body };
+    if (call.isShielded) record.is_shielded = true;
+    if (this.policy.hasDigests) {
+      record.digest = call.digest;
+      record.position = origin.position;
+      if (job.isInserted) record.is_inserted = true;
+      if (job.isMarker) record.is_marker = true;
+    }
+    job.sent = body;
+    const isQuiet = body === OPEN || body === WITHDRAW || Boolean(call.spec.isQuiet);
+    this.#recording.set(this.records.send(record, call, isQuiet), job);
+  }
+}

@@ -1,0 +1,128 @@
+// Tells the machine when outside work speaks against a decision, and finds functions that have stalled.
+import { failureOf } from "../reports/failures.js";
+import type { Link } from "./link.js";
+import { STEP_ADVICE } from "./machine/changes.js";
+import type { Finding } from "./machine/policy.js";
+import type { Decision, Objection, RivalTimers } from "./machine/protocol.js";
+import type { Job } from "./outside.js";
+
+const LOOK_MS = 5;
+const UNCERTAIN_MS = 5000;
+const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
+/** While these are put off, the function's calls cannot proceed, so they would miss a deadline of its own. */
+const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
+
+function endsBefore(job: Job, time: number): boolean {
+  return (job.dueAt?.() ?? 0) < time;
+}
+
+export class Objections {
+  readonly #isBug: boolean;
+  /** Since when decisions are put off for known work, and for uncertain work. */
+  #knownSince: number | undefined;
+  #uncertainSince: number | undefined;
+  /** The kinds of work that have used up their time, and those that have had their warning. */
+  readonly #givenUp = new Set<"known" | "uncertain">();
+  readonly #warned = new Set<"known" | "uncertain">();
+  /** The timers that were pending when the divergence showed. */
+  #rivals: Set<Job> | undefined;
+
+  constructor(private readonly link: Link) {
+    this.#isBug = link.policy.bugs.includes("outside");
+  }
+
+  to(decision: Decision): Objection | undefined {
+    if (decision === "proceed") return this.#checkTimers();
+    if (decision === "judge") this.#rivals ??= new Set(this.#timers());
+    const isBrief = this.link.policy.allowsDeadlines && DELAYING.includes(decision);
+    const jobs = this.link.activity.outside.pending();
+    if (jobs.length > 0 && this.#waitsForKnown(jobs, isBrief)) return { ms: LOOK_MS };
+    this.#knownSince = undefined;
+    return { finding: jobs[0] && this.#leave(jobs[0]), ms: this.#waitsForUncertain(isBrief) ? LOOK_MS : 0 };
+  }
+
+  /** A timer that is set again and again has not decided a race. */
+  rivalTimers(): RivalTimers {
+    const [rivals, pending] = [this.#rivals, this.#timers()];
+    if (!rivals?.size || !pending.every((timer) => rivals.has(timer))) return "none";
+    return pending.length < rivals.size ? "fired" : "pending";
+  }
+
+  /** The function has received a result, so a later wait for outside work begins anew. */
+  noteProgress(): void {
+    this.#knownSince = this.#uncertainSince = this.#rivals = undefined;
+  }
+
+  /** An unreferenced timer has settled a promise during a journal call. */
+  noteHiddenTimer(): void {
+    this.#warnOfUncertain("a timer outside steps has fired during a journal call, and may not in a replay");
+  }
+
+  /** A replay gets results at once, so a timer would lose other races. */
+  #checkTimers(): Objection | undefined {
+    if (!this.#isBug || !this.link.activity.outside.pending().some((job) => job.dueAt)) return undefined;
+    return { finding: this.#finding(`a timer outside steps is pending during a journal call; ${STEP_ADVICE}`) };
+  }
+
+  #timers(): Job[] {
+    return this.link.activity.outside.pending().filter((job) => Number.isFinite(job.dueAt?.()));
+  }
+
+  #waitsForKnown(jobs: readonly Job[], isBrief: boolean): boolean {
+    const now = performance.now();
+    this.#knownSince ??= now;
+    const endsAt = this.#knownSince + this.link.policy.outsideMs;
+    if (now >= endsAt) this.#givenUp.add("known");
+    const dueBy = isBrief ? this.#knownSince + PAUSE_MS_MAX : endsAt;
+    return !this.#givenUp.has("known") && jobs.some((job) => endsBefore(job, dueBy));
+  }
+
+  #leave({ what }: Job): Finding | undefined {
+    if (this.#isBug) return this.#finding(`${what} outside steps does not end in time; move it into a step`);
+    if (this.#warned.has("known")) return undefined;
+    this.#warned.add("known");
+    return this.#finding(`${what} outside steps is still pending, and the function goes on without it; ${STEP_ADVICE}`);
+  }
+
+  /** The function may not be waiting for such work at all, so the wait is short, and its end is never a bug. */
+  #waitsForUncertain(isBrief: boolean): boolean {
+    const jobs = this.link.activity.outside.uncertain();
+    if (jobs.length === 0 || this.#givenUp.has("uncertain")) return false;
+    const now = performance.now();
+    this.#uncertainSince ??= now;
+    const endsAt = this.#uncertainSince + (isBrief ? PAUSE_MS_MAX : UNCERTAIN_MS);
+    const job = jobs.find((one) => endsBefore(one, endsAt));
+    if (!job) return false;
+    if (now < endsAt) return true;
+    this.#givenUp.add("uncertain");
+    this.#warnOfUncertain(`${job.what} outside steps is still open, and the function goes on without it`);
+    return false;
+  }
+
+  /** This goes only to the log, because it must not fail a dry run. */
+  #warnOfUncertain(message: string): void {
+    if (!this.#warned.has("uncertain")) this.link.reporter.log(`hive: ${message}; ${STEP_ADVICE}`, "stderr");
+    this.#warned.add("uncertain");
+  }
+
+  #finding(message: string): Finding {
+    return { kind: "outside", message, isBug: this.#isBug };
+  }
+}
+
+function causeOfStall({ activity }: Link, isCanceled: boolean): string {
+  const advice = "if the function awaits a promise that a branch resolves, race it with that branch's result";
+  const errors = [...activity.unhandled.values()];
+  if (errors.length > 0)
+    return `a branch that nobody is awaiting has thrown ${failureOf(errors[0]).message}; ${advice}`;
+  if (isCanceled) return `the task was canceled, but a cancel reaches only code that awaits a journal call; ${advice}`;
+  return "if it waits for a shared lock or limiter, a function that was suspended may still hold that";
+}
+
+/** What to say of a function that has neither made nor awaited a journal call for so long, if that is too long. */
+export function stallOf(link: Link, idleMs: number, isCanceled: boolean): string | undefined {
+  const ms = link.policy.outsideMs;
+  if (idleMs < ms) return undefined;
+  const cause = causeOfStall(link, isCanceled);
+  return `the function has neither made nor awaited a journal call for ${ms / 1000} s; ${cause}`;
+}

@@ -1,0 +1,115 @@
+// The errors that no `await` of the function receives: those of its other branches, its unawaited steps and its shields.
+import { failureOf } from "../reports/failures.js";
+import { isMistake } from "./bugs.js";
+import type { Link } from "./link.js";
+import type { Machine } from "./machine/core.js";
+import type { Exit } from "./machine/protocol.js";
+import { failedNumber, isCancel, stepFailure, type Thrown, unfitSignal } from "./outcomes.js";
+import { Restarting } from "./restart.js";
+
+const ERRORS_MAX = 20;
+const RACE_ADVICE = "unless the code has handled that, use ctx.first, because Promise.race discards its losers' errors";
+
+/** A function that owns its work takes these errors over. For any other, they are only logged. */
+export class StrayErrors {
+  /** The error that the attempt ends with: the function's own, or one that has replaced its result. */
+  thrown: Thrown | undefined;
+  /** The promises that had failed by the last suspension, which has logged their errors. */
+  readonly #logged = new WeakSet<object>();
+  /** All of this attempt, because only its end shows which of them are reported elsewhere. */
+  readonly #shieldErrors = new Set<unknown>();
+
+  constructor(
+    private readonly link: Link,
+    private readonly machine: Machine,
+  ) {}
+
+  /** Call this at each rest. Returns true if it has ended the function, because a branch's signal must be rejected. */
+  raiseMisfit(): boolean {
+    const { link, machine } = this;
+    if (!link.policy.ownsWork || machine.closing || machine.ending) return false;
+    for (const [promise, error] of link.activity.unhandled) {
+      if (machine.progress.position <= machine.changes.suspendedPosition) this.#logged.add(promise);
+      if (!unfitSignal(error)) continue;
+      link.activity.noteHandled(promise);
+      link.raise(error);
+      return true;
+    }
+    return false;
+  }
+
+  /** Logs new errors before a suspension. Returns the message of a bug if one is a programming mistake. */
+  reportBranches(): string | undefined {
+    let bug: string | undefined;
+    for (const [promise, error] of this.link.activity.unhandled) {
+      const { message, error: details } = failureOf(error);
+      const text = "a branch that nobody is awaiting has thrown";
+      if (isMistake(error)) bug ??= `${text} ${message}; if that is expected, catch it inside the branch`;
+      if (!this.#logged.has(promise)) this.#log(`${text} ${details?.traceback ?? message}`);
+    }
+    return bug;
+  }
+
+  /** This error has left a shield. Promises do not show whether a `catch` or a finished race receives it. */
+  noteShieldError(error: unknown): void {
+    if (!isCancel(error) && !(error instanceof Restarting)) this.#shieldErrors.add(error);
+  }
+
+  /** Whether the function has ended, and a branch has then failed in its cleanup, and not in the work that it awaited. */
+  isFailedCleanup(error: unknown): boolean {
+    if (!this.machine.closing?.unwinding || isCancel(error)) return false;
+    const number = failedNumber(error, true);
+    const failed = number ? this.machine.calls.find((call) => call.number === number) : undefined;
+    return failed?.isShielded ?? true;
+  }
+
+  /** The function has returned or thrown. A restart elsewhere may have canceled it like a branch. */
+  noteEnd(thrown: Thrown | undefined): Exit {
+    if (!this.machine.closing?.unwinding) this.thrown ??= thrown;
+    else if (thrown && this.isFailedCleanup(thrown.error)) this.link.activity.noteRejection(thrown, thrown.error);
+    return this.#exitOf(thrown);
+  }
+
+  takeBranchError(): Exit | undefined {
+    const { activity } = this.link;
+    for (const [promise, error] of activity.unhandled) {
+      activity.noteHandled(promise);
+      this.thrown = { error };
+      return this.#exitOf(this.thrown);
+    }
+    return undefined;
+  }
+
+  /** Call this when the end has settled. Returns whether a step that nobody has awaited fails the function. */
+  conclude(): boolean {
+    const { closing, policy } = this.machine;
+    const [failed] = closing?.failedSteps() ?? [];
+    if (failed) this.thrown ??= { error: stepFailure(failed) };
+    if (policy.ownsWork && closing?.exit.fate !== "retried") this.#logHiddenErrors();
+    return failed !== undefined;
+  }
+
+  reopen(): void {
+    this.thrown = undefined;
+  }
+
+  #exitOf(thrown: Thrown | undefined): Exit {
+    if (!thrown) return this.machine.isCanceledForGood ? { fate: "canceled" } : { fate: "returned", act: "returns" };
+    const fate = this.link.fateAfter(thrown.error);
+    const isOwnAct = fate === "final" && !unfitSignal(thrown.error);
+    return { fate, act: isOwnAct ? `throws ${failureOf(thrown.error).message}` : undefined, hasThrown: true };
+  }
+
+  #logHiddenErrors(): void {
+    const shown = new Set([this.thrown?.error, ...this.link.activity.unhandled.values()]);
+    const hidden = [...this.#shieldErrors].filter((error) => !shown.has(error));
+    for (const error of hidden.slice(-ERRORS_MAX)) {
+      this.#log(`shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
+    }
+    if (hidden.length > ERRORS_MAX) this.#log(`these are the last ${ERRORS_MAX} of ${hidden.length} such errors`);
+  }
+
+  #log(text: string): void {
+    this.link.reporter.log(`hive: ${text}`, "stderr");
+  }
+}
