@@ -21,7 +21,8 @@ import { assignmentOf, servicesOf } from "./dry_run.js";
 /** What the attempts of one direct call share. */
 export interface Family {
   readonly clock: Clock;
-  readonly attempts: Set<DirectAttempt>;
+  join(attempt: DirectAttempt): void;
+  leave(attempt: DirectAttempt): void;
   startChild(name: string, spec: Api.TaskSpec | undefined, task: TaskRef | undefined): Child;
   takeApproval(name: string): object | undefined;
   /** Counts a timer, retry or restart, so that an endless function fails. */
@@ -84,8 +85,7 @@ export class DirectAttempt extends Attempt implements Host {
 
   /** Returns the last report, and what the handler has thrown. */
   async run(): Promise<{ report: Body; thrown?: { error: unknown } }> {
-    this.#family.attempts.add(this);
-    this.#family.clock.noteBusy(this);
+    this.#family.join(this);
     this.begin();
     const report = await this.execute();
     this.#leave();
@@ -103,8 +103,7 @@ export class DirectAttempt extends Attempt implements Host {
   #leave(): void {
     this.end();
     this.memory.stopChildren();
-    this.#family.attempts.delete(this);
-    this.#family.clock.noteEnded(this);
+    this.#family.leave(this);
   }
 
   override get isLast(): boolean {

@@ -60,7 +60,7 @@ class DirectCall implements Family {
     () => this.#giveUp(this.#stuckError()),
     () => this.#maySkipTime(),
   );
-  readonly attempts = new Set<DirectAttempt>();
+  readonly #attempts = new Set<DirectAttempt>();
   readonly #options: DirectOptions;
   readonly #approvals: Map<string, (boolean | object)[]>;
   readonly #children: Promise<unknown>[] = [];
@@ -83,6 +83,16 @@ class DirectCall implements Family {
     if (this.#failure) throw this.#failure.error;
     if (outcome !== "completed") throw run.thrown ? run.thrown.error : refusal(message);
     return decode(value, content_type);
+  }
+
+  join(attempt: DirectAttempt): void {
+    this.#attempts.add(attempt);
+    this.clock.noteBusy(attempt);
+  }
+
+  leave(attempt: DirectAttempt): void {
+    this.#attempts.delete(attempt);
+    this.clock.noteEnded(attempt);
   }
 
   startChild(name: string, spec: Api.TaskSpec | undefined, named: TaskRef | undefined): Child {
@@ -114,7 +124,7 @@ class DirectCall implements Family {
 
   /** A real task must not lose a wait. Only durable functions are always followed, so for others this can only warn. */
   #maySkipTime(): boolean {
-    const [first] = this.attempts;
+    const [first] = this.#attempts;
     const message = `the direct call of ${first?.task.type} skips a sleep or timeout`;
     const nextStep = "outside unit tests, use ctx.call(task, input) or task.run(input)";
     if (this.#caller?.isFunction && !(this.#caller instanceof DirectAttempt)) {
@@ -135,11 +145,11 @@ class DirectCall implements Family {
   }
 
   #haltAll(): void {
-    for (const attempt of this.attempts) attempt.halt();
+    for (const attempt of this.#attempts) attempt.halt();
   }
 
   #stuckError(): HiveError {
-    const waits = [...this.attempts].flatMap(({ task, awaited }) =>
+    const waits = [...this.#attempts].flatMap(({ task, awaited }) =>
       awaited.map((key) => `${task.type} waits for the ${key.kind} ${key}`),
     );
     const message = `the direct call cannot go on: ${waits.slice(0, 10).join(", ")}`;
