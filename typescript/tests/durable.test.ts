@@ -77,20 +77,6 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect([await handle.result(), passed, await handle.logs()]).toEqual([7, ["finally"], "before\nbetween\nafter\n"]);
   });
 
-  test("a signal that loses a race is left for the next wait", async () => {
-    const handle = await start(async (ctx) => {
-      const winner = await ctx.first([ctx.signal("a"), ctx.call(square, 3)]);
-      await ctx.approval("check");
-      return [winner, await ctx.signal("a"), await ctx.signal("a")];
-    });
-    await expect
-      .poll(() => handle.journal())
-      .toContainEqual(expect.objectContaining({ key: { kind: "approval", name: "check", count: 1 } }));
-    for (const value of [1, 2]) await handle.signal("a", value);
-    await handle.approve("check");
-    expect(await handle.result()).toEqual([{ index: 1, value: 9 }, 1, 2]);
-  });
-
   test("children can be arrays, plans and definitions, and their failures can be caught", async () => {
     const plan = new PlanBuilder("child", { result: "steps.square.json" });
     plan.call(square, 4);

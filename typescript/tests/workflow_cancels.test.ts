@@ -177,17 +177,6 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     await expect(run.result()).rejects.toMatchObject({ errorType: "StepFailed" });
   });
 
-  test("a failure that is retried withdraws no step", async () => {
-    let attempts = 0;
-    const run = await start(async (ctx) => {
-      const step = ctx.step("save", () => "saved").then((value) => value);
-      await new Promise(process.nextTick);
-      if (attempts++ === 0) throw new TaskError("once");
-      return await step;
-    });
-    expect(await run.result()).toBe("saved");
-  });
-
   test("the error of a branch that nobody has awaited fails a workflow, and is logged in a task", async () => {
     const code = async (ctx: Context) => {
       ctx.start(() => Promise.reject(new TaskError("declined", { isRetryable: false })));

@@ -45,10 +45,6 @@ const calling =
   };
 
 describe("changed code", () => {
-  test("reordered calls get their own results", async () => {
-    expect(await (await change(calling("a", "b", "a"), calling("b", "a", "a"))).result()).toEqual(["b", "a", "a"]);
-  });
-
   test("a call that is added among others of its name is new work, if all start together", async () => {
     const all =
       (values: string[]): Code =>

@@ -152,7 +152,7 @@ export class Driver {
     });
   }
 
-  /** After the function's end, waits for the work that it has left behind. Resolves with the attempt's error, if any. */
+  /** After the function's end, waits for the work that it has left behind. Resolves with the attempt's error. */
   async finish(ownError: Thrown | undefined): Promise<Thrown | undefined> {
     const thrown = this.restart.conclude(ownError);
     const misfit = unfitSignal(thrown?.error);

@@ -82,8 +82,8 @@ export function warnIfHookIsMissing(logger: Logger): void {
   if (!hook || isHookWorking || hasWarnedOfHook) return;
   hasWarnedOfHook = true;
   logger.warn(
-    "this runtime does not fully support async_hooks.createHook, so the worker can miss timers and I/O outside steps, " +
-      "and errors of promises that nobody awaits; keep such work in steps, and start branches with ctx.start",
+    "this runtime does not fully support async_hooks.createHook, so the worker can miss timers and I/O outside " +
+      "steps, and errors of promises that nobody awaits; keep such work in steps, and start branches with ctx.start",
   );
 }
 

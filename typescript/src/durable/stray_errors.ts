@@ -1,4 +1,4 @@
-// The errors that no `await` of the function receives: those of its other branches, its unawaited steps and its shields.
+// The errors that no `await` of the function receives: those of its other branches, unawaited steps and shields.
 import { failureOf } from "../reports/failures.js";
 import { isMistake } from "./bugs.js";
 import type { Link } from "./link.js";
@@ -55,7 +55,7 @@ export class StrayErrors {
     if (!isCancel(error) && !(error instanceof Restarting)) this.#shieldErrors.add(error);
   }
 
-  /** Whether the function has ended, and a branch has then failed in its cleanup, and not in the work that it awaited. */
+  /** Whether the function has ended, and a branch has then failed in its cleanup, not in the work that it awaited. */
   isFailedCleanup(error: unknown): boolean {
     if (!this.machine.closing?.unwinding || isCancel(error)) return false;
     const number = failedNumber(error, true);

@@ -41,8 +41,9 @@ export class ModelNode {
     const entry = this.#entries.get(key.id) ?? opened;
     if (entry.number) return entry;
     this.#entries.set(key.id, entry);
+    const tries = step?.try_number ?? 1;
     if (record.withdraw) this.close(key, { outcome: "withdrawn" });
-    else if (retries && step?.outcome === "failed") this.#entries.set(key.id, { ...entry, tries: step.try_number ?? 1 });
+    else if (retries && step?.outcome === "failed") this.#entries.set(key.id, { ...entry, tries });
     else if (step) this.close(key, step);
     return this.#entries.get(key.id);
   }

@@ -55,7 +55,7 @@ export class Suspension {
     return new Suspension([...keys.values()], false, shieldedSignals);
   }
 
-  /** How long after `activeAt` waiting in place is worth a slot. A sender that has got a reply often asks again soon. */
+  /** How long after `activeAt` waiting in place is worth a slot. A sender with a reply often asks again soon. */
   patienceMs(ledger: Ledger, activeAt: number, hasRequests: boolean): number {
     if (this.keys.length === 0) return 0;
     const each = this.keys.map(({ kind, id }): number => {

@@ -129,7 +129,7 @@ export class Work {
     return this.#busy.has(call);
   }
 
-  /** The new markers that are false and have not closed. The old code did not pause there, so nothing overtakes them. */
+  /** The false markers that have not closed. The old code did not pause there, so nothing overtakes them. */
   falseMarkers(): readonly Job[] {
     if (this.#newMarkers.length === 0) return this.#newMarkers;
     const isFalse = (job: Job) =>
