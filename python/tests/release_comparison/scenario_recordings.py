@@ -42,6 +42,7 @@ def _lines_of(subject):
         for child in api.get(f"/tasks?parent_task_id={task_id}").get("tasks", []):
             aliases |= Observation(api, child).aliases("child")
         for entry in seen.entries:
+            entry.update(number=None, position=None)  # scenarios send signals while the function runs
             if entry["key"]["kind"] == "call" or "about_call" in entry:
                 entry.pop("digest", None)  # it covers the temporary folder
         if seen.has_ended:
