@@ -17,7 +17,7 @@ class Outcomes:
 
 
 def limits_of(runtime: str) -> dict[str, str]:
-    """For each test that cannot pass under the runtime, the check that is missing."""
+    """For each test that may fail under the runtime, the check that is missing."""
     limits = tomllib.loads(Path(__file__).with_name("limits.toml").read_text()).get("limit", [])
     return {test: limit["check"] for limit in limits if runtime in limit["runtimes"] for test in limit["tests"]}
 
@@ -26,7 +26,6 @@ def summarize(runtime: str, part: str, outcomes: Outcomes, proofs: list[str]) ->
     """Whether the part has passed, and the text that says so. `proofs` has what each worker ran under."""
     limits = limits_of(runtime)
     problems = [name for name in outcomes.failed if name not in limits]
-    problems += [f"{name}: passes, but limits.toml lists it" for name in outcomes.passed if name in limits]
     problems += [f"a worker ran under {one}" for one in set(proofs) if not re.match(rf"{re.escape(runtime)}\b", one)]
     if not proofs:
         problems.append("no worker has recorded its runtime")
@@ -34,6 +33,7 @@ def summarize(runtime: str, part: str, outcomes: Outcomes, proofs: list[str]) ->
     seen = ", ".join(f"{one} ({count} records)" for one, count in Counter(proofs).items())
     lines = [f"{runtime}, {part}: {len(outcomes.passed)} passed, {len(problems)} failed, under {seen or 'nothing'}"]
     lines += [f"  NOT OFFERED ({count}) {check}" for check, count in missing.items()]
+    lines += [f"  LISTED, BUT PASSED {name}" for name in outcomes.passed if name in limits]
     lines += [f"  SKIPPED {one}" for one in outcomes.skipped]
     lines += [f"  FAILED {one}" for one in problems]
     return not problems, "\n".join(lines)

@@ -2,4 +2,5 @@
 import config from "../../typescript/vitest.config.ts";
 
 const setupFiles = ["../tests/runtimes/javascript_runtime.mjs", ...config.test.setupFiles];
-export default { test: { ...config.test, setupFiles } };
+const deps = { interopDefault: false }; // under Bun, Vitest would lose zod's named exports
+export default { test: { ...config.test, setupFiles, deps } };
