@@ -10,7 +10,7 @@ import { Client, type Context, PlanBuilder, TaskError, task, Worker, workflow } 
 import { replay } from "hive-orchestration/testing";
 import { expect, expectTypeOf, onTestFinished } from "vitest";
 import { longTest, test } from "./run_length.js";
-import { collect, gate, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
+import { childEnv, collect, gate, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { server, client, warnings } = await sharedNode();
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
@@ -150,7 +150,7 @@ test("the command rehearses a worker's program without starting it", async () =>
   await run.waitUntilAsked();
   const command = (FIRST_STEP: string, ...words: string[]) =>
     new Promise<unknown[]>((resolve) => {
-      const options = { env: { HIVE_URL: server.url, FIRST_STEP } };
+      const options = { env: childEnv({ HIVE_URL: server.url, FIRST_STEP }) };
       execFile(process.execPath, [pathOf("../dist/command.js"), "rehearse", ...words], options, (error, out, errors) =>
         resolve([error?.code ?? 0, words.includes("json") ? JSON.parse(out) : out || errors]),
       );
@@ -194,7 +194,8 @@ test("replay() makes the same checks against a saved journal", async () => {
 });
 
 longTest("an error in an unawaited branch never ends the worker, and a stalled function gets a warning", async () => {
-  const worker = spawn(process.execPath, [pathOf("programs/branch_errors.js")], { env: { HIVE_URL: server.url } });
+  const env = childEnv({ HIVE_URL: server.url });
+  const worker = spawn(process.execPath, [pathOf("programs/branch_errors.js")], { env });
   onTestFinished(() => void worker.kill("SIGKILL"));
   const locked = await client.submit("locked");
   await reaches(locked, "running");

@@ -48,6 +48,12 @@ export function work(tasks: TaskRef[], options: Partial<WorkerOptions> = {}): Pr
   return worker.start();
 }
 
+/** The environment of a child process. It keeps the variables that stop Bun and Deno from using the network. */
+export function childEnv(variables: Record<string, string>): NodeJS.ProcessEnv {
+  const { DENO_NO_UPDATE_CHECK, DO_NOT_TRACK } = process.env;
+  return { DENO_NO_UPDATE_CHECK, DO_NOT_TRACK, ...variables };
+}
+
 export function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "hive-test-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

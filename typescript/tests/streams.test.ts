@@ -9,7 +9,7 @@ import { describe, expect, onTestFinished } from "vitest";
 import { StreamBudget } from "../src/durable/emitter.js";
 import { flows, hang } from "./flows.js";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
-import { collect, gate, ownCluster, sharedNode, temporaryFolder } from "./scene.js";
+import { childEnv, collect, gate, ownCluster, sharedNode, temporaryFolder } from "./scene.js";
 
 await sharedNode();
 
@@ -185,7 +185,7 @@ longTest("a request and its stream survive a killed worker and then a killed lea
   const hold = join(temporaryFolder(), "hold");
   const startWorker = () => {
     const program = fileURLToPath(new URL("programs/speaker.js", import.meta.url));
-    const worker = spawn(process.execPath, [program], { env: { HIVE_URL: url.join(","), HOLD: hold } });
+    const worker = spawn(process.execPath, [program], { env: childEnv({ HIVE_URL: url.join(","), HOLD: hold }) });
     onTestFinished(() => void worker.kill("SIGKILL"));
     return worker;
   };

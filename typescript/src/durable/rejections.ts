@@ -22,7 +22,9 @@ function handleAsUsual(reason: unknown): void {
   if (process.listenerCount("unhandledRejection") === 1 && !hasOtherMode) throw reason;
 }
 
-function onHandled(promise: object): void {
+/** Deno passes the reason before the promise. */
+function onHandled(...args: unknown[]): void {
+  const promise = args.at(-1) as object;
   scopeOf(promise)?.activity.noteHandled(promise);
 }
 

@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from "node:crypto";
-import { lstat, mkdir, open, rename, rm, symlink, writeFile } from "node:fs/promises";
+import { lstat, mkdir, open, rename, rm, symlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { changes, checkMethods, promises } from "../base/arguments.js";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
@@ -262,7 +262,13 @@ export class Files {
   async #unpack(file: FileRef, entry: Api.TreeEntry, path: string): Promise<void> {
     await mkdir(entry.kind === "folder" ? path : dirname(path), { recursive: true });
     if (entry.kind !== "file") return;
-    await writeFile(path, this.#pieces(file, entry), { flag: "wx", mode: entry.is_executable ? 0o777 : 0o666 });
+    const target = await open(path, "wx", entry.is_executable ? 0o777 : 0o666);
+    try {
+      // Deno 2.5 cannot write a generator.
+      for await (const piece of this.#pieces(file, entry)) await target.writeFile(piece);
+    } finally {
+      await target.close();
+    }
   }
 
   async *#pieces(file: FileRef, entry: Api.TreeEntry): AsyncGenerator<Buffer> {

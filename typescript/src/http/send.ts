@@ -82,7 +82,10 @@ export function nodeSender(tls: TlsOptions = {}): Send {
       const request = url.startsWith("https:")
         ? https.request(url, { method, headers, ...secured() })
         : http.request(url, { method, headers, agent: plain });
-      signal.addEventListener("abort", () => request.destroy(signal.reason));
+      signal.addEventListener("abort", () => {
+        request.destroy(signal.reason);
+        reject(signal.reason); // Deno 2.5 emits no event for a request whose connection was cut
+      });
       request.on("error", reject);
       request.on("response", (response) => resolve(incoming(response)));
       request.end(body);
