@@ -165,7 +165,13 @@ TEST_CASE_METHOD(small_cluster,
         return status && status->storage_used_bytes() > status->storage_limit_bytes();
       },
       member_patience));
-  CHECK(members.ctl({"backup", (members.folder() / "full.backup").string()}).status == 0);
+  // Until then, results may rightly end a backup that pins their room.
+  REQUIRE(eventually(
+      [&] { return members.hived(members.wait_leader()).output().find("reports are waiting") != std::string::npos; },
+      member_patience));
+  const auto backup = members.ctl({"backup", (members.folder() / "full.backup").string()});
+  INFO(backup.output);
+  CHECK(backup.status == 0);
   purge_as_completed(ids);
 }
 
