@@ -13,7 +13,7 @@ TEST_PYTHON = ROOT / "scripts/dev/suites/test-python"
 # Test files by the start of their names, in both packages.
 TEST_FILES = (
     *("changed_arguments", "cut_short", "deployments", "direct", "durable", "entit", "journal_cache", "rehearsal"),
-    *("replayed_", "requests", "saved_journals", "streams", "typed_errors", "workflow_"),
+    *("interpreter", "replayed_", "requests", "saved_journals", "streams", "typed_errors", "workflow_"),
 )
 
 Command = list[str | Path]
