@@ -51,7 +51,8 @@ async def test_a_task_shows_what_it_awaits_and_a_future_who_awaits_it():
     gathered = asyncio.gather(future)
     task = await waiting(gathered)
     assert list(awaiters.awaited_by(task)) == [gathered, future]
-    assert awaiters.chain_of(future, only_owners=True) == [future, gathered, task]
+    creator = asyncio.current_task()  # since Python 3.14, gather remembers it
+    assert awaiters.chain_of(future, only_owners=True, end=creator) == [future, gathered, task]
     assert awaiters.variables_of(task)[variable] == "set"
     assert [interpreter.is_loop_main(one) for one in (asyncio.current_task(), task)] == [True, False]
 

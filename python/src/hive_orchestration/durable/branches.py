@@ -6,7 +6,7 @@ import asyncio
 from typing import Any, Callable
 
 from ..base.awaiters import awaited_by, chain_of, is_awaited
-from ..base.interpreter import unhandled_error_of
+from ..base.interpreter import gathered_by, unhandled_error_of
 from ..reports.failures import traceback_of
 from .activity import Activity
 from .bugs import is_mistake, text_of
@@ -110,7 +110,7 @@ class Branches:
         """The unhandled errors on their way to a ``gather`` that has already raised another one, and would drop them.
         A group holds such an error until all its members have ended."""
         errors = self._unhandled()
-        left = (task for task in (self.unfinished() if errors else ()) if any(one.done() for one in chain_of(task)))
+        left = filter(_feeds_ended_gather, self.unfinished() if errors else ())
         return [errors[member] for task in left for member in awaited_by(task) if member in errors]
 
     def cause_of_stall(self) -> str:
@@ -129,6 +129,10 @@ class Branches:
             for awaited in awaited_by(task):
                 errors.pop(awaited, None)
         return errors
+
+
+def _feeds_ended_gather(task: asyncio.Task[Any]) -> bool:
+    return any(gathered_by(link) and link.done() for link in chain_of(task))
 
 
 def _retrieve_suspension(task: asyncio.Future[Any]) -> None:
