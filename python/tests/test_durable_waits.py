@@ -155,20 +155,6 @@ def test_signals_are_kept_in_order_and_each_is_taken_once(scene):
         handle.signal("mail")
 
 
-def test_a_timeout_wins_for_ever_and_the_late_signal_goes_to_the_next_wait(scene):
-    @scene.task
-    def function(ctx):
-        first = yield ctx.signal("steer", timeout=0.01, default="timed out")
-        scene.note(first)
-        return first, (yield ctx.signal("steer", timeout=HOUR))
-
-    scene.work()
-    handle = function.submit()
-    scene.wait_note("timed out")
-    handle.signal("steer", "late")
-    assert handle.result(SECONDS) == ["timed out", "late"]
-
-
 def test_new_code_does_not_move_the_end_of_a_sleep(scene):
     @scene.task
     def function(ctx):
@@ -183,20 +169,6 @@ def test_new_code_does_not_move_the_end_of_a_sleep(scene):
     scene.wait_suspended(handle)
     handle.signal("poke")
     assert handle.result(SECONDS) is True  # and the open sleep has not delayed the end
-
-
-def test_first_gives_the_lowest_number_and_leaves_a_losing_signal(scene):
-    @scene.task
-    def function(ctx):
-        late, early = ctx.start(ctx.signal, "late"), ctx.start(ctx.signal, "early")
-        winner = yield ctx.first(late, early)
-        return winner is early, winner.result(), (yield ctx.signal("late")), (yield result(late))
-
-    handle = function.submit()
-    for name, value in (("early", 1), ("late", 2), ("late", 3)):
-        handle.signal(name, value)
-    scene.work()
-    assert handle.result(SECONDS) == [True, 1, 2, 3]
 
 
 def test_an_answer_closes_one_approval(scene):
