@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import threading
 from collections.abc import Mapping
 from typing import Any, Callable, Protocol
 
@@ -26,11 +27,11 @@ class Asked(Protocol):
 
 
 class Answer:
-    """An :class:`Asked` for which no thread can wait. Every step needs one, and a Future's locks are expensive."""
+    """An :class:`Asked` that needs no lock unless a thread waits. A Future for each step would be expensive."""
 
     __slots__ = ("_callback", "_is_second", "_observe", "_outcome")
 
-    def __init__(self, observe: Callable[[Item], object]) -> None:
+    def __init__(self, observe: Callable[[Item], object] | None = None) -> None:
         """``observe`` sees the answer first, on the thread that delivers it."""
         self._observe = observe
         self._outcome: Item | Exception | None = None
@@ -50,9 +51,18 @@ class Answer:
         if self._is_second.pop():
             self._call_back()
 
+    def wait(self) -> Item:
+        """Blocks until :meth:`result` is there. This takes the place of a done callback."""
+        if self._outcome is None:
+            arrived = threading.Event()
+            self.add_done_callback(lambda _: arrived.set())
+            arrived.wait()
+        return self.result()
+
     def set_result(self, item: Item) -> None:
         """Delivers the answer. Any thread may call it."""
-        self._observe(item)
+        if self._observe is not None:
+            self._observe(item)
         self._outcome = item
         if self._is_second.pop():
             self._call_back()

@@ -13,7 +13,7 @@ from ..context import Context, TaskError
 from ..errors import FailedPreconditionError, HiveError
 from ..messages.entries import CALL, Key
 from ..reports.advice import STOP_ATTEMPT
-from ..reports.encoding import Report, name_of
+from ..reports.encoding import encode_record, name_of, to_json
 from ..reports.failures import type_name
 from .asked import Item
 from .bugs import GEVENT_TIMEOUT_TEXT
@@ -262,8 +262,10 @@ class Journal:
     # ---- the node
 
     def _encode(self, send: Send) -> bytes:
-        report = Report("record", send.record, b"", send.note, None, self.context._source_hash()).encode(self.name)
-        return report.replace(b'"step":{', b'"step":%b,' % send.details[:-1], 1) if send.details else report
+        record = to_json(send.record)
+        if send.details:
+            record = record.replace(b'"step":{', b'"step":%b,' % send.details[:-1], 1)
+        return encode_record(self.name, record, send.note, self.context._source_hash())
 
     def _ask(self, send: Send) -> Item:
         try:

@@ -76,6 +76,12 @@ class Report:
         return cls(kind, body, result, journal, usage, source_hash)
 
 
+def encode_record(name: str, record: bytes, note: Mapping[str, Any] | None, source_hash: str) -> bytes:
+    """The JSON of a report ``record`` whose body is already encoded."""
+    more = _more_members({"journal": note, "source_hash": source_hash or None}) if note or source_hash else b""
+    return b'{%b,"record":%b%b}' % (name.encode(), record, more)
+
+
 def _more_members(members: Mapping[str, Any]) -> bytes:
     """The members that have a value, each with the comma before it."""
     return b"".join(b',"%b":%b' % (name.encode(), to_json(one)) for name, one in members.items() if one is not None)

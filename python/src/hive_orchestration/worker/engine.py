@@ -9,7 +9,6 @@ import logging
 import sys
 import threading
 import time
-from concurrent.futures import Future
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set
 
@@ -191,13 +190,13 @@ class Engine:
     def ask(self, run: Run, report: bytes) -> Mapping[str, Any]:
         """Sends a report at once, behind the earlier ones, and returns the node's answer to it. A refusal has
         ``status`` and ``advice``. Raises UnavailableError if the worker ends first."""
-        answer: Future[Mapping[str, Any]] = Future()
+        answer = Answer()
         self._outbox.put_quietly(Queued(run, "ask", report, answer))
         if "gevent.timeout" in sys.modules:  # the caller's timeout would lose the whole request, with others' reports
             self._sender.outbox.hand_over()
         else:
             self._sender.send_here()
-        return answer.result()
+        return answer.wait()
 
     def ask_soon(self, run: Run, report: bytes, answer: Answer) -> None:
         """As :meth:`ask`, without blocking."""

@@ -6,8 +6,7 @@ import math
 import threading
 import time
 from collections import deque
-from concurrent.futures import Future
-from typing import Any, Deque, Dict, List, Mapping, NamedTuple, Optional, Union
+from typing import Deque, Dict, List, NamedTuple, Optional
 
 from ..durable.asked import Answer
 from ..errors import UnavailableError
@@ -32,7 +31,7 @@ class Queued(NamedTuple):
     run: Run
     kind: str
     text: bytes
-    answer: Union[Future[Mapping[str, Any]], Answer, None] = None
+    answer: Optional[Answer] = None
     end: Optional[Report] = None
     slow_tries: int = 0
 
