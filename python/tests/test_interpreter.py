@@ -120,6 +120,13 @@ async def test_a_thread_job_differs_from_other_futures():
 
 
 @on_standard_loop
+async def test_a_frame_shows_a_call_on_one_of_anyios_threads():
+    task = await waiting(anyio.to_thread.run_sync(int))
+    assert any(map(interpreter.is_in_thread_call, interpreter.frames_of(task)))
+    await task
+
+
+@on_standard_loop
 async def test_frames_lead_through_async_generators():
     async def items():
         yield await asyncio.Queue().get()

@@ -91,7 +91,8 @@ OUTSIDE = {
 @pytest.mark.parametrize(("work", "on_change"), [*((work, "fail") for work in OUTSIDE), ("sleep", "warn")])
 @pytest.mark.sampled
 def test_a_suspension_and_a_replay_wait_for_outside_work(scene, monkeypatch, work, on_change):
-    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", SECONDS)
+    may_be_unknown = work in ("unknown driver", "socket", "stream", "anyio socket")  # uvloop connects without frames
+    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", SECONDS if may_be_unknown else 0)
 
     @scene.task(on_change=on_change)
     async def function(ctx):

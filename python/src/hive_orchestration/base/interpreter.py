@@ -99,6 +99,11 @@ def module_of(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__", ""))
 
 
+def is_in_thread_call(frame: FrameType) -> bool:
+    """Whether the frame waits for one of anyio's worker threads."""
+    return frame.f_code.co_name == "run_sync_in_worker_thread"
+
+
 def waited_by(task: object) -> Sequence[Any]:
     """The members of the ``asyncio.wait`` in which a task waits."""
     for frame in frames_of(task):

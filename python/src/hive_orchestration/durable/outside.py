@@ -106,7 +106,7 @@ class OutsideWork:
         is_strict = OUTSIDE in policy.bugs
         limit = stalls.STRICT_WAIT_SECONDS if is_strict else stalls.WAIT_SECONDS
         if kind := next((kind for kind in OutsideWait if kind in kinds), None):
-            return self._known.objection(kind.value, limit, is_bug=is_strict and kind is not OutsideWait.DRIVER)
+            return self._known.objection(kind.value, limit, is_bug=is_strict and kind is not OutsideWait.CONNECTION)
         if not timers:
             return None
         ends_in = max(min(timer.when for timer in timers) - asyncio.get_running_loop().time(), 0.0)

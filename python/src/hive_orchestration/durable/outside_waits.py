@@ -10,13 +10,12 @@ import asyncio
 import enum
 import functools
 import gc
-import threading
 from collections.abc import Collection, Iterator
 from types import FrameType
 from typing import Any
 
 from ..base.awaiters import chain_of, children_of, held_by, parts_of
-from ..base.interpreter import callbacks_of, frames_of, is_thread_job, module_of, waiter_of
+from ..base.interpreter import callbacks_of, frames_of, is_in_thread_call, is_thread_job, module_of, waiter_of
 from .activity import Timer
 from .handles import Handle
 
@@ -29,8 +28,8 @@ class OutsideWait(enum.Enum):
 
     THREAD_JOB = "a thread job"
     IO = "an I/O request"
-    DRIVER = "a request to a connection or a thread"
-    """The waiting code holds one of these, so an answer is likely to come."""
+    CONNECTION = "a request on a connection"
+    """The waiting code holds a transport or protocol of asyncio, so an answer is likely to come."""
     UNKNOWN = "a wait for a future"
 
 
@@ -51,16 +50,16 @@ class OutsideWaits:
         waiter = waiter_of(task)
         if waiter is None or not (futures := [one for one in parts_of(waiter) if self._is_foreign(one)]):
             return None
-        if any(map(is_thread_job, children_of(waiter) or futures)):
+        if any(map(is_thread_job, children_of(waiter) or futures)) or any(map(is_in_thread_call, frames_of(task))):
             return OutsideWait.THREAD_JOB
         if any(map(_is_in_asyncio_io, frames_of(task))):
             return OutsideWait.IO
         frames = list(frames_of(task, enters_generators=True))
         if frames and module_of(frames[-1]) in _SYNCHRONIZATION:
-            return OutsideWait.DRIVER if _is_event_of_connection(frames) else None
+            return OutsideWait.CONNECTION if _is_event_of_connection(frames) else None
         if all(id(one) in self._timed or id(one) in self._joins for one in futures):
             return None
-        return OutsideWait.DRIVER if _holds_connection_or_thread(frames) else OutsideWait.UNKNOWN
+        return OutsideWait.CONNECTION if _holds_connection(frames) else OutsideWait.UNKNOWN
 
     def _is_foreign(self, future: Any) -> bool:
         return not (isinstance(future, Handle) or future in self._tasks or children_of(future) or future.done())
@@ -88,18 +87,21 @@ def _is_event_of_connection(frames: list[FrameType]) -> bool:
     )
 
 
-def _holds_connection_or_thread(frames: list[FrameType]) -> bool:
+def _holds_connection(frames: list[FrameType]) -> bool:
     if any(True for frame in frames for _ in _connections_of(frame)):
         return True
     variables = frames[-1].f_locals.values() if frames else ()
-    return any(issubclass(type(one), threading.Thread) for one in variables)
+    return any(map(_is_connection, variables))
 
 
 def _connections_of(frame: FrameType) -> Iterator[object]:
     """The transports and protocols of asyncio that a method's object is, or has."""
     owner = frame.f_locals.get("self")
-    parts = (owner, *_attributes_of(owner))
-    return (one for one in parts if hasattr(type(one), "connection_lost") or hasattr(type(one), "get_extra_info"))
+    return filter(_is_connection, (owner, *_attributes_of(owner)))
+
+
+def _is_connection(value: object) -> bool:
+    return hasattr(type(value), "connection_lost") or hasattr(type(value), "get_extra_info")
 
 
 def _attributes_of(owner: object) -> Iterator[object]:
