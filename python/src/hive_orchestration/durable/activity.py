@@ -64,6 +64,7 @@ class Activity:
         self._owner = owner
         self._outer_step = in_step.get()  # an eager child can run inside its parent's step
         self._users = 0
+        self._may_miss_tasks = False
         self._tasks_max = self._timers_max = _KEPT_MIN
 
     def owns(self, variables: contextvars.Context) -> bool:
@@ -74,6 +75,12 @@ class Activity:
         """The timers that are still to fire."""
         self.timers = [timer for timer in self.timers if not (timer.has_fired or timer.handle.cancelled())]
         return self.timers
+
+    def find_missed_tasks(self) -> None:
+        """Call at rest. Finds the tasks that were running or ready when the watch began, and did not show."""
+        if self._may_miss_tasks:
+            self._find_tasks({})
+            self._may_miss_tasks = False
 
     def release(self) -> None:
         """Ends one :func:`watch`. Any thread may call it."""
@@ -100,15 +107,18 @@ class Activity:
         timer.handle = handle
         self.timers.append(timer)
 
+    def _find_tasks(self, starting: dict[int, contextvars.Context]) -> None:
+        for task in asyncio.all_tasks(self._loop).difference(self.tasks):
+            variables = variables_of(task) or starting.get(id(task))
+            if variables is not None and self.owns(variables) and not variables.get(in_hook):
+                self._add_task(task)
+
     def _catch_up(self) -> None:
         """Looks once for what the function has started before anybody knew that it is durable."""
         loop = self._loop
         ready = handles_of(loop, are_timers=False) or ()
-        starting = {id(getattr(callback, "__self__", None)): variables for _, callback, _, variables in ready}
-        for task in asyncio.all_tasks(loop):
-            variables = variables_of(task) or starting.get(id(task))
-            if variables is not None and self.owns(variables) and not variables.get(in_hook):
-                self._add_task(task)
+        self._find_tasks({id(getattr(callback, "__self__", None)): variables for _, callback, _, variables in ready})
+        self._may_miss_tasks = True
         for handle, callback, args, variables in handles_of(loop, are_timers=True) or ():
             if not handle.cancelled() and self.owns(variables):
                 timer = Timer(handle.when(), callback, args, is_hooks=variables.get(in_hook) is True)
@@ -135,6 +145,11 @@ def watch(owner: object, *, has_begun: bool = False) -> Activity:
     if is_new and has_begun:
         activity._catch_up()
     return activity
+
+
+def can_catch_up() -> bool:
+    """Whether a late :func:`watch` would still find the timers on the running loop."""
+    return isinstance(asyncio.get_running_loop(), asyncio.BaseEventLoop)
 
 
 def unowned_variables() -> contextvars.Context:

@@ -84,6 +84,7 @@ class OutsideWork:
         """Objects while outside work may still lead to journal calls.
 
         ``delays_calls``: the function's calls cannot proceed meanwhile, so they would miss a deadline of its own."""
+        self._activity.find_missed_tasks()
         listeners, timers = self._listeners, self._timers()
         kinds = OutsideWaits(listeners.branches.unfinished(), listeners.awaited.values(), timers).kinds()
         known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers, delays_calls=delays_calls)

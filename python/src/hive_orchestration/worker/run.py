@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple
 
 from ..base.interpreter import unhandled_error_of
 from ..context import Context, TaskError, TaskStoppedError
-from ..durable.activity import Activity, watch
+from ..durable.activity import Activity, can_catch_up, watch
 from ..durable.bugs import is_bug
 from ..durable.creates import FunctionCode
 from ..durable.link import Link, NodeLink, Services
@@ -192,11 +192,15 @@ class Run(Context):
             else:
                 with self._function_code():
                     value = await self._begin()
+            self.function._note_return()
             report = await self._finish_async(value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:
             report = await self._finish_async(None, failure)
         finally:
             self.task = None
+            if self._activity is not None:
+                self._activity.release()
+                self._activity = None
         if self._has_files(report):
             report = await asyncio.to_thread(self._with_files, report)
         if source_hash := self._source_hash():
@@ -364,9 +368,14 @@ class Run(Context):
                 self._front()
         if function.may_use_journal:
             self._watch_for_stalls()
-            if function.is_async:
-                self._activity = watch(self)
+        if function.is_async and (function.may_use_journal or self._may_turn_out_durable()):
+            self._activity = watch(self)
         return function.function(**function.signature.call_arguments(self, self.payload, self._results_of_needs()))
+
+    def _may_turn_out_durable(self) -> bool:
+        """Whether to watch a plain task from its start, because its loop could not show its timers later. One that has
+        returned without a journal is taken not to be durable."""
+        return not self.function._has_returned and self.function.signature.has_context and not can_catch_up()
 
     def _lacks_inputs(self) -> bool:
         """Whether the results of earlier steps were too large to come with the assignment."""
@@ -407,24 +416,19 @@ class Run(Context):
 
     async def _finish_async(self, value: object, failure: Optional[BaseException]) -> Report:
         """The same for an async function."""
+        has_only_returned = failure is None and self._durable is None
+        tasks = self._activity.tasks if has_only_returned and self._activity is not None else ()
+        if any(unhandled_error_of(task) is not None for task in tasks):
+            self._front()
+        stalls.forget(self)
+        if (front := self._durable) is None:
+            return self._completed(value) if failure is None else self.failed(failure)
         try:
-            has_only_returned = failure is None and self._durable is None
-            tasks = self._activity.tasks if has_only_returned and self._activity is not None else ()
-            if any(unhandled_error_of(task) is not None for task in tasks):
-                self._front()
-            stalls.forget(self)
-            if (front := self._durable) is None:
-                return self._completed(value) if failure is None else self.failed(failure)
-            try:
-                failure = await front.caller.finish_async(failure, functools.partial(self._fate_of, front.journal))
-            except asyncio.CancelledError:
-                if failure is None:
-                    raise
-            return self._last_report(front.journal, value, failure)
-        finally:
-            activity, self._activity = self._activity, None
-            if activity is not None:
-                activity.release()
+            failure = await front.caller.finish_async(failure, functools.partial(self._fate_of, front.journal))
+        except asyncio.CancelledError:
+            if failure is None:
+                raise
+        return self._last_report(front.journal, value, failure)
 
     def _is_parking(self, failure: Optional[BaseException]) -> bool:
         """Whether this exception parks the task. None stands for a bug that the SDK has found."""
