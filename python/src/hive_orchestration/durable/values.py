@@ -247,7 +247,7 @@ def _checked_signal_outcome(
             return strict.decode_result(outcome(entry))
         except InvalidArgumentError as cause:
             failure = InvalidArgumentError(f"{described(entry.key)} does not fit its result_type: {cause.message}")
-            failure.field = cause.field
+            failure._reword(field=cause.field)
     vars(failure)["_signal"] = entry.key
     note_misfit(entry.key)
     raise failure
