@@ -211,7 +211,7 @@ struct replicator_state : ordering, replication::state_machine {
   }
   bool has_index_room = false;                                      // this node, as of the last view
   member_room own_room;                                             // as it was measured last
-  std::uint64_t unmeasured_bytes = 0;                               // of entries since then, at most
+  std::uint64_t unmeasured_bytes = 0;                               // of entries since then, roughly
   std::map<std::uint64_t, config::repeated_line> refused_hellos;    // by who said them
   std::map<std::uint64_t, config::repeated_line> refused_messages;  // by linked peer
   std::vector<peer_network::peer> reached;

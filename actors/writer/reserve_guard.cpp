@@ -38,6 +38,7 @@ void reserve_guard::refuse_what_cannot_fit(const member_room& room, std::uint64_
                                            const core::table_reader& tables, std::vector<pending_write>& batch) {
   if (room.bytes_for_data() >= 0) {
     tick_ceiling_bytes_ = 0;
+    has_looked_for_purge_ = false;
   } else if (!std::exchange(has_looked_for_purge_, true) && is_purge_running(tables)) {
     tick_ceiling_bytes_ = own_used_bytes + purge_start_bytes;
   }

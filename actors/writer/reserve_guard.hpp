@@ -26,7 +26,7 @@ class reserve_guard {
   /// Ticks finish a large purge, so they may go on while there is no more data than when it began. This is the leader's
   /// own figure, because those of followers lag.
   std::uint64_t tick_ceiling_bytes_ = 0;
-  bool has_looked_for_purge_ = false;  // that an earlier leader began
+  bool has_looked_for_purge_ = false;  // that began while there was room, or under an earlier leader
   config::repeated_line report_line_;
 };
 
