@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 // The command `hive-orchestration`.
+import { Console } from "node:console";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { inspect, parseArgs } from "node:util";
@@ -128,6 +129,7 @@ function complain(error: unknown): void {
 // What the program prints must not get into the result, and however else it ends the process, nothing was checked.
 const print = process.stdout.write.bind(process.stdout);
 process.stdout.write = process.stderr.write.bind(process.stderr);
+globalThis.console = new Console(process.stderr); // that of Bun and Deno does not write through process.stdout
 let status = 2;
 process.on("exit", () => {
   process.exitCode = status;
