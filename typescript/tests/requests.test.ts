@@ -145,7 +145,8 @@ describe("a request", () => {
     expect(error).toMatchObject({ name: "RequestTimeoutError", code: "deadline_exceeded", taskId: run.id });
     expect(error.message).toMatch(/no reply after 20 ms.*\bgo\b.*idempotencyKey/);
     const how = { idempotencyKey: error.idempotencyKey };
-    await expect(run.request("ask", 1, { ...how, signal: AbortSignal.timeout(20) })).rejects.toThrow("aborted");
+    const signal = AbortSignal.timeout(20);
+    expect(await run.request("ask", 1, { ...how, signal }).catch((reason) => reason)).toBe(signal.reason);
     await run.signal("go");
     expect([await run.request("ask", 1, how), await run.result()]).toEqual(["late", undefined]);
     expect(await run.request("ask", 1, how)).toBe("late");

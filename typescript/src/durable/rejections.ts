@@ -1,17 +1,19 @@
 // Node.js ends the process when a promise is rejected before anything awaits it. That happens to a durable function's
 // background branch on a cancel, and to a branch that fails before the function gets to await it. Every replay would
 // repeat the crash, and take the other tasks of that worker with it.
+import { consoleLogger } from "../base/logger.js";
 import { failedNumber, isCancel } from "./outcomes.js";
-import { adopt, partlyFollowed, scopeOf } from "./scope.js";
+import { adopt, scopeOf, suspects } from "./scope.js";
 
 let holders = 0;
 
 function onRejection(reason: unknown, promise: object): void {
   if (isCancel(reason)) return;
   const scope = adopt(promise);
-  const suspect = [...partlyFollowed].find(({ owner }) => owner.isFunction);
+  const [suspect, another] = scope ? [] : suspects();
   if (scope && !scope.step && scope.activity.owner.isFunction) scope.activity.noteRejection(promise, reason);
-  else if (!scope && suspect) suspect.owner.logBranchError(reason);
+  else if (another) consoleLogger.error?.("an error of a promise that nobody awaits was not handled", reason);
+  else if (suspect) suspect.owner.logBranchError(reason);
   else if (failedNumber(reason, true) === 0) handleAsUsual(reason);
 }
 

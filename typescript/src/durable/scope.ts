@@ -154,8 +154,15 @@ export class Scope implements Place {
   }
 }
 
-/** The attempts that may have promises without a scope. */
-export const partlyFollowed = new Set<Activity>();
+/** The attempts whose code began, or went on, while it was not followed. */
+const partlyFollowed = new Set<Activity>();
+const followedWithoutHook = new Set<Activity>();
+
+/** The durable functions to which a promise without a scope may belong. */
+export function suspects(): Activity[] {
+  const [late] = partlyFollowed;
+  return late ? [late] : [...followedWithoutHook].filter(({ owner }) => owner.isFunction);
+}
 
 /** All that one attempt's code does beside its journal calls. */
 export class Activity {
@@ -202,13 +209,15 @@ export class Activity {
     if (this.isFollowed || this.#hasEnded) return;
     this.isFollowed = true;
     holdScopes();
-    if (isLate || !isHookWorking) partlyFollowed.add(this);
+    if (isLate) partlyFollowed.add(this);
+    if (!isHookWorking) followedWithoutHook.add(this);
   }
 
   unfollow(): void {
     if (!this.isFollowed) return;
     this.isFollowed = false;
     partlyFollowed.delete(this);
+    followedWithoutHook.delete(this);
     this.outside.clear();
     releaseScopes();
   }
