@@ -138,7 +138,8 @@ describe.each([
   });
 });
 
-longTest("an endless function fails", async () => {
+// Each of its turns takes milliseconds under Deno 2.5.
+longTest("an endless function fails", { timeout: 300_000 }, async () => {
   const endless = task("endless", async (_, ctx) => {
     for (;;) await ctx.sleep("tick", "1h");
   });

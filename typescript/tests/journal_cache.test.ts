@@ -11,7 +11,7 @@ const { server } = await sharedNode();
 async function meteredClient() {
   let bytes = 0;
   const proxy = createServer(async (request, response) => {
-    const body = (await text(request)) || undefined;
+    const body = request.method === "POST" ? await text(request) : undefined;
     const answer = await fetch(server.url + request.url, { method: request.method, body }).catch(() => undefined);
     const content = (await answer?.text().catch(() => "")) ?? "";
     if (content.includes('"journal":')) bytes += content.length;

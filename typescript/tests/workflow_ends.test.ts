@@ -103,7 +103,9 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
 
   test("the end waits for I/O between a cancel and its cleanup", async () => {
     const run = await start((ctx) => {
-      const wait = ctx.signal("never").finally(() => stat(".").then(() => stat(".")));
+      const wait = ctx.signal("never").finally(async () => {
+        for (let round = 0; round < 200; round++) await stat("."); // enough to outlast several turns of the worker
+      });
       void saga(ctx, () => 1, wait);
     });
     await run.result();
