@@ -376,7 +376,88 @@ async def gather_throttled(_, branch):
     return await asyncio.gather(*tasks, return_exceptions=True)
 
 
-@pytest.mark.parametrize("join", [gather_calls, gather_branches, wait_for_branches, gather_throttled])
+async def ended(tasks):
+    queue = asyncio.Queue()
+    for task in tasks:
+        task.add_done_callback(queue.put_nowait)
+    return [await queue.get() for _ in tasks]
+
+
+async def gather_late(_, branch):
+    tasks = await ended([asyncio.create_task(branch()) for _ in range(2)])
+    return await asyncio.gather(*tasks, return_exceptions=True)
+
+
+async def await_gather_late(_, branch):
+    tasks = [asyncio.create_task(branch()) for _ in range(2)]
+    both = asyncio.gather(*tasks, return_exceptions=True)
+    await ended(tasks)
+    return await both
+
+
+async def inspect_late(_, branch):
+    tasks = await ended([asyncio.create_task(branch()) for _ in range(2)])
+    return [task.exception() or task.result() for task in tasks]
+
+
+async def gather_nested(_, branch):
+    inner = asyncio.shield(asyncio.gather(branch(), branch(), return_exceptions=True))
+    return (await asyncio.gather(inner, return_exceptions=True))[0]
+
+
+JOINS = [
+    gather_branches,
+    wait_for_branches,
+    gather_throttled,
+    gather_late,
+    await_gather_late,
+    inspect_late,
+    gather_nested,
+]
+
+
+@pytest.mark.parametrize("join", JOINS)
+@pytest.mark.parametrize("structured", [True, False])
+@pytest.mark.sampled
+def test_the_restart_of_a_branch_is_never_a_value(scene, join, structured):
+    @scene.workflow(structured=structured)
+    async def function(ctx, is_restarted=False):
+        async def branch():
+            await ctx.step("work", int)
+            ctx.restart(is_restarted=True)
+
+        scene.note("restarted" if is_restarted else await join(ctx, branch))
+
+    scene.work()
+    assert (scene.ended(function.submit()).state, scene.notes()) == ("completed", ["restarted"])
+
+
+@pytest.mark.parametrize("in_group", [asyncio.gather, in_anyio_group])
+def test_cleanup_that_gathers_suspended_branches_is_not_cut_short(scene, in_group):
+    @scene.workflow
+    async def function(ctx):
+        async def listen():
+            await ctx.signal("never")
+
+        async def collect():
+            await asyncio.gather(listener, listen(), return_exceptions=True)
+
+        listener = asyncio.create_task(listen())
+        background = asyncio.gather(listener, return_exceptions=True)
+        try:
+            await in_group(listen())
+        finally:
+            await background
+            await collect()
+            await asyncio.create_task(collect())
+            scene.note("closed")
+
+    scene.work()
+    scene.wait_suspended(function.submit())
+    assert scene.notes() == ["closed"]
+
+
+@pytest.mark.parametrize("join", [gather_calls, *JOINS])
 def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join):
     resources = []
 

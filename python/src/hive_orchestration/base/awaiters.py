@@ -53,12 +53,15 @@ def is_awaited(future: object) -> bool:
 def awaiters_of(future: Any, *, only_owners: bool = False) -> Iterator[asyncio.Future[Any]]:
     """The tasks and futures that await it directly. ``only_owners``: those whose cancel would reach it."""
     for callback, _ in callbacks_of(future):
-        if only_owners and is_observer(callback):
-            continue
-        for part in held_by(callback) if _is_schedulers(callback) else [getattr(callback, "__self__", None)]:
-            awaiter = host_of(part) or part
-            if isinstance(awaiter, asyncio.Future) and awaiter is not future:
-                yield awaiter
+        if not (only_owners and is_observer(callback)):
+            yield from (awaiter for awaiter in woken_by(callback) if awaiter is not future)
+
+
+def woken_by(callback: Any) -> Iterator[asyncio.Future[Any]]:
+    """The tasks and futures that wait through this done callback."""
+    for part in held_by(callback) if _is_schedulers(callback) else [getattr(callback, "__self__", None)]:
+        if isinstance(awaiter := host_of(part) or part, asyncio.Future):
+            yield awaiter
 
 
 def chain_of(future: Any, *, only_owners: bool = False, end: object = None) -> list[Any]:

@@ -64,6 +64,7 @@ class Activity:
         self._owner = owner
         self._outer_step = in_step.get()  # an eager child can run inside its parent's step
         self._users = 0
+        self._on_task: Callable[[asyncio.Task[Any]], None] | None = None
         self._may_miss_tasks = False
         self._tasks_max = self._timers_max = _KEPT_MIN
 
@@ -81,6 +82,10 @@ class Activity:
         if self._may_miss_tasks:
             self._find_tasks({})
             self._may_miss_tasks = False
+
+    def report_tasks(self, on_task: Callable[[asyncio.Task[Any]], None]) -> None:
+        """From now on, calls ``on_task`` where the function creates a task."""
+        self._on_task = on_task
 
     def release(self) -> None:
         """Ends one :func:`watch`. Any thread may call it."""
@@ -100,6 +105,8 @@ class Activity:
             self.tasks = [one for one in self.tasks if not one.done() or unhandled_error_of(one) is not None]
             self._tasks_max = max(2 * len(self.tasks), _KEPT_MIN)
         self.tasks.append(task)
+        if self._on_task is not None:
+            self._on_task(task)
 
     def _add_timer(self, timer: Timer, handle: asyncio.Handle) -> None:
         if len(self.timers) >= self._timers_max:

@@ -163,7 +163,7 @@ class Caller:
                 self._begin_restart(payload, shield, driver)
         except CancelReached:
             self._raise_cancel(driver)
-        raise Restarted(payload)
+        self.journal.unwind(Restarted(payload))
 
     def finish(self, failure: BaseException | None, fate_of: FateOf) -> BaseException | None:
         """Deals with the work that a plain function has left behind. ``failure``: what the function has raised.

@@ -6,7 +6,7 @@ import contextvars
 import threading
 import time
 from collections.abc import Mapping, Sequence
-from typing import Any, Callable, Protocol, Union
+from typing import Any, Callable, NoReturn, Protocol, Union
 
 from ..base.interpreter import has_gevent_timeouts
 from ..context import Context, TaskError
@@ -24,7 +24,7 @@ from .machine.findings import OUTSIDE, USAGE, named
 from .machine.protocol import WAKE, Decision, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
 from .machine.waits import Agenda
 from .outcomes import Restarted, Suspended
-from .places import branch_here, in_step
+from .places import in_step
 from .restarts import Restart
 from .rules import Rules
 from .shields import shield_here
@@ -72,9 +72,7 @@ class Journal:
         """An exception that has ended the attempt, although the function has not raised it."""
         self.is_stopped = False
         """The attempt is over, so the node may refuse the results of running steps."""
-        self.unwound: set[object] = set()
-        """The tasks and threads in which a call has raised because of the ending."""
-        self._wakers: set[Callable[[], None]] = set()
+        self._wakers: dict[Callable[[], None], Callable[[BaseException], None] | None] = {}
         self._steps: dict[Call, Callable[[int], Try]] = {}
         self._children: dict[Call, object] = {}
         self._is_polling = self._was_interrupted = False
@@ -118,15 +116,20 @@ class Journal:
                 self.note(USAGE, f"the step {str(step.key)!r} calls the {what}, but a step cannot use the journal")
             self.raise_if_over()
             if self.restart is not None and self.restart.stops_caller(shield_here(self.machine)):
-                raise Restarted(self.restart.payload)
+                self.unwind(Restarted(self.restart.payload))
 
     def raise_if_over(self) -> None:
         """Unwinds the caller once the attempt has an ending."""
         if self.machine.ending is not None:
-            with self.lock:
-                self.unwound.add(branch_here())
-                self._wake()
-            raise self.unwinding()
+            self.unwind(self.unwinding())
+
+    def unwind(self, failure: BaseException) -> NoReturn:
+        """Raises ``failure`` in the function's code, after the drivers have prepared for it."""
+        with self.lock:
+            for prepare in filter(None, self._wakers.values()):
+                prepare(failure)
+            self._wake()
+        raise failure
 
     def unwinding(self) -> BaseException:
         """A new exception to unwind the function with. Only a caller without a node gets an ordinary one."""
@@ -160,13 +163,14 @@ class Journal:
         """A step has emitted a value."""
         self.stream_bytes += size
 
-    def subscribe(self, wake: Callable[[], None]) -> None:
-        """``wake`` is called under the lock, on any thread, whenever a driver should ask the machine again."""
-        self._wakers.add(wake)
+    def subscribe(self, wake: Callable[[], None], prepare: Callable[[BaseException], None] | None = None) -> None:
+        """``wake`` is called under the lock, on any thread, whenever a driver should ask the machine again.
+        ``prepare`` is for :meth:`unwind`."""
+        self._wakers[wake] = prepare
 
     def unsubscribe(self, wake: Callable[[], None]) -> None:
         """Ends :meth:`subscribe`."""
-        self._wakers.discard(wake)
+        self._wakers.pop(wake, None)
 
     # ---- driving the machine
 

@@ -36,7 +36,7 @@ class LoopDriver:
         self._journal = journal
         self._machine = journal.machine
         self._outside = None if is_direct else OutsideWork(self.listeners, self._activity)
-        self._unwinding = Unwinding(self.listeners, self.turns)
+        self._unwinding = Unwinding(self.listeners, self._activity, self.turns)
         self._reviews: list[Callable[[], bool]] = []
         self._is_scheduled = False
         self._rounds = 0
@@ -47,7 +47,7 @@ class LoopDriver:
         self._leftovers: Leftovers | None = None
         self._dropped_errors: list[BaseException] = []
         self._finished = loop.create_future()
-        journal.subscribe(self.wake)
+        journal.subscribe(self.wake, self._unwinding.prepare)
 
     def wake(self) -> None:
         """Has the driver ask the machine again, once the code is at rest."""

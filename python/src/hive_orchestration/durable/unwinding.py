@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
 
-from ..base.awaiters import awaited_by, children_of
-from ..base.interpreter import override, waited_by, waiter_of
+from ..base.running_loop import running_loop
+from .activity import Activity
+from .joins import Joins
 from .outcomes import Restarted, Suspended
 from .pending import Listeners, Pending
+from .places import branch_here
 from .restarts import Restart, StructuredRestart
 from .turns import Turns
 
@@ -17,24 +18,37 @@ _ENDED_WAITS_MAX = 100  # of a listener that swallows its cancels during a resta
 
 
 class Unwinding:
-    """Call the methods in the driver's turn."""
+    """Call the methods in the driver's turn, unless they say otherwise."""
 
-    def __init__(self, listeners: Listeners, turns: Turns) -> None:
+    def __init__(self, listeners: Listeners, activity: Activity, turns: Turns) -> None:
         self._listeners = listeners
         self._journal = listeners.journal
         self._branches = listeners.branches
         self._turns = turns
         self._timer: asyncio.TimerHandle | None = None
-        self._reached: set[object] = set()
+        self._activity = activity
+        self._joins: Joins | None = None
+
+    def prepare(self, failure: BaseException) -> None:
+        """Call on any thread before ``failure`` is raised there to unwind the function."""
+        if not isinstance(failure, Suspended) or running_loop() is not self._turns.loop:
+            return
+        if self._joins is None or self._joins.kind is not type(failure):  # the cleanup of a restart can suspend
+            if self._branches.main is None and not self._activity.is_told:
+                return  # the tasks may be those of a direct call's caller
+            self._joins = Joins(type(failure), self._branches.unfinished())
+            self._activity.report_tasks(self._joins.follow_new)
+            for future in (*self._branches.others(), *self._listeners.awaited.values()):
+                self._joins.follow(future)
+        if isinstance(task := branch_here(), asyncio.Task):
+            self._joins.exempt_caller()
+            if task is not self._branches.main:  # it may be unknown so far
+                self._joins.follow(task)
 
     def for_ending(self) -> None:
-        """Raises the attempt's ending wherever the function awaits a journal call, or a group of its branches."""
-        for task in self._branches.unfinished():
-            # A task that is being unwound may gather others in its cleanup, which must not be cut short.
-            if task not in self._reached and task not in self._journal.unwound:
-                self._reach(task)
+        """Raises the attempt's ending wherever the function awaits a journal call."""
         for pending in list(self._listeners.awaited.values()):
-            pending.reject(self._journal.unwinding())
+            self._reject(pending, self._journal.unwinding())
         self._cancel_main_soon()
 
     def for_restart(self, restart: Restart, *, ends_listeners: bool) -> bool:
@@ -53,23 +67,23 @@ class Unwinding:
             reached = restart.reach({pending.listener for pending in self._listeners.unshielded()})
             unwound = [pending for pending in self._listeners.unshielded() if pending.listener in reached]
         for pending in unwound:
-            pending.reject(Restarted(restart.payload))
+            self._reject(pending, Restarted(restart.payload))
         if not unwound and ends_listeners and isinstance(restart, StructuredRestart):
             return self._end_listeners(restart)
         return bool(unwound)
 
     def close(self) -> None:
-        """The function has ended."""
+        """The function has ended, in the current task."""
+        if self._joins is not None:
+            self._joins.exempt_caller()
         if self._timer is not None:
             self._timer.cancel()
 
-    def _reach(self, task: asyncio.Task[Any]) -> None:
-        waiter = waiter_of(task)
-        if waiter is not None and (children_of(waiter) or waited_by(task)):
-            _raise_suspension_from(waiter, [one for one in awaited_by(task) if one is not waiter])
-            self._reached.add(task)
-        elif isinstance(waiter, (Pending, asyncio.Task)):
-            self._reached.add(task)
+    def _reject(self, pending: Pending, failure: BaseException) -> None:
+        self.prepare(failure)
+        if self._joins is not None:
+            self._joins.follow(pending, pending.listener)
+        pending.reject(failure)
 
     def _end_listeners(self, restart: StructuredRestart) -> bool:
         """Cancels the unshielded waits for signals. Returns whether there were any.
@@ -92,18 +106,3 @@ class Unwinding:
         """The function may wait for something else, such as a queue that an unwound task would have filled."""
         if self._timer is None and self._branches.main is not None:
             self._timer = self._turns.call_later(_UNWIND_SECONDS, self._branches.cancel_main)
-
-
-def _raise_suspension_from(join: asyncio.Future[Any], members: list[asyncio.Future[Any]]) -> None:
-    """``asyncio.wait``, and ``gather`` with ``return_exceptions``, would hand a member's suspension to the function as
-    a value. They raise it instead, but still only when they would have returned, so the members can clean up."""
-
-    def set_result(result: Any) -> None:
-        ended = (one for one in members if asyncio.Future.done(one) and not one.cancelled())
-        suspension = next((error for one in ended if isinstance(error := one.exception(), Suspended)), None)
-        if suspension is None:
-            type(join).set_result(join, result)
-        else:
-            join.set_exception(suspension)
-
-    override(join, set_result=set_result)
