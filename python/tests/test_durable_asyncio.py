@@ -7,6 +7,8 @@ import pytest
 from durable_scene import only_async, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS
 
+from hive_orchestration.durable import outside
+
 # ruff: noqa: F811 - the fixture is imported
 
 pytestmark = only_async
@@ -50,7 +52,9 @@ def test_a_cancel_of_branches_ends_the_function_after_each_has_cleaned_up(scene,
     assert sorted(outcome for _, outcome in outcomes(handle)) == ["canceled"] * 3 + ["completed"] * 6
 
 
-def test_an_asyncio_timeout_is_refused_outside_steps_and_works_within_them(scene):
+def test_an_asyncio_timeout_is_refused_outside_steps_and_works_within_them(scene, monkeypatch):
+    monkeypatch.setattr(outside, "is_standard_loop", lambda: True)
+
     async def model():
         return await asyncio.wait_for(asyncio.sleep(0.01, "answer"), HOUR)
 

@@ -313,13 +313,13 @@ def test_the_error_of_a_branch_that_makes_no_call_counts_too(scene, makes_call):
     @scene.task
     async def plain():
         loop = asyncio.get_running_loop()
-        return id(type(loop)), id(loop.get_task_factory())
+        return hasattr(loop, "_hive_base"), id(loop.get_task_factory())
 
     scene.work()
-    untouched = plain.submit().result(SECONDS)
+    _, factory = plain.submit().result(SECONDS)
     ended = scene.ended(function.submit())
     assert (ended.state, ended.message) == ("failed", "forgotten")
-    assert plain.submit().result(SECONDS) == untouched
+    assert plain.submit().result(SECONDS) == [False, factory]
 
 
 @groups

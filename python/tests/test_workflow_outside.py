@@ -2,18 +2,24 @@
 
 import asyncio
 import contextlib
+import contextvars
 import socket
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
+import aiohttp
 import anyio
+import httpx
 import pytest
 from durable_scene import in_all_modes, only_async, only_plain, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Worker
+from hive_orchestration.base.interpreter import waiter_of
 from hive_orchestration.durable import activity, outside, stalls, turns
+from hive_orchestration.durable.outside_waits import OutsideWait, OutsideWaits
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -78,6 +84,7 @@ OUTSIDE = {
     "unknown driver": ask_driver,
     "sleep": lambda: asyncio.sleep(PAUSE),
     "to_thread": lambda: asyncio.to_thread(pause),
+    "task made by its class": lambda: asyncio.Task(asyncio.to_thread(pause)),
     "executor": in_own_executor,
     "stream": read_stream,
     "socket": read_socket,
@@ -399,3 +406,82 @@ def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_
     scene.wait_suspended(function.submit())
     assert scene.notes() == ["asked"]
     assert [type(loop) is kind for loop, kind in loops] == [True]
+
+
+@only_async
+def test_a_plain_task_keeps_its_timeouts_on_another_loop_than_asyncios(scene, monkeypatch):
+    monkeypatch.setattr(outside, "is_standard_loop", lambda: False)
+
+    @scene.task
+    async def function(ctx):
+        await asyncio.wait_for(ctx.step("ask", scene.note, "asked"), HOUR)
+        reply = await asyncio.wait_for(ctx.signal("reply"), HOUR)
+        with contextlib.suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(ctx.signal("never"), PAUSE)
+        return reply
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("reply", "yes")
+    assert (handle.result(SECONDS), scene.notes()) == ("yes", ["asked"])
+    assert "has a timer outside steps" in scene.log(handle)
+
+
+@only_async
+def test_anyios_locks_and_a_task_with_other_variables_are_not_outside_work(scene, impatient):
+    @scene.workflow
+    async def function(ctx):
+        async def take(lock):
+            async with lock:
+                await ctx.signal("go")
+
+        async def serve():
+            await asyncio.Future()
+
+        if sys.version_info >= (3, 11):
+            server = asyncio.create_task(serve(), context=contextvars.Context())
+        else:
+            server = contextvars.Context().run(asyncio.create_task, serve())
+        try:
+            await asyncio.gather(*map(take, [anyio.Lock(), anyio.Semaphore(1), anyio.CapacityLimiter(1)] * 2))
+        finally:
+            server.cancel()
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    assert scene.log(handle) == ""
+
+
+POOLS = {
+    "httpx": lambda: httpx.AsyncClient(limits=httpx.Limits(max_connections=1), timeout=None, trust_env=False),
+    "aiohttp": lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=1)),
+}
+
+
+@pytest.mark.parametrize("pool", POOLS)
+def test_a_wait_for_a_pooled_connection_is_outside_work(pool):
+    async def main():
+        accepted = asyncio.Queue()
+        server = await asyncio.start_server(lambda *streams: accepted.put_nowait(streams), "127.0.0.1", 0)
+        async with POOLS[pool]() as client:
+
+            async def get():
+                await client.get(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}")
+
+            holder = asyncio.create_task(get())
+            reader, writer = await accepted.get()
+            await reader.readline()
+            queued = asyncio.create_task(get())
+            while waiter_of(queued) is None:
+                await asyncio.sleep(0)
+            kinds = OutsideWaits([queued], [], []).kinds()
+            queued.cancel()
+            holder.cancel()
+            await asyncio.wait([queued, holder])
+        writer.close()
+        server.close()
+        return kinds
+
+    assert asyncio.run(asyncio.wait_for(main(), SECONDS)) == {OutsideWait.CONNECTION}

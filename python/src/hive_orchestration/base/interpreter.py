@@ -20,6 +20,7 @@ RUN_CALLBACK = asyncio.Handle._run.__code__
 swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None) if sys.version_info >= (3, 14) else None
 
 _TIMEOUT_CALLBACKS = ("_release_waiter", "_on_timeout", "_handle_timeout")
+_SYNCHRONIZATION = ("asyncio.locks", "asyncio.queues")
 _BLOCKING = "_asyncio_future_blocking"
 
 
@@ -102,6 +103,18 @@ def module_of(frame: FrameType) -> str:
 def is_in_thread_call(frame: FrameType) -> bool:
     """Whether the frame waits for one of anyio's worker threads."""
     return frame.f_code.co_name == "run_sync_in_worker_thread"
+
+
+def is_in_synchronization(frame: FrameType) -> bool:
+    """Whether the frame waits for an event, queue, lock or semaphore. Only the last two of anyio are not asyncio's."""
+    module = module_of(frame)
+    return module in _SYNCHRONIZATION or (module.startswith("anyio.") and frame.f_code.co_name == "acquire")
+
+
+def is_in_asyncio_io(frame: FrameType) -> bool:
+    """Whether the frame belongs to asyncio's sockets, streams or subprocesses."""
+    module = module_of(frame)
+    return module.startswith("asyncio.") and module.endswith(("_events", "base_subprocess", "streams"))
 
 
 def waited_by(task: object) -> Sequence[Any]:

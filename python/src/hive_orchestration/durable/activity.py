@@ -10,8 +10,10 @@ import asyncio
 import contextvars
 import functools
 import itertools
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any, Callable
+from weakref import WeakSet
 
 from ..base.awaiters import variables_of
 from ..base.forks import lock_of_module
@@ -64,6 +66,8 @@ class Activity:
         self._owner = owner
         self._outer_step = in_step.get()  # an eager child can run inside its parent's step
         self._users = 0
+        self._started: WeakSet[asyncio.Task[Any]] = WeakSet()  # also without create_task
+        self._markers: list[asyncio.TimerHandle] = []  # they tell when the timers from before the watch have fired
         self._on_task: Callable[[asyncio.Task[Any]], None] | None = None
         self._may_miss_tasks = False
         self._tasks_max = self._timers_max = _KEPT_MIN
@@ -71,6 +75,11 @@ class Activity:
     def owns(self, variables: contextvars.Context) -> bool:
         """Whether code with these variables is the function's."""
         return variables.get(current) is self._owner and variables.get(in_step) is self._outer_step
+
+    def own_tasks(self, branches: Iterable[asyncio.Task[Any]]) -> list[asyncio.Task[Any]]:
+        """The waiting tasks that run with the function's variables. A branch can have been given others."""
+        waiting = ((task, variables_of(task)) for task in {*branches, *self._started})
+        return [task for task, variables in waiting if variables is not None and self._is_branch(variables)]
 
     def pending_timers(self) -> list[Timer]:
         """The timers that are still to fire."""
@@ -99,6 +108,12 @@ class Activity:
             if not _activities[loop]:
                 del _activities[loop]
                 loop.__class__ = vars(type(loop)).get("_hive_base", type(loop))
+        with suppress(RuntimeError):  # the loop is closed
+            while self._markers:
+                loop.call_soon_threadsafe(self._markers.pop().cancel, context=unowned_variables())
+
+    def _is_branch(self, variables: contextvars.Context) -> bool:
+        return self.owns(variables) and not variables.get(in_hook)
 
     def _add_task(self, task: asyncio.Task[Any]) -> None:
         if len(self.tasks) >= self._tasks_max:
@@ -117,7 +132,7 @@ class Activity:
     def _find_tasks(self, starting: dict[int, contextvars.Context]) -> None:
         for task in asyncio.all_tasks(self._loop).difference(self.tasks):
             variables = variables_of(task) or starting.get(id(task))
-            if variables is not None and self.owns(variables) and not variables.get(in_hook):
+            if variables is not None and self._is_branch(variables):
                 self._add_task(task)
 
     def _catch_up(self) -> None:
@@ -130,7 +145,8 @@ class Activity:
             if not handle.cancelled() and self.owns(variables):
                 timer = Timer(handle.when(), callback, args, is_hooks=variables.get(in_hook) is True)
                 self._add_timer(timer, handle)
-                loop.call_at(timer.when, setattr, timer, "has_fired", True, context=unowned_variables())
+                marker = loop.call_at(timer.when, setattr, timer, "has_fired", True, context=unowned_variables())
+                self._markers.append(marker)
 
 
 def watch(owner: object, *, has_begun: bool = False) -> Activity:
@@ -154,8 +170,8 @@ def watch(owner: object, *, has_begun: bool = False) -> Activity:
     return activity
 
 
-def can_catch_up() -> bool:
-    """Whether a late :func:`watch` would still find the timers on the running loop."""
+def is_standard_loop() -> bool:
+    """Whether the running loop is asyncio's own. Only there does a late :func:`watch` still find the timers."""
     return isinstance(asyncio.get_running_loop(), asyncio.BaseEventLoop)
 
 
@@ -178,6 +194,8 @@ def _telling_soon(call_soon: Callable[..., Any]) -> Callable[..., Any]:
         handle = call_soon(loop, callback, *args, context=variables)
         if activity := _activity_of(loop, variables):
             activity.woken_ticket = next_ticket()
+            if not args and isinstance(task := getattr(callback, "__self__", None), asyncio.Task):
+                activity._started.add(task)
         return handle
 
     return schedule

@@ -13,7 +13,7 @@ from typing import Any
 from ..base.awaiters import awaiters_of
 from ..base.interpreter import callbacks_of, gathered_by, is_timeout
 from . import stalls
-from .activity import Activity, Timer
+from .activity import Activity, Timer, is_standard_loop
 from .bugs import TIMEOUT_ADVICE
 from .machine.findings import OUTSIDE, UNASKED, USAGE, Finding
 from .machine.protocol import Decision, Objection
@@ -28,7 +28,8 @@ _READ_PER_RESULT = 100  # so that the replay of a function with very many tasks 
 class _Patience:
     """The time limit for one kind of outside work. Once a wait has used it up, that kind is no longer waited for."""
 
-    def __init__(self) -> None:
+    def __init__(self, alternative: str) -> None:
+        self._alternative = alternative
         self._began_at = 0.0
         self._has_given_up = self._has_warned = False
 
@@ -50,7 +51,7 @@ class _Patience:
         self._has_warned = True
         message = (
             f"the function has {what} outside steps that does not end within {limit:g} s, and a replay or a suspension"
-            " does not wait for it: move it into a step, or use ctx.sleep"
+            f" does not wait for it: move it into a step, or use {self._alternative}"
         )
         return Objection(0.0, [Finding(message, is_bug, OUTSIDE)])
 
@@ -62,7 +63,7 @@ class OutsideWork:
         self._listeners = listeners
         self._machine = listeners.journal.machine
         self._activity = activity
-        self._known, self._unknown = _Patience(), _Patience()
+        self._known, self._unknown = _Patience("ctx.sleep"), _Patience("an asyncio.Event between branches")
         self._call_count = 0
         self._matches_to_skip = self._races_to_skip = 0
         self._racers: list[tuple[Timer, Any]] = []
@@ -86,7 +87,8 @@ class OutsideWork:
         ``delays_calls``: the function's calls cannot proceed meanwhile, so they would miss a deadline of its own."""
         self._activity.find_missed_tasks()
         listeners, timers = self._listeners, self._timers()
-        kinds = OutsideWaits(listeners.branches.unfinished(), listeners.awaited.values(), timers).kinds()
+        tasks = self._activity.own_tasks(listeners.branches.unfinished())
+        kinds = OutsideWaits(tasks, listeners.awaited.values(), timers).kinds()
         known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers, delays_calls=delays_calls)
         if OutsideWait.UNKNOWN not in kinds or self._call_count != self._machine.matcher.call_count:
             self._unknown.reset()
@@ -137,7 +139,10 @@ class OutsideWork:
         is_strict = OUTSIDE in policy.bugs
         if policy.is_local and not is_strict:
             return None
-        if any(timer.when > now and is_timeout(timer.callback) for timer in self._activity.pending_timers()):
+        # Release 1.2.0 ran such functions on other loops than asyncio's, so there a timeout counts as any timer.
+        refuses_timeouts = is_strict or is_standard_loop()
+        timers = self._activity.pending_timers()
+        if refuses_timeouts and any(timer.when > now and is_timeout(timer.callback) for timer in timers):
             finding = policy.finding(USAGE, f"the function uses an asyncio timeout outside a step, {TIMEOUT_ADVICE}")
         elif is_strict and any(timer.when > now for timer in self._timers()):
             problem = "a timer, such as asyncio.sleep, is pending outside steps during a journal call"

@@ -1,7 +1,7 @@
 """Tells the waits of a function's tasks for one another from their waits for the outside world.
 
 A wait is internal only if that is known: it is for a journal call, another task of the function, or an event, queue or
-lock of asyncio. Everything else is outside work.
+lock that does not belong to a connection or a pool. Everything else is outside work.
 """
 
 from __future__ import annotations
@@ -10,17 +10,29 @@ import asyncio
 import enum
 import functools
 import gc
+import itertools
+import os
+from collections import deque
 from collections.abc import Collection, Iterator
 from types import FrameType
 from typing import Any
 
 from ..base.awaiters import chain_of, children_of, held_by, parts_of
-from ..base.interpreter import callbacks_of, frames_of, is_in_thread_call, is_thread_job, module_of, waiter_of
+from ..base.interpreter import (
+    callbacks_of,
+    frames_of,
+    is_in_asyncio_io,
+    is_in_synchronization,
+    is_in_thread_call,
+    is_thread_job,
+    module_of,
+    waiter_of,
+)
 from .activity import Timer
 from .handles import Handle
 
-_SYNCHRONIZATION = ("asyncio.locks", "asyncio.queues")
-_IO_SUFFIXES = ("_events", "base_subprocess", "streams")  # of asyncio's modules
+_POOL_OBJECTS_MAX = 200
+_INSTALL_FOLDERS = frozenset({"site-packages", "dist-packages"})
 
 
 class OutsideWait(enum.Enum):
@@ -52,11 +64,12 @@ class OutsideWaits:
             return None
         if any(map(is_thread_job, children_of(waiter) or futures)) or any(map(is_in_thread_call, frames_of(task))):
             return OutsideWait.THREAD_JOB
-        if any(map(_is_in_asyncio_io, frames_of(task))):
+        if any(map(is_in_asyncio_io, frames_of(task))):
             return OutsideWait.IO
         frames = list(frames_of(task, enters_generators=True))
-        if frames and module_of(frames[-1]) in _SYNCHRONIZATION:
-            return OutsideWait.CONNECTION if _is_event_of_connection(frames) else None
+        if frames and is_in_synchronization(frames[-1]):
+            is_outside = _is_event_of_connection(frames) or any(map(_is_in_pool, frames))
+            return OutsideWait.CONNECTION if is_outside else None
         if all(id(one) in self._timed or id(one) in self._joins for one in futures):
             return None
         return OutsideWait.CONNECTION if _holds_connection(frames) else OutsideWait.UNKNOWN
@@ -73,9 +86,27 @@ class OutsideWaits:
         return {*held, *(id(part) for group in groups for part in _attributes_of(group))}
 
 
-def _is_in_asyncio_io(frame: FrameType) -> bool:
-    module = module_of(frame)
-    return module.startswith("asyncio.") and module.endswith(_IO_SUFFIXES)
+def _is_in_pool(frame: FrameType) -> bool:
+    """Whether it is a method of an installed library's object that holds connections, also through other objects of
+    that library. Other functions use these too, so they can end the wait."""
+    package = _package_of(module_of(frame))
+    if _INSTALL_FOLDERS.isdisjoint(frame.f_code.co_filename.split(os.sep)) or package == _package_of(__name__):
+        return False
+    found = [frame.f_locals.get("self")]
+    seen = set(map(id, found))
+    for one in itertools.islice(found, _POOL_OBJECTS_MAX):  # the list grows meanwhile
+        if _is_connection(one) or hasattr(type(one), "fileno"):
+            return True
+        for part in _attributes_of(one):
+            is_holder = type(part) in (list, set, deque) or _package_of(type(part).__module__) == package
+            if (is_holder or _is_connection(part)) and id(part) not in seen:
+                seen.add(id(part))
+                found.append(part)
+    return False
+
+
+def _package_of(module: object) -> str:
+    return str(module).partition(".")[0]
 
 
 def _is_event_of_connection(frames: list[FrameType]) -> bool:
@@ -88,7 +119,7 @@ def _is_event_of_connection(frames: list[FrameType]) -> bool:
 
 
 def _holds_connection(frames: list[FrameType]) -> bool:
-    if any(True for frame in frames for _ in _connections_of(frame)):
+    if any(True for frame in frames for _ in _connections_of(frame)) or any(map(_is_in_pool, frames)):
         return True
     variables = frames[-1].f_locals.values() if frames else ()
     return any(map(_is_connection, variables))

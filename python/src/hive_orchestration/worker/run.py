@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple
 
 from ..base.interpreter import unhandled_error_of
 from ..context import Context, TaskError, TaskStoppedError
-from ..durable.activity import Activity, can_catch_up, watch
+from ..durable.activity import Activity, is_standard_loop, watch
 from ..durable.bugs import is_bug
 from ..durable.creates import FunctionCode
 from ..durable.link import Link, NodeLink, Services
@@ -375,7 +375,7 @@ class Run(Context):
     def _may_turn_out_durable(self) -> bool:
         """Whether to watch a plain task from its start, because its loop could not show its timers later. One that has
         returned without a journal is taken not to be durable."""
-        return not self.function._has_returned and self.function.signature.has_context and not can_catch_up()
+        return not self.function._has_returned and self.function.signature.has_context and not is_standard_loop()
 
     def _lacks_inputs(self) -> bool:
         """Whether the results of earlier steps were too large to come with the assignment."""
