@@ -28,6 +28,12 @@ HOUR = 3600
 PAUSE = 0.05
 
 
+@pytest.fixture(autouse=True)
+def standard_rules(monkeypatch):
+    """So that the tests also show under uvloop that every timer is seen."""
+    monkeypatch.setattr(outside, "is_standard_loop", lambda: True)
+
+
 @pytest.fixture
 def impatient(monkeypatch):
     monkeypatch.setattr(stalls, "WAIT_SECONDS", 0.1)
@@ -409,10 +415,11 @@ def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_
 
 
 @only_async
-def test_a_plain_task_keeps_its_timeouts_on_another_loop_than_asyncios(scene, monkeypatch):
+@pytest.mark.parametrize("decorator", ["task", "workflow"])
+def test_timeouts_only_give_warnings_on_another_loop_than_asyncios(scene, monkeypatch, decorator):
     monkeypatch.setattr(outside, "is_standard_loop", lambda: False)
 
-    @scene.task
+    @getattr(scene, decorator)
     async def function(ctx):
         await asyncio.wait_for(ctx.step("ask", scene.note, "asked"), HOUR)
         reply = await asyncio.wait_for(ctx.signal("reply"), HOUR)
@@ -425,6 +432,7 @@ def test_a_plain_task_keeps_its_timeouts_on_another_loop_than_asyncios(scene, mo
     scene.wait_suspended(handle)
     handle.signal("reply", "yes")
     assert (handle.result(SECONDS), scene.notes()) == ("yes", ["asked"])
+    assert "uses an asyncio timeout" in scene.log(handle)
     assert "has a timer outside steps" in scene.log(handle)
 
 

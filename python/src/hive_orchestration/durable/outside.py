@@ -1,6 +1,9 @@
 """Outside work: the timers, thread jobs and I/O that an async function starts outside its steps.
 
 Such work can still lead to journal calls, so the machine's decisions wait for it, up to a time limit.
+
+Release 1.2.0 saw no timers on other loops than asyncio's, except a sleep that held up such a decision. Programs rely on
+that, so those timers only get a short wait and a warning.
 """
 
 from __future__ import annotations
@@ -64,6 +67,9 @@ class OutsideWork:
         self._machine = listeners.journal.machine
         self._activity = activity
         self._known, self._unknown = _Patience("ctx.sleep"), _Patience("an asyncio.Event between branches")
+        self._tolerated_timers = _Patience("ctx.sleep")
+        self._is_standard_loop = is_standard_loop()
+        self._has_told_of_timer = False
         self._call_count = 0
         self._matches_to_skip = self._races_to_skip = 0
         self._racers: list[tuple[Timer, Any]] = []
@@ -104,6 +110,7 @@ class OutsideWork:
         policy = self._machine.policy
         if not timers and not kinds:
             self._known.reset()
+            self._tolerated_timers.reset()
         elif delays_calls and policy.allows_deadlines:
             timers = list(filter(_is_pause, timers))
         is_strict = OUTSIDE in policy.bugs
@@ -113,12 +120,18 @@ class OutsideWork:
         if not timers:
             return None
         ends_in = max(min(timer.when for timer in timers) - asyncio.get_running_loop().time(), 0.0)
-        return self._known.objection("a timer", limit, ends_in=ends_in, is_bug=is_strict)
+        if self._is_standard_loop:
+            return self._known.objection("a timer", limit, ends_in=ends_in, is_bug=is_strict)
+        if any(_sleeper_of(timer) and not is_timeout(timer.callback) for timer in timers):
+            return self._known.objection("a timer", limit, is_bug=is_strict)
+        self._known.reset()
+        return self._tolerated_timers.objection("a timer", UNKNOWN_WAIT_SECONDS, ends_in=ends_in)
 
     def watch_races(self) -> None:
         """Call before each recorded result. A timer for which the code no longer waits has lost against the last one.
         That only matters where a divergence is otherwise just a warning."""
-        if UNASKED in self._machine.policy.bugs or not (self._racers or self._activity.timers):
+        matters = self._is_standard_loop and UNASKED not in self._machine.policy.bugs
+        if not matters or not (self._racers or self._activity.timers):
             return
         now = asyncio.get_running_loop().time()
         for timer, task in self._racers:
@@ -137,19 +150,17 @@ class OutsideWork:
         over."""
         policy, now = self._machine.policy, asyncio.get_running_loop().time()
         is_strict = OUTSIDE in policy.bugs
-        if policy.is_local and not is_strict:
+        if self._has_told_of_timer or (policy.is_local and not is_strict):
             return None
-        # Release 1.2.0 ran such functions on other loops than asyncio's, so there a timeout counts as any timer.
-        refuses_timeouts = is_strict or is_standard_loop()
-        timers = self._activity.pending_timers()
-        if refuses_timeouts and any(timer.when > now and is_timeout(timer.callback) for timer in timers):
+        if any(timer.when > now and is_timeout(timer.callback) for timer in self._activity.pending_timers()):
             finding = policy.finding(USAGE, f"the function uses an asyncio timeout outside a step, {TIMEOUT_ADVICE}")
         elif is_strict and any(timer.when > now for timer in self._timers()):
             problem = "a timer, such as asyncio.sleep, is pending outside steps during a journal call"
             finding = policy.finding(OUTSIDE, f"{problem}, {TIMEOUT_ADVICE}")
         else:
             return None
-        return Objection(0.0, [finding])
+        self._has_told_of_timer = True
+        return Objection(0.0, [finding if self._is_standard_loop else Finding(finding.message, False, OUTSIDE)])
 
     def _timers(self) -> list[Timer]:
         return [timer for timer in self._activity.pending_timers() if not timer.is_hooks and not _is_weak(timer)]
