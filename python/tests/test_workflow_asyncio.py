@@ -9,6 +9,7 @@ from durable_scene import only_async, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import StepFailed, TaskError
+from hive_orchestration.durable import leftovers
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -339,7 +340,9 @@ def test_an_exception_group_is_a_bug_only_if_it_holds_one(scene, in_group):
     assert "ExceptionGroup" in scene.wait_parked(function.submit(True))
 
 
-def test_a_done_callback_does_not_make_a_step_the_loser_of_a_race(scene):
+def test_a_done_callback_does_not_make_a_step_the_loser_of_a_race(scene, monkeypatch):
+    monkeypatch.setattr(leftovers, "OBSERVED_STEP_SECONDS", SECONDS)
+
     @scene.workflow
     async def function(ctx):
         async def mail():
@@ -352,6 +355,30 @@ def test_a_done_callback_does_not_make_a_step_the_loser_of_a_race(scene):
 
     scene.work()
     assert (scene.ended(function.submit()).state, scene.notes()) == ("completed", ["mailed"])
+
+
+@pytest.mark.parametrize(
+    ("trouble", "seconds", "warning"),
+    [("endless", 0.05, "is canceled"), ("retried", 0.3, "is canceled"), ("failed", SECONDS, "nobody has handled")],
+)
+def test_a_step_with_a_done_callback_cannot_hold_up_or_fail_the_end(scene, monkeypatch, trouble, seconds, warning):
+    monkeypatch.setattr(leftovers, "OBSERVED_STEP_SECONDS", seconds)
+
+    async def work():
+        if trouble == "endless":
+            await asyncio.Event().wait()
+        raise TaskError("down", is_retryable=trouble == "retried")
+
+    @scene.workflow
+    async def function(ctx):
+        working = asyncio.create_task(ctx.step("work", work, backoff=HOUR, backoff_max=HOUR))
+        working.add_done_callback(lambda _: None)
+        return "done"
+
+    scene.work()
+    handle = function.submit()
+    assert handle.result(SECONDS) == "done"
+    assert warning in scene.log(handle)
 
 
 async def gather_calls(ctx, _):

@@ -2,6 +2,9 @@
 
 A branch that awaits a journal call receives the outcome of its withdrawal, and passes it on to the branches that await
 it. A branch that awaits anything else, such as a queue or a ``TaskGroup``, gets asyncio's cancel.
+
+A step whose task only has a done callback is *observed*. It may be background work, but also a heartbeat or the loser
+of a race. So it gets a few seconds before it is canceled, and its failure only gives a warning.
 """
 
 from __future__ import annotations
@@ -20,14 +23,17 @@ from .outcomes import Suspended
 from .pending import Listeners, Pending
 from .places import in_step
 from .shields import shield_here
+from .turns import Turns
 
+OBSERVED_STEP_SECONDS = 5.0
 _ROUNDS_MAX = 100  # a branch can answer each cancel by starting another branch
 
 
 class Leftovers:
     """Call the methods when the code is at rest, so that every replay does the same. They need the journal's lock."""
 
-    def __init__(self, listeners: Listeners) -> None:
+    def __init__(self, listeners: Listeners, turns: Turns) -> None:
+        self._turns = turns
         self._listeners = listeners
         self._journal = listeners.journal
         self._waiters = {task: waiter_of(task) for task in listeners.branches.unfinished()}
@@ -35,6 +41,7 @@ class Leftovers:
         self._outermost = [task for task in self._waiters if task not in inner and self._is_exposed(task)]
         self._canceled: set[asyncio.Task[Any]] = set()
         self._rounds = 0
+        self._observed: list[Call] = []
 
     def warn_of_surprise(self) -> None:
         """Canceling the loser of a race is expected. Canceling a branch that nobody has awaited may be a surprise."""
@@ -53,7 +60,19 @@ class Leftovers:
         for pending in self._listeners.unshielded():
             if pending not in awaited and pending.listener not in self._waiters:  # the function has left its gather
                 self._listeners.remove(pending)
-        return self._cancel(self._listeners.unshielded(), self._waiters)
+        futures, closing = self._listeners.unshielded(), self._journal.machine.closing
+        assert closing is not None
+        has_woken = self._cancel(futures, self._waiters)
+        observed = (call for pending in futures if pending.is_observed for call in pending.wait.calls())
+        self._observed = [call for call in observed if closing.excuse(call)]
+        if self._observed:
+            self._turns.call_later(OBSERVED_STEP_SECONDS, self._cancel_observed)
+        return has_woken
+
+    def observed_steps(self) -> list[Call]:
+        """Those that are unfinished, and still have time."""
+        ledger = self._journal.machine.ledger
+        return [call for call in self._observed if not (call.is_withdrawn or ledger.has_closed(call.key))]
 
     def cancel_late(self) -> bool:
         """The same for what the branches have begun to await since."""
@@ -66,6 +85,12 @@ class Leftovers:
         """How the branches have ended. A ``gather`` that has already raised would hide their errors."""
         errors = (task.exception() for task in self._outermost if task.done() and not task.cancelled())
         return [error for error in errors if error is not None and not isinstance(error, Suspended)]
+
+    def _cancel_observed(self) -> None:
+        with self._journal as machine:
+            for call in self.observed_steps() if machine.ending is None else ():
+                self._journal.warn(f"the function has ended, so {described(call.key)} is canceled; await its task")
+                machine.cancel(call)
 
     def _cancel(self, futures: list[Pending], tasks: Iterable[asyncio.Task[Any]]) -> bool:
         """Cuts the futures short, and cancels the tasks that no outcome will reach, each only once."""

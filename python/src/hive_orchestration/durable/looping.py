@@ -10,7 +10,7 @@ from .activity import Activity, watch
 from .branches import Branches
 from .function_end import FunctionEnd
 from .journal import Journal
-from .leftovers import Leftovers
+from .leftovers import OBSERVED_STEP_SECONDS, Leftovers
 from .machine.protocol import AnnounceCancel, Decision, Deliver, End, Fate, Idle, Objection, Phase, Settled, Verdict
 from .outside import OutsideWork
 from .pending import Listeners
@@ -96,6 +96,8 @@ class LoopDriver:
         return self._journal.link.is_full()
 
     def objection(self, decision: Decision) -> Objection | None:
+        if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
+            return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
         objection = None if self._outside is None else self._outside.objection(decision)
         if decision is not Decision.SUSPEND or self.branches.main is None or not self._journal.policy.owns_work:
             return objection
@@ -201,7 +203,7 @@ class LoopDriver:
         is_final = self._machine.phase is Phase.CLOSING and end.fate is not Fate.RETRIED
         if not (owns_work and is_final and has_branches and branches.unfinished()):
             return False
-        self._leftovers = Leftovers(self.listeners)
+        self._leftovers = Leftovers(self.listeners, self.turns)
         if end.failure is None:
             self._leftovers.warn_of_surprise()
         return self._leftovers.cancel_all()

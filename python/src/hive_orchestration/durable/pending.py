@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..base.awaiters import is_awaited
-from ..base.interpreter import frame_above, module_of, on_ensure_future
+from ..base.interpreter import callbacks_of, frame_above, module_of, on_ensure_future
 from .branches import Branches
 from .handles import Handle, Member, Read
 from .journal import Journal
@@ -108,6 +108,8 @@ class Pending(Handle, _Future):
     """The shield in which it did."""
     is_background = False
     """Only a task that nobody awaits waits for it."""
+    is_observed = False
+    """That task has a done callback."""
     is_withdrawn = False
     """It has ended because the function canceled it."""
     _is_cut_short = False
@@ -240,7 +242,9 @@ class PendingCall(Pending):
         """Keeps no generator, because several tasks can wrap one call: before Python 3.10, ``gather`` makes one."""
         if not _is_done(self):
             self._has_task = True
-            self.is_background = not is_awaited(self._listeners.branches.note_caller())
+            task = self._listeners.branches.note_caller()
+            self.is_background = not is_awaited(task)
+            self.is_observed = self.is_background and bool(callbacks_of(task))
         return next(self.__await__())
 
     def throw(self, failure: Any, *_: Any) -> Any:

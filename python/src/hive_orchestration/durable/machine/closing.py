@@ -58,6 +58,14 @@ class Closing:
         self._withdraw(call)
         return True
 
+    def excuse(self, call: Call) -> bool:
+        """The failure of this unawaited step is not to fail the function. Returns False for any other call."""
+        if call not in self._unawaited or call.shield:
+            return False
+        del self._unawaited[call]
+        self._unwanted.append(call)
+        return True
+
     def unwanted_numbers(self) -> set[int]:
         """The results of the calls that were cut short. One that had already failed does not fail the function, which
         had no more use for it."""
