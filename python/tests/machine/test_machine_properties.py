@@ -86,7 +86,8 @@ class Attempt:
             self.machine.watch(wait, self.agenda)
 
     def perform(self):
-        for action in self.machine.take_actions():
+        while self.machine.actions:
+            action = self.machine.actions.popleft()
             self.counts[type(action)] += 1
             if isinstance(action, Send):
                 self.sent.append(action)

@@ -113,7 +113,7 @@ class Caller:
                 self._machine.submit(call, body, thread.agenda if kind == STEP else None, is_loose=False)
             return thread.result_of(call, read, call if runs_here else None)
         with journal.lock:
-            if journal.policy.owns_work:
+            if kind == STEP and journal.policy.owns_work:
                 self._reads[call] = read
             self._machine.submit(call, body, None if driver is None else driver.agenda)
         if driver is None:

@@ -75,7 +75,7 @@ class Journal:
         self._wakers: dict[Callable[[], None], Callable[[BaseException], None] | None] = {}
         self._steps: dict[Call, Callable[[int], Try]] = {}
         self._children: dict[Call, object] = {}
-        self._is_polling = self._was_interrupted = False
+        self._is_performing = self._is_polling = self._was_interrupted = False
 
     def __enter__(self) -> Machine:
         self.lock.acquire()
@@ -207,8 +207,19 @@ class Journal:
 
     def perform(self, own: Call | None = None) -> Chore:
         """Carries out the machine's actions. Needs the lock. Returns the one about ``own``, for :meth:`carry_out`."""
+        if self._is_performing:  # an answer has come at once, and its actions must not overtake the earlier ones
+            return None
+        self._is_performing = True
+        try:
+            return self._perform_in_order(own)
+        finally:
+            self._is_performing = False
+
+    def _perform_in_order(self, own: Call | None) -> Chore:
         chore: Chore = None
-        for action in self.machine.take_actions():
+        actions = self.machine.actions
+        while actions:
+            action = actions.popleft()
             if action is WAKE:
                 self._wake()
             elif type(action) is Send:

@@ -80,7 +80,7 @@ class Machine:
         self.work = Work(policy, self.ledger, self.changes, self._records, self.actions)
 
         self.shield_count = 0
-        self.has_requests = False
+        self._has_requests = False
         self.is_withholding = False
         """A result or a step is kept for the next attempt, so a suspension ends at once."""
         self._horizon = self.ledger.known_number if policy.replays_always else math.inf
@@ -163,7 +163,7 @@ class Machine:
     def took_request(self, call: Call | None = None) -> None:
         """The function serves requests, and ``call`` has received one. The node must learn of that before its effects.
         The timeout is withdrawn, or a loop would pile up open ones, which every waking has to carry."""
-        self.has_requests = True
+        self._has_requests = True
         self.work.open_all_steps()
         if call and not call.is_withdrawn and (call.key in self.ledger.open or self.work.is_recording(call)):
             call.withdraw(call.position)
@@ -284,7 +284,7 @@ class Machine:
         caused the failure."""
         policy, has_begun_work = self.policy, self.progress.has_begun_work
         # The node fails a run that has recorded nothing, instead of parking it. An entity would then give up its key.
-        if kind == "parked" and self.has_requests and not has_begun_work:
+        if kind == "parked" and self._has_requests and not has_begun_work:
             self._records.tell({"is_quiet": True})
         if kind not in ("failed", "parked") or not policy.has_level:
             rejected = None
@@ -304,17 +304,11 @@ class Machine:
         if gets_results and (verdict := self._before_work(agenda, now, host)) is not None:
             return verdict
         self._start_work(agenda, now, host)
-        if self.is_busy:
+        if self._is_busy:
             return self._wait_in_place(now)
         if self.phase > Phase.CLOSING:
             return self._finish()
         return self._linger_or_suspend(now, host) if self.waits.roots else self._wait_in_place(now)
-
-    def take_actions(self) -> list[Action]:
-        """Empties :attr:`actions`."""
-        actions = list(self.actions)
-        self.actions.clear()
-        return actions
 
     def start_early(self, now: float, host: Host) -> None:
         """Starts the work of a plain function that goes on without waiting, unless the replay may still object. A
@@ -334,7 +328,7 @@ class Machine:
     # ---- questions
 
     @property
-    def is_busy(self) -> bool:
+    def _is_busy(self) -> bool:
         """Whether a step is running, or a record is unanswered."""
         return bool(self._records.unanswered or self.work.running)
 
@@ -344,7 +338,7 @@ class Machine:
         if not self.policy.has_node or self.ledger.has_cancel:
             return False
         work = self.work
-        return (self.is_busy and work.has_started) or not all(map(work.is_obsolete, work.queue.values()))
+        return (self._is_busy and work.has_started) or not all(map(work.is_obsolete, work.queue.values()))
 
     def is_passing_guard(self, agenda: Agenda) -> bool:
         """Whether a false guard holds up a branch. The code that wrote the journal was not at rest here."""
@@ -492,7 +486,7 @@ class Machine:
             left = pause.seconds or 0.0
         if left > 0:
             self._send_published()
-            if self.has_requests:
+            if self._has_requests:
                 left = min(left, SIGNAL_LINGER_SECONDS)
             return Idle(min([left, *self.work.seconds_to_retries(now)]), polls=True)
         if self.ending is None and policy.is_local:
@@ -507,7 +501,7 @@ class Machine:
             return LINGER_SECONDS
         if not (self.policy.has_node and self.policy.lingers):
             return 0.0
-        seconds = suspension.patience(self.ledger, self.active_at, has_requests=self.has_requests)
+        seconds = suspension.patience(self.ledger, self.active_at, has_requests=self._has_requests)
         return 0.0 if not seconds or host.is_full() or host.is_draining() else seconds
 
     # ---- news and cancels

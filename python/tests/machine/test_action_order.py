@@ -1,0 +1,28 @@
+"""The order in which a journal carries out the machine's actions."""
+
+from types import SimpleNamespace
+
+from hive_orchestration import Context
+from hive_orchestration.durable.asked import Answer
+from hive_orchestration.durable.journal import Journal
+from hive_orchestration.durable.machine.calls import Call
+from hive_orchestration.durable.machine.policy import policy_of
+from hive_orchestration.durable.machine.work import RUN
+from hive_orchestration.durable.rules import Rules
+
+
+def test_a_cancel_in_an_immediate_answer_stops_the_step_that_starts_with_the_record():
+    answer, events = Answer(), []
+    answer.set_result({"journal": {"is_cancel_pending": True}})
+    link = SimpleNamespace(ask_soon=lambda _: answer, is_draining=lambda: False)
+    step = SimpleNamespace(launch=lambda: events.append("launch"), stop=lambda **_: events.append("stop"))
+    journal = Journal(Context(), link, {}, Rules(policy_of(), "", ()))
+    nap, work = Call("sleep", "nap"), Call("step", "work")
+    journal.add_step(work, lambda _: step)
+    with journal as machine:
+        for call, body in [(nap, {"wait": {}}), (work, RUN)]:
+            machine.call(call)
+            machine.submit(call, body, None)
+
+    journal.start_early()
+    assert events == ["launch", "stop"]
