@@ -31,6 +31,7 @@ def _file_to_json(value: Any) -> Any:
     return value.reference() if isinstance(value, Referable) else json.JSONEncoder().default(value)
 
 
+_decoder = json.JSONDecoder()
 _encoder = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_file_to_json)
 
 
@@ -65,9 +66,10 @@ class Reply:
 
     def json(self) -> Any:
         """The body as JSON. Whatever is none did not come from a node."""
-        with contextlib.suppress(ValueError):
-            return json.loads(self.body)
-        answer = self.lenient_json()
+        try:
+            return _decoder.decode(self.body.decode())
+        except ValueError:
+            answer = self.lenient_json()
         if why := why_unreadable(answer):
             raise InternalError(
                 f"the response cannot be read: {why}",

@@ -8,6 +8,7 @@ as if they were an e-mail's, and send header and body apart, so that the node wa
 from __future__ import annotations
 
 import contextlib
+import functools
 import select
 import socket
 import ssl
@@ -18,8 +19,10 @@ from urllib.parse import urlsplit
 from ..base.forks import no_fork, renew_in_children
 
 _HEAD_BYTES_MAX = 64 * 1024
+_CACHED_HEADS_MAX = 64
 _RECEIVE_BYTES = 64 * 1024  # malloc keeps buffers of this size, and maps larger ones anew each time
 _UNBLOCKED_BYTES_MAX = 8 * 1024  # sending more can block, and use up part of the time
+_UNLESS_HUNG_UP = contextlib.suppress(BrokenPipeError, ConnectionResetError)
 _PORTS = {"http": 80, "https": 443}
 
 Headers = Dict[str, str]
@@ -109,21 +112,12 @@ class HttpConnection:
         if self._socket.gettimeout() != silence:  # setting it is a system call, after which other threads may go first
             self._socket.settimeout(silence)
         self._has_waited = len(request) > _UNBLOCKED_BYTES_MAX
-        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+        with _UNLESS_HUNG_UP:
             self._socket.sendall(request)  # who refuses a large body may say so and hang up before it has all
         status = 0
         while status < 200:  # 100 Continue and the like come before the answer
-            lines = self._receive_until(b"\r\n\r\n", _HEAD_BYTES_MAX).decode("latin-1").split("\r\n")
-            version, _, rest = lines[0].partition(" ")
-            if not version.startswith("HTTP/1.") or not rest[:3].isdigit():
-                raise HttpError(f"not an HTTP response: {lines[0][:80]!r}")
-            status = int(rest[:3])
-        headers = {}
-        for line in lines[1:]:
-            name, _, value = line.partition(":")
-            headers[name.lower()] = value.strip()
-        self._is_kept = version == "HTTP/1.1" and headers.get("connection", "").lower() != "close"
-        return status, headers
+            status, headers, self._is_kept = _parse_head(self._receive_until(b"\r\n\r\n", _HEAD_BYTES_MAX))
+        return status, headers.copy()
 
     def read_body(self, status: int, headers: Headers) -> Iterator[bytes]:
         """The body, piece by piece as it comes."""
@@ -184,6 +178,20 @@ class HttpConnection:
             piece, self._received = self._received[:size], self._received[size:]
             size -= len(piece)
             yield piece
+
+
+@functools.lru_cache(maxsize=_CACHED_HEADS_MAX)
+def _parse_head(head: bytes) -> Tuple[int, Headers, bool]:
+    """The status, the headers, and whether the connection stays open. A node's heads differ in little but a length."""
+    lines = head.decode("latin-1").split("\r\n")
+    version, _, rest = lines[0].partition(" ")
+    if not version.startswith("HTTP/1.") or not rest[:3].isdigit():
+        raise HttpError(f"not an HTTP response: {lines[0][:80]!r}")
+    headers = {}
+    for line in lines[1:]:
+        name, _, value = line.partition(":")
+        headers[name.lower()] = value.strip()
+    return int(rest[:3]), headers, version == "HTTP/1.1" and headers.get("connection", "").lower() != "close"
 
 
 def _number(text: Union[str, bytes], base: int) -> int:
