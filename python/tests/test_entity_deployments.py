@@ -45,7 +45,8 @@ def run_old(scene, account, *signals):
     return handle
 
 
-def test_new_handlers_and_defaults_do_not_change_the_past(scene):
+def test_new_handlers_and_defaults_do_not_change_the_past(scene, monkeypatch):
+    monkeypatch.setattr(entity_restarts, "_REPLAYED_MESSAGES_MAX", 100)  # a restart would empty the journal
     old = define(scene, lambda: {"balance": 1000}, {"a": deposit, "b": refuse, "c": deposit})
     handle = run_old(scene, old, ("b", -500), ("a", 5), ("c", 20), ("b", -500))
     doubled = lambda ctx, state, cents: deposit(ctx, state, 2 * cents)  # noqa: E731
