@@ -493,3 +493,19 @@ def test_a_wait_for_a_pooled_connection_is_outside_work(pool):
         return kinds
 
     assert asyncio.run(asyncio.wait_for(main(), SECONDS)) == {OutsideWait.CONNECTION}
+
+
+def test_a_patch_of_the_loops_class_outlasts_the_watch():
+    class Loop(asyncio.SelectorEventLoop):
+        pass
+
+    async def patch():
+        watched = activity.watch(object())
+        assert type(loop) is not Loop
+        type(loop).is_patched = type(loop).is_undone = True
+        del type(loop).is_undone
+        watched.release()
+
+    with contextlib.closing(Loop()) as loop:
+        loop.run_until_complete(patch())
+    assert (type(loop), loop.is_patched, hasattr(loop, "is_undone")) == (Loop, True, False)

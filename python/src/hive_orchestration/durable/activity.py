@@ -188,10 +188,10 @@ def _activity_of(loop: object, variables: contextvars.Context) -> Activity | Non
     return activity if activity is not None and variables.get(in_step) is activity._outer_step else None
 
 
-def _telling_soon(call_soon: Callable[..., Any]) -> Callable[..., Any]:
+def _telling_soon(base: type, method: str) -> Callable[..., Any]:
     def schedule(loop: Any, callback: Any, *args: Any, context: Any = None) -> Any:
         variables = contextvars.copy_context() if context is None else context
-        handle = call_soon(loop, callback, *args, context=variables)
+        handle = getattr(base, method)(loop, callback, *args, context=variables)
         if activity := _activity_of(loop, variables):
             activity.woken_ticket = next_ticket()
             if not args and isinstance(task := getattr(callback, "__self__", None), asyncio.Task):
@@ -213,12 +213,23 @@ def _set_timer(loop: Any, schedule: Callable[..., Any], when: float, callback: A
 
 @functools.cache
 def _telling_class(base: Any) -> Any:
-    class Telling(base):  # type: ignore[misc]
-        __slots__ = ()
-        _hive_base = base
+    class PassesPatchesOn(type(base)):  # type: ignore[misc]
+        """A library that patches the class of the running loop means the one that the loop will have again."""
 
-        call_soon = _telling_soon(base.call_soon)
-        call_soon_threadsafe = _telling_soon(base.call_soon_threadsafe)
+        def __setattr__(self, name: str, value: object) -> None:
+            if "_hive_base" in vars(self) and name not in vars(self):
+                setattr(base, name, value)
+            else:
+                super().__setattr__(name, value)
+
+        def __delattr__(self, name: str) -> None:
+            type.__delattr__(self if name in vars(self) else base, name)
+
+    class Telling(base, metaclass=PassesPatchesOn):  # type: ignore[misc]
+        __slots__ = ()
+
+        call_soon = _telling_soon(base, "call_soon")
+        call_soon_threadsafe = _telling_soon(base, "call_soon_threadsafe")
 
         def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:
             return _set_timer(self, functools.partial(base.call_at, self, when), when, callback, args, context=context)
@@ -240,4 +251,5 @@ def _telling_class(base: Any) -> Any:
             return task
 
     Telling.__name__, Telling.__qualname__, Telling.__module__ = base.__name__, base.__qualname__, base.__module__
+    Telling._hive_base = base
     return Telling
