@@ -14,7 +14,7 @@ from collections.abc import Generator, Iterable
 from typing import Any
 
 from ..base.awaiters import awaiters_of, children_of, woken_by
-from ..base.interpreter import callbacks_of, override, unhandled_error_of, waiter_of
+from ..base.interpreter import override, unhandled_error_of, waiter_of
 from .outcomes import Suspended
 from .pending import Pending
 from .places import branch_here
@@ -81,7 +81,7 @@ class Joins:
                 continue
             if join not in self._members:
                 self._members[join] = []
-                if children_of(join) and not callbacks_of(join):
+                if children_of(join) and not _has_awaiter(join):
                     self._check_when_awaited(join)
                 else:
                     override(join, set_result=functools.partial(self._set_result, join))
@@ -120,3 +120,8 @@ class Joins:
 def _is_done(future: asyncio.Future[Any]) -> bool:
     """Without the look at the journal that a call's own ``done()`` takes."""
     return asyncio.Future.done(future) if isinstance(future, Pending) else future.done()
+
+
+def _has_awaiter(join: asyncio.Future[Any]) -> bool:
+    """Since Python 3.14, a callback of ``gather`` refers to the task that has made it, even if that does not wait."""
+    return any(not isinstance(one, asyncio.Task) or waiter_of(one) is join for one in awaiters_of(join))
