@@ -509,3 +509,20 @@ def test_a_patch_of_the_loops_class_outlasts_the_watch():
     with contextlib.closing(Loop()) as loop:
         loop.run_until_complete(patch())
     assert (type(loop), loop.is_patched, hasattr(loop, "is_undone")) == (Loop, True, False)
+
+
+@only_async
+def test_an_unknown_wait_holds_up_neither_a_replay_nor_a_cancel(scene, monkeypatch):
+    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", HOUR)
+
+    @scene.workflow
+    async def function(ctx):
+        await ctx.first(asyncio.Future(), ctx.step("first", int))
+        scene.note("waiting")
+        await ctx.first(asyncio.Future(), ctx.signal("never"))
+
+    scene.work(replay_always=True)
+    handle = function.submit()
+    scene.wait_note("waiting")
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"

@@ -95,6 +95,8 @@ class OutsideWork:
         listeners, timers = self._listeners, self._timers()
         tasks = self._activity.own_tasks(listeners.branches.unfinished())
         kinds = OutsideWaits(tasks, listeners.awaited.values(), timers).kinds()
+        if not delays_calls and (self._machine.ledger.is_cancel_pending or self._machine.is_withholding):
+            kinds.discard(OutsideWait.UNKNOWN)  # the next attempt follows at once, and can wait for it
         known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers, delays_calls=delays_calls)
         if OutsideWait.UNKNOWN not in kinds or self._call_count != self._machine.matcher.call_count:
             self._unknown.reset()
