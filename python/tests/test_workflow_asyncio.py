@@ -415,6 +415,12 @@ async def gather_late(_, branch):
     return await asyncio.gather(*tasks, return_exceptions=True)
 
 
+async def gather_late_with_job(_, branch):
+    tasks = await ended([asyncio.create_task(branch()) for _ in range(2)])
+    job = asyncio.get_running_loop().run_in_executor(None, int)
+    return (await asyncio.gather(*tasks, job, return_exceptions=True))[:2]
+
+
 async def await_gather_late(_, branch):
     tasks = [asyncio.create_task(branch()) for _ in range(2)]
     both = asyncio.gather(*tasks, return_exceptions=True)
@@ -437,6 +443,7 @@ JOINS = [
     wait_for_branches,
     gather_throttled,
     gather_late,
+    gather_late_with_job,
     await_gather_late,
     inspect_late,
     gather_nested,

@@ -45,8 +45,15 @@ class Joins:
             add_done_callback=functools.partial(self._add_done_callback, future),
             exception=functools.partial(self._exception, future),
         )
+        if not isinstance(future, Pending):
+            override(future, done=functools.partial(self._done, future))
         if not self._is_unwound(awaiter):
             self._cover(awaiters_of(future), future)
+
+    def follow_call(self, pending: Pending) -> None:
+        """Call just before it gets the suspension. Until then, its own ``done()`` must see who calls it."""
+        self.follow(pending, pending.listener)
+        override(pending, done=functools.partial(self._done, pending))
 
     def follow_new(self, task: asyncio.Task[Any]) -> None:
         """Call where a task is created. One that cleanup starts is cleanup too."""
@@ -105,13 +112,24 @@ class Joins:
             future.get_loop().call_soon(lambda: self._cover(woken_by(callback), future))
         type(future).add_done_callback(future, callback, **options)
 
+    def _done(self, future: asyncio.Future[Any]) -> bool:
+        """Since Python 3.12, ``gather`` adds no callback to a member that has ended."""
+
+        def cover(task: object) -> None:
+            if future in children_of(join := waiter_of(task)):
+                self._cover([join], future)
+
+        if self._suspension_of([future]) is not None and not self._is_caller_exempt():
+            future.get_loop().call_soon(cover, branch_here())
+        return _is_done(future)
+
     def _exception(self, future: asyncio.Future[Any]) -> BaseException | None:
         error = type(future).exception(future)
         self._raise_suspension_of([future])
         return error
 
     def _set_result(self, join: asyncio.Future[Any], result: Any) -> None:
-        if (suspension := self._suspension_of(self._members[join])) is None:
+        if (suspension := self._suspension_of(children_of(join) or self._members[join])) is None:
             type(join).set_result(join, result)
         else:
             join.set_exception(suspension)
@@ -119,7 +137,7 @@ class Joins:
 
 def _is_done(future: asyncio.Future[Any]) -> bool:
     """Without the look at the journal that a call's own ``done()`` takes."""
-    return asyncio.Future.done(future) if isinstance(future, Pending) else future.done()
+    return asyncio.Future.done(future) if isinstance(future, Pending) else type(future).done(future)
 
 
 def _has_awaiter(join: asyncio.Future[Any]) -> bool:

@@ -82,7 +82,7 @@ class Unwinding:
     def _reject(self, pending: Pending, failure: BaseException) -> None:
         self.prepare(failure)
         if self._joins is not None:
-            self._joins.follow(pending, pending.listener)
+            self._joins.follow_call(pending)
         pending.reject(failure)
 
     def _end_listeners(self, restart: StructuredRestart) -> bool:
