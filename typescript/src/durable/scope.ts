@@ -150,7 +150,8 @@ export class Scope implements Place {
 
   run<Value>(code: () => Value): Value {
     if (holders === 0) disableLater(); // code that has outlived its attempt enables the storage again
-    return storage.run(this, code);
+    // In a context of its own, or the program's `enterWith` would reach the caller, and through it other attempts.
+    return captureContext().runInAsyncScope(() => storage.run(this, code));
   }
 }
 
