@@ -91,7 +91,6 @@ function isRefusal(error: unknown, journal: JournalAccess): boolean {
 
 /** Call this before a suspension or a restart, when other branches have taken their signals. */
 function warnOfUnhandled(journal: JournalAccess, routes: Map<string, Route>): void {
-  journal.onSuspension(undefined); // once per attempt
   const unhandled = [...countByName(journal.untakenSignals())].filter(([name]) => !routes.has(name));
   for (const [name, count] of unhandled.sort((left, right) => right[1] - left[1]).slice(0, UNHANDLED_NAMES_MAX)) {
     const advice = "add a handler, because the entity refuses all messages once 10,000 or 32 MiB are waiting";

@@ -1,4 +1,4 @@
-// Connects the machine of one attempt with the function's promises, the event loop and a link. It decides nothing.
+// Connects the machine of one attempt with the function's promises, the event loop and a link.
 import { setTimeout as sleep } from "node:timers/promises";
 import { HiveError, TaskStoppedError } from "../base/errors.js";
 import type { Answer } from "../reports/advice.js";
@@ -242,6 +242,7 @@ export class Driver {
     if (!send.id) return;
     if (answer.advice?.action === "stop_attempt") this.stop();
     this.tell((machine) => machine.answered(send, answer, performance.now()));
+    if (send.call) this.steps.release(send.call);
   }
 
   // Verdicts
@@ -316,6 +317,7 @@ export class Driver {
     const { ending, isWithholding } = this.machine;
     this.#poll?.abort();
     if (ending !== "stopped" && ending?.suspended && !isWithholding) this.#onSuspension?.();
+    this.#onSuspension = undefined;
     if (abandonsFunction) this.link.abandon();
     this.#onEnd?.();
   }

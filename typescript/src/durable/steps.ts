@@ -163,6 +163,11 @@ export class Steps {
     if (!this.driver.machine.ledger.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
   }
 
+  /** Frees the body of a step that has closed, with all that it refers to. */
+  release(call: Call): void {
+    if (this.driver.machine.ledger.hasClosed(call.key)) this.#bodies.delete(call);
+  }
+
   async run({ call, tryNumber }: RunStep): Promise<void> {
     const { body, context } = this.#bodies.get(call) as { body: StepBody; context: AsyncResource };
     if (this.#isUnwanted(call)) return this.#report(call, { outcome: "canceled" }); // an earlier body has met a bug

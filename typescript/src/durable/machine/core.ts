@@ -225,7 +225,7 @@ export class Machine {
   /** Takes the node's answer to a record. */
   answered(send: Send, answer: Answer, now: number): void {
     this.#activeAt = now;
-    this.#records.answered(send);
+    this.#records.answered(send, Boolean(answer.status));
     if (answer.status) {
       this.#heedRefusal(send, answer, now);
       return;

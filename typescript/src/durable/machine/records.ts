@@ -51,7 +51,8 @@ export class Records {
     if (!this.#newsId && this.ledger.lastNumber > this.ledger.knownNumber) this.send({}, undefined, false);
   }
 
-  answered({ id }: Send): void {
+  answered({ id }: Send, isRefused: boolean): void {
+    if (isRefused) this.#toldSignals.clear(); // the node has ignored the record's note too
     this.unanswered--;
     if (id === this.#newsId) this.#newsId = 0;
     else this.#updateIds.delete(id);

@@ -22,6 +22,7 @@ export class Job {
   sent: RecordBody | undefined;
   beganAt = 0;
   isInterrupted = false;
+  wasRefused = false;
 
   constructor(
     readonly call: Call,
@@ -248,7 +249,8 @@ export class Work {
   /** The node has refused a record. Returns whether a step now records this failure instead. */
   failInstead(send: Send, message: string, now: number): boolean {
     const job = this.#takeRecording(send);
-    if (!job?.runsCode) return false;
+    if (!job?.runsCode || job.wasRefused) return false;
+    job.wasRefused = true;
     this.#sendEnd(job, { outcome: "failed", ...finalFailure(message) }, now);
     return true;
   }
