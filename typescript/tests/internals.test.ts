@@ -80,7 +80,10 @@ test.each([
 
 test("an HTTP request shows whether it awaits its response", async () => {
   const states: unknown[] = [];
-  const url = await serve(() => states.push(internals.awaitsResponse(first("http")), first("socket").hasRef?.()));
+  const url = await serve(() => {
+    const [request, socket] = [first("http"), first("socket")];
+    states.push(internals.awaitsResponse(request), socket.hasRef?.() && internals.socketOf(request) === socket);
+  });
   const first = watch();
   await new Promise((resolve) => get(url, (response) => response.resume().on("end", resolve)));
   expect([...states, internals.awaitsResponse(first("http"))]).toEqual([true, true, false]);

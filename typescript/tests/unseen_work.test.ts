@@ -1,7 +1,9 @@
 // What the worker does about work that it does not recognize, or cannot see.
-import { AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
+import { get } from "node:http";
+import { connect } from "node:net";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { MessageChannel } from "node:worker_threads";
@@ -45,7 +47,7 @@ test("a function is not suspended while a branch awaits an unknown resource", as
       port1.close();
       return ctx.step("ask", () => "asked");
     };
-    AsyncResource.bind(() => {});
+    AsyncResource.bind(() => {}); // only carries a context, so it must give no warning
     return Promise.race([ask(), ctx.signal("never")]);
   });
   expect([await run.result({ timeout: "30s" }), await run.logs()]).toEqual(["asked", ""]);
@@ -61,6 +63,46 @@ longTest("an unknown resource that stays open gives one warning, and does not pa
   });
   await reaches(run, "suspended");
   expect((await run.logs()).match(/MESSAGEPORT outside steps is still open/g)).toHaveLength(1);
+});
+
+test("a function's own connection counts after an HTTP request", async () => {
+  const run = await startAlone("socket", async (ctx) => {
+    await new Promise((resolve) => get(server.url, (response) => response.resume().on("end", resolve)));
+    const socket = connect(Number(new URL(server.url).port), "127.0.0.1");
+    const ask = async () => {
+      for (let round = 0; round < 5; round++) {
+        socket.write("GET /api/v1/whoami HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n");
+        await once(socket, "data");
+      }
+      socket.destroy();
+      return "answered";
+    };
+    return Promise.race([ask(), ctx.signal("never")]);
+  });
+  expect(await run.result({ timeout: "30s" })).toBe("answered");
+});
+
+test("an unreferenced timer does not put off a suspension", async () => {
+  const wasAborted: boolean[] = [];
+  let signal: AbortSignal;
+  const flow = workflow("forgotten", (_, ctx) => {
+    signal = AbortSignal.timeout(4900);
+    return ctx.signal("never");
+  });
+  await work([flow], { slots: 1, around: (_, next) => next().finally(() => wasAborted.push(signal.aborted)) });
+  await reaches(await flow.submit(), "suspended");
+  expect(wasAborted).toEqual([false]);
+});
+
+test("a program's enterWith stays inside its run, branch or shield", async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  const flow = workflow("tenant", (_, ctx) => {
+    tenant.enterWith("run");
+    ctx.start(() => tenant.enterWith("branch"));
+    ctx.shield(() => tenant.enterWith("shield"));
+    return tenant.getStore();
+  });
+  expect([await flow.invoke(), tenant.getStore()]).toEqual(["run", undefined]);
 });
 
 test("a suspension is never a value or an error", async () => {

@@ -12,7 +12,7 @@ export interface Resource {
   ondone?: unknown;
   buffer?: unknown;
   fd?: number;
-  req?: { destroyed: boolean; res?: { complete: boolean } | null };
+  req?: { destroyed: boolean; res?: { complete: boolean } | null; socket?: { _handle?: { _parent?: object } } };
   completed?: boolean;
   aborted?: boolean;
 }
@@ -29,8 +29,9 @@ const KINDS = [
   ["request", /^(FSREQ|FILEHANDLECLOSEREQ|GET(ADDR|NAME)INFO|QUERYWRAP|(TCP|PIPE)CONNECTWRAP|PROCESSWRAP)/],
   ["crypto", /REQUEST$/],
   ["socket", /^(TCP|PIPE)WRAP$/],
-  // These end before the function comes to rest, or do their work through other resources.
-  ["passive", /^(TickObject|Microtask|(FILE|DIR)HANDLE|DNSCHANNEL|(TLS|TTY|SIGNAL)WRAP|HTTPINCOMINGMESSAGE)$/],
+  // These end before the function comes to rest, never call it, or do their work through other resources.
+  ["passive", /^(TickObject|Microtask|(FILE|DIR)HANDLE|DNSCHANNEL|(TLS|TTY|SIGNAL)WRAP)$/],
+  ["passive", /^(HTTPINCOMINGMESSAGE|ELDHISTOGRAM)$/],
 ] as const;
 
 export function kindOf(type: string): (typeof KINDS)[number][0] | "unknown" {
@@ -63,6 +64,11 @@ export function isStandardStream(socket: Resource): boolean {
 
 export function awaitsResponse({ req }: Resource): boolean {
   return req?.destroyed === false && !req.res?.complete;
+}
+
+/** The socket resource that carries an HTTP request, also below TLS. */
+export function socketOf({ req }: Resource): object | undefined {
+  return req?.socket?._handle?._parent ?? req?.socket?._handle;
 }
 
 export function isFetching(request: Resource): boolean {

@@ -86,13 +86,12 @@ export class Objections {
 
   /** The function may not be waiting for such work at all, so the wait is short, and its end is never a bug. */
   #waitsForUncertain(isBrief: boolean): boolean {
-    const jobs = this.link.activity.outside.uncertain();
-    if (jobs.length === 0 || this.#givenUp.has("uncertain")) return false;
+    const { activity, policy } = this.link;
+    const [job] = policy.awaitsUncertainWork ? activity.outside.uncertain() : [];
+    if (!job || this.#givenUp.has("uncertain")) return false;
     const now = performance.now();
     this.#uncertainSince ??= now;
     const endsAt = this.#uncertainSince + (isBrief ? PAUSE_MS_MAX : UNCERTAIN_MS);
-    const job = jobs.find((one) => endsBefore(one, endsAt));
-    if (!job) return false;
     if (now < endsAt) return true;
     this.#givenUp.add("uncertain");
     this.#warnOfUncertain(`${job.what} outside steps is still open, and the function goes on without it`);

@@ -16,28 +16,28 @@ export interface Job {
 /**
  * - `pending`: the work is under way, and will end.
  * - `uncertain`: the resource is open, but nothing shows whether the function is waiting for it.
- * - `idle`: the function is not held up for the resource, which is still watched.
  */
-type State = "pending" | "uncertain" | "idle" | "ended";
+type State = "pending" | "uncertain" | "ended";
 
 interface Watched extends Job {
   readonly asyncId?: number;
   state(): State;
-  /** The resource's first callback has settled a promise. */
-  onSettle?(): void;
 }
 
-/** The resources whose first callback has not ended yet, by id. The hook is enabled only while there are any. */
-const uncalled = new Map<number, Watched>();
+/**
+ * The resources whose first callback has not ended yet, by id, each with what to do if that callback settles a promise.
+ * The hook is enabled only while there are any.
+ */
+const uncalled = new Map<number, (() => void) | undefined>();
 let callbacks: ReturnType<typeof createHook> | undefined;
 
-function awaitCallback(asyncId: number, job: Watched): void {
+function awaitCallback(asyncId: number, onSettle?: () => void): void {
   // A hook that is enabled from inside another hook is not told of promises.
-  if (uncalled.set(asyncId, job).size === 1) queueMicrotask(watchCallbacks);
+  if (uncalled.set(asyncId, onSettle).size === 1) queueMicrotask(watchCallbacks);
 }
 
 function watchCallbacks(): void {
-  callbacks ??= createHook({ after: forget, promiseResolve: () => uncalled.get(executionAsyncId())?.onSettle?.() });
+  callbacks ??= createHook({ after: forget, promiseResolve: () => uncalled.get(executionAsyncId())?.() });
   if (uncalled.size > 0) callbacks.enable();
 }
 
@@ -50,8 +50,11 @@ export class OutsideWork {
   readonly #onHiddenTimer: () => void;
   #jobs: Watched[] = [];
   #prunesAt = PRUNE_SIZE_MIN;
-  /** The state of sockets and unreferenced timers. An HTTP client keeps both after its request, for the next one. */
-  #background: "uncertain" | "idle" = "uncertain";
+  /** The unreferenced timers, by id. Nothing waits for them, but they are watched until they fire. */
+  readonly #hiddenTimers = new Set<number>();
+  /** An HTTP client keeps these open for its next request, so only its requests count. */
+  readonly #httpSockets = new WeakSet<object>();
+  #fetches: Resource[] = [];
 
   /** `onHiddenTimer` is called when an unreferenced timer, as in `AbortSignal.timeout`, settles a promise. */
   constructor(onHiddenTimer: () => void) {
@@ -73,7 +76,8 @@ export class OutsideWork {
         this.#addKnown("a zlib job", () => internals.isCompressing(resource));
         break;
       case "http":
-        this.#addHttp(() => internals.awaitsResponse(resource));
+        this.#httpSockets.add(internals.socketOf(resource) ?? resource);
+        this.#addKnown("an HTTP request", () => internals.awaitsResponse(resource));
         break;
       case "request":
         this.#addKnown("an I/O request or child process", () => isUncalled() && isReferenced(), asyncId);
@@ -93,7 +97,8 @@ export class OutsideWork {
   }
 
   addFetch(request: Resource): void {
-    this.#addHttp(() => internals.isFetching(request));
+    this.#fetches.push(request);
+    this.#addKnown("an HTTP request", () => internals.isFetching(request));
   }
 
   /** The work that is known to be under way. */
@@ -108,35 +113,34 @@ export class OutsideWork {
 
   clear(): void {
     this.#keep(() => false);
+    for (const asyncId of this.#hiddenTimers) forget(asyncId);
+    this.#hiddenTimers.clear();
   }
 
   #addKnown(what: string, isPending: () => boolean, asyncId?: number): void {
     this.#add({ what, asyncId, state: () => (isPending() ? "pending" : "ended") });
   }
 
-  #addHttp(isPending: () => boolean): void {
-    this.#background = "idle";
-    this.#addKnown("an HTTP request", isPending);
-  }
-
   #addTimer(asyncId: number, timer: Resource): void {
     const began = performance.now();
     const dueAt = () => began + internals.delayMsOf(timer);
-    const isHidden = () => !timer.hasRef?.() && Number.isFinite(dueAt()) && uncalled.has(asyncId);
+    const isHidden = () => !timer.hasRef?.() && Number.isFinite(dueAt());
     const state = (): State => {
       if (!internals.isScheduled(timer)) return "ended";
       if (timer.hasRef?.()) return "pending";
-      return isHidden() ? this.#background : "ended";
+      if (isHidden()) this.#hiddenTimers.add(asyncId);
+      return "ended";
     };
     const onSettle = () => {
       if (isHidden()) this.#onHiddenTimer();
     };
-    this.#add({ what: "a timer", asyncId, dueAt, state, onSettle });
+    this.#add({ what: "a timer", asyncId, dueAt, state }, onSettle);
   }
 
   #addSocket(socket: Resource): void {
-    const isOpen = () => socket.hasRef?.() && !internals.isStandardStream(socket);
-    this.#add({ what: "a connection", state: () => (isOpen() ? this.#background : "ended") });
+    if (this.#fetches.some(internals.isFetching)) return; // fetch does not tell which connection is its own
+    const isOpen = () => socket.hasRef?.() && !internals.isStandardStream(socket) && !this.#httpSockets.has(socket);
+    this.#add({ what: "a connection", state: () => (isOpen() ? "uncertain" : "ended") });
   }
 
   /** A handle counts while it keeps the process alive, and anything else until its callback. */
@@ -146,10 +150,10 @@ export class OutsideWork {
     this.#add({ what: `a resource of the type ${type}`, asyncId, state: () => (isOpen() ? "uncertain" : "ended") });
   }
 
-  #add(job: Watched): void {
+  #add(job: Watched, onSettle?: () => void): void {
     if (this.#jobs.length >= this.#prunesAt) this.#prune();
     this.#jobs.push(job);
-    if (job.asyncId) awaitCallback(job.asyncId, job);
+    if (job.asyncId) awaitCallback(job.asyncId, onSettle);
   }
 
   #select(state: State): readonly Job[] {
@@ -160,13 +164,14 @@ export class OutsideWork {
 
   #prune(): void {
     this.#keep((job) => job.state() !== "ended");
+    this.#fetches = this.#fetches.filter(internals.isFetching);
     this.#prunesAt = Math.max(2 * this.#jobs.length, PRUNE_SIZE_MIN);
   }
 
   #keep(isKept: (job: Watched) => boolean): void {
     this.#jobs = this.#jobs.filter((job) => {
       if (isKept(job)) return true;
-      if (job.asyncId) forget(job.asyncId);
+      if (job.asyncId && !this.#hiddenTimers.has(job.asyncId)) forget(job.asyncId);
       return false;
     });
   }

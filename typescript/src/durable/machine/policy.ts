@@ -40,6 +40,8 @@ const PLAIN = {
 
   /** A timer outside steps may be a deadline, so new calls do not wait for it. */
   allowsDeadlines: true,
+  /** Decisions wait briefly for open resources that the function may be waiting for. */
+  awaitsUncertainWork: true,
   /** How long outside work may take. */
   outsideMs: 10_000,
   /** Reading `ctx.stepKey` outside a step is an error. */
@@ -89,7 +91,7 @@ const ROWS = {
   replay_always: { lingers: false, replaysAlways: true },
   old_journal: { hasDigests: false },
   old_node: { hasLevel: false, opensSteps: false, parks: false },
-  local: { hasNode: false, lingers: false },
+  local: { awaitsUncertainWork: false, hasNode: false, lingers: false },
   dry: { hasNode: false, lingers: false, startsWork: false },
 } satisfies Record<string, Partial<Policy>>;
 
