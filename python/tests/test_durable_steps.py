@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from durable_scene import in_all_modes, only_async, only_plain, outcomes, scene, stop  # noqa: F401
-from waiting_for import SECONDS
+from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     EventBus,
@@ -457,3 +457,31 @@ def test_retried_steps_that_end_together_do_not_run_again(scene):
     scene.work(slots=2)
     function.submit().result(SECONDS)
     assert set(tries.values()) == {2}
+
+
+@only_plain
+@pytest.mark.parametrize("decorator", ["task", "workflow"])
+@pytest.mark.parametrize("first_failure", ["before", "during"])
+def test_a_started_step_is_retried_while_a_blocking_step_runs(scene, decorator, first_failure):
+    def flaky():
+        if first_failure == "during":
+            scene.wait_note("blocking")
+        if scene.count("try") < 3:
+            raise OSError("down")
+        return scene.note("up")
+
+    def block():
+        scene.note("blocking")
+        scene.wait_note("up")
+
+    @getattr(scene, decorator)
+    def function(ctx):
+        started = ctx.start(ctx.step, "flaky", flaky, max_attempts=3, backoff=0.05)
+        if first_failure == "before":
+            eventually(lambda: ctx._front().journal.machine.work.queue, "the retry is queued")
+        ctx.step("block", block, max_attempts=1)
+        return started.result()
+
+    scene.work()
+    assert (function.submit().result(SECONDS), scene.notes().count("try")) == ("up", 3)
+    eventually(lambda: all(one.name != "hive-retries" for one in threading.enumerate()), "no thread is left")

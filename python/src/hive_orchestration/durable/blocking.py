@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from typing import Any, NoReturn
 
 from ..base.interpreter import has_gevent_timeouts, is_outer_gevent_timeout
@@ -11,6 +12,7 @@ from .bugs import GEVENT_TIMEOUT_TEXT
 from .function_end import FunctionEnd
 from .handles import Handle, Read
 from .journal import Chore, Journal
+from .link import in_background
 from .machine.calls import Call, CancelReached, Wait
 from .machine.findings import OUTSIDE, USAGE
 from .machine.protocol import Deliver, End, Idle, Phase, Settled
@@ -48,7 +50,9 @@ class ThreadDriver:
     """Drives the machine on the calling thread, for one wait or for the function's end."""
 
     _changed: threading.Condition | None = None  # most steps never need one
+    _stand_in: ThreadDriver | None = None
     _is_woken = False
+    _needs_stand_in = False  # the thread runs its own step, so it cannot start the retries of others
 
     def __init__(self, journal: Journal) -> None:
         self.agenda = Agenda(is_blocking=True)
@@ -97,6 +101,7 @@ class ThreadDriver:
         with journal.lock:
             journal.subscribe(self._wake)
             journal.machine.watch(wait, self.agenda)
+            self._needs_stand_in = own is not None
         try:
             while not wait.number:
                 with journal.lock:
@@ -110,6 +115,8 @@ class ThreadDriver:
                 journal.unsubscribe(self._wake)
                 if self.agenda.watched:
                     journal.machine.unwatch(wait, self.agenda)
+                if self._stand_in is not None:
+                    self._stand_in._wake()
 
     def _turn(self, wait: Wait, own: Call | None) -> Chore:
         """Asks the machine once, and sleeps if there is nothing to do."""
@@ -118,6 +125,8 @@ class ThreadDriver:
             journal.raise_if_over()
             if isinstance(journal.restart, StructuredRestart) and machine.waits.is_barred(wait):
                 self._end_barred_wait(journal.restart)
+        if len(machine.work.queue) > 1:
+            self._start_stand_in()
         self._is_woken = False
         verdict = journal.at_rest(self.agenda, journal)
         chore = journal.perform(own) if machine.actions else None
@@ -139,6 +148,27 @@ class ThreadDriver:
         self._is_woken = True
         if self._changed is not None:
             self._changed.notify()
+        if self._journal.machine.work.queue:
+            self._start_stand_in()
+
+    def _start_stand_in(self) -> None:
+        """Only a started step that waits for its next try is worth a thread."""
+        if self._needs_stand_in and self._journal.machine.work.has_shared_retries():
+            self._needs_stand_in = False
+            stand_in = self._stand_in = ThreadDriver(self._journal)
+            in_background("hive-retries", lambda: stand_in._start_retries(self.agenda))
+
+    def _start_retries(self, busy: Agenda) -> None:
+        """Starts each one when it is due, until the thread of ``busy`` no longer waits."""
+        journal, machine = self._journal, self._journal.machine
+        with journal.lock:
+            journal.subscribe(self._wake)
+            while busy.watched:
+                self._is_woken, now = False, time.monotonic()
+                machine.start_early(now, journal)
+                journal.perform()
+                self._sleep(min(machine.work.seconds_to_retries(now), default=None))
+            journal.unsubscribe(self._wake)
 
     def _refuse_timeout(self) -> None:
         if OUTSIDE in self._journal.policy.bugs:

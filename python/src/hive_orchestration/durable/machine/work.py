@@ -114,6 +114,12 @@ class Work:
         """Whether a record about the call is on its way."""
         return any(job.call is call for job in self._recording.values())
 
+    def has_shared_retries(self) -> bool:
+        """Whether an open step is queued that any agenda may start."""
+        return any(
+            job.agenda is None and job.body is RUN and key in self._ledger.open for key, job in self.queue.items()
+        )
+
     def seconds_to_retries(self, now: float) -> list[float]:
         """How long each queued step that is not due has to wait."""
         due = self._ledger.due
