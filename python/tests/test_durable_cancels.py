@@ -1,12 +1,13 @@
 """Cancels and total timeouts of durable functions."""
 
 import asyncio
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from durable_scene import in_all_modes, only_async, only_plain, outcomes, scene  # noqa: F401
 from waiting_for import eventually
 
-from hive_orchestration import PlanBuilder, TaskStoppedError
+from hive_orchestration import PlanBuilder, TaskStoppedError, task, testing
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -178,3 +179,28 @@ def test_a_cancel_of_all_steps_spares_the_cleanup_of_a_called_plan_until_that_pl
     eventually(lambda: state_of("cleaner") == ["queued"], "its cleanup is ready")
     scene.client.cancel_plan(scene.client.list_tasks(task_type="cleaner")[0].plan_id, with_all=True)
     eventually(lambda: state_of("cleaner") == ["canceled"], "its cleanup is canceled")
+
+
+def test_a_thread_that_lags_behind_in_a_replay_still_gets_the_cancel_and_only_once():
+    @task
+    def function(ctx):
+        def take(name):
+            try:
+                return ctx.signal(name)
+            except TaskStoppedError:
+                return "canceled"
+
+        with ThreadPoolExecutor(1) as pool:
+            return [take("fast"), *pool.map(take, ["slow", "slow", "slow", "cleanup"])]
+
+    signals = [("slow", 1, "before"), ("fast", 1, None), ("slow", 2, None), ("slow", 3, "after"), ("cleanup", 1, "new")]
+    journal = [
+        {
+            "key": {"kind": "signal", "name": name, "count": count},
+            "number": number,
+            "outcome": "completed" if value else "canceled",
+            "value": value,
+        }
+        for number, (name, count, value) in enumerate(signals, 1)
+    ]
+    assert testing.replay(function, journal).result == ["canceled", "before", "canceled", "after", "new"]

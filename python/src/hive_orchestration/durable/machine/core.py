@@ -106,7 +106,9 @@ class Machine:
             return False
         if self.signals.misfit is not None:
             self.signals.note_misfit(None)
-        passed_number = 0 if self.policy.cancel_is_final else progress.passed_number
+        # In a replay, one thread can meet the cancel before another has reached the wait at which it was canceled.
+        lags_behind = call.is_signal and self.signals.note_wait(call) and self.matcher.is_threaded
+        passed_number = 0 if self.policy.cancel_is_final or lags_behind else progress.passed_number
         call.place(shield, progress.position, progress.seen_by_call(), passed_number)
         self.matcher.match(call)
         if key.kind == APPROVAL or call.child is not None:

@@ -35,6 +35,22 @@ class Signals:
         self._closed = closed
         self._holders: dict[str, Claim] = {}
         self._claims: dict[Call, Claim] = {}
+        # The names that a recorded cancel has found awaited, each with its latest wait.
+        self._interrupted: dict[str, Call | None] = {
+            key.name: None for key, entry in closed.items() if key.kind == SIGNAL and entry.outcome == CANCELED
+        }
+
+    def note_wait(self, call: Call) -> bool:
+        """Returns whether the journal shows that this new wait came before the cancel: the cancel has interrupted a
+        wait for its name, and all earlier ones have ended in another way."""
+        name = call.key.name
+        if name not in self._interrupted:
+            return False
+        earlier = self._interrupted.pop(name)
+        if earlier is not None and (earlier.entry is None or earlier.entry.outcome == CANCELED):
+            return False
+        self._interrupted[name] = call
+        return True
 
     def next(self, name: str) -> Key:
         """The signal that the next wait for this name takes. It may not have arrived."""
