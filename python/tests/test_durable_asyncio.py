@@ -89,3 +89,15 @@ def test_first_races_a_coroutine_against_a_deadline_and_leaves_a_losing_signal(s
     handle.signal("steer", "left")
     handle.approve()
     assert handle.result(SECONDS) == ["done", True, "left"]
+
+
+def test_handles_and_races_list_their_attributes(scene):
+    @scene.task(max_attempts=1)
+    async def function(ctx):
+        step = ctx.step("work", int)
+        race = ctx.first(step, asyncio.sleep(0))
+        await asyncio.gather(step, race)
+        return ["cancel" in dir(one) for one in (step, race)]
+
+    scene.work()
+    assert function.submit().result(SECONDS) == [True, True]

@@ -17,6 +17,8 @@ _SCHEDULERS = ("asyncio.", "anyio.")
 class Join:
     """A future of this package that waits for other futures, as that of ``asyncio.gather`` does."""
 
+    __slots__ = ()  # a __dict__ of this class would clash with that of asyncio.Future
+
     children: Sequence[asyncio.Future[Any]] = ()
 
 

@@ -27,6 +27,8 @@ class Member(NamedTuple):
 class Handle:
     """Stands for one call, or for the members of ``ctx.all`` or ``ctx.first``."""
 
+    __slots__ = ()  # a __dict__ of this class would clash with that of asyncio.Future
+
     journal: Journal
     wait: Wait
     read: Read
