@@ -1,11 +1,13 @@
 """Durable functions that use asyncio's own tools."""
 
 import asyncio
+import gc
 import sys
+import weakref
 
 import pytest
 from durable_scene import only_async, outcomes, scene  # noqa: F401
-from waiting_for import SECONDS
+from waiting_for import SECONDS, eventually
 
 from hive_orchestration.durable import outside
 
@@ -101,3 +103,27 @@ def test_handles_and_races_list_their_attributes(scene):
 
     scene.work()
     assert function.submit().result(SECONDS) == [True, True]
+
+
+def test_the_loser_of_a_race_is_dropped_without_a_complaint(scene, caplog):
+    losers = []
+
+    async def wait_in_vain():
+        losers.append(weakref.ref(asyncio.current_task()))
+        await asyncio.Event().wait()
+
+    def is_first_loser_gone():
+        gc.collect()
+        return losers[0]() is None
+
+    @scene.workflow
+    async def function(ctx):
+        await ctx.first(wait_in_vain(), ctx.signal("go"))
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("go")
+    handle.result(SECONDS)
+    eventually(is_first_loser_gone, "the suspended attempt's task is collected")
+    assert "wait_in_vain" not in caplog.text

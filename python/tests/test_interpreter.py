@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 import functools
+import gc
 import subprocess
 import sys
 from concurrent.futures import Future
@@ -80,6 +81,16 @@ async def test_an_error_can_be_read_without_retrieving_it():
     assert isinstance(errors[0], TypeError)
     assert errors == [task.exception()] * 2
     assert interpreter.unhandled_error_of(task) is None
+
+
+@on_standard_loop
+async def test_only_a_task_that_may_be_dropped_is_collected_silently():
+    complaints = []
+    asyncio.get_running_loop().set_exception_handler(lambda _, about: complaints.append(about["task"].get_name()))
+    interpreter.allow_dropping(await waiting(asyncio.Future()))
+    (await waiting(asyncio.Future())).set_name("other")
+    gc.collect()
+    assert complaints == ["other"]
 
 
 async def first_completed(future):

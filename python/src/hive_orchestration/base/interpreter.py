@@ -44,6 +44,11 @@ def unhandled_error_of(task: Any) -> BaseException | None:
     return task._exception if getattr(task, "_log_traceback", False) else None
 
 
+def allow_dropping(task: Any) -> None:
+    """asyncio does not complain if this task is collected unfinished. ``gather`` does the same for its own tasks."""
+    task._log_destroy_pending = False
+
+
 def host_of(group: object) -> Any:
     """The task that has entered a task group."""
     return getattr(group, "_parent_task", None) or getattr(getattr(group, "cancel_scope", None), "_host_task", None)

@@ -220,7 +220,7 @@ class Front:
         """See :meth:`Context.all`."""
         driver = self.caller.driver()
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
-            return groups.gathered(_futures_of(handles), return_exceptions)
+            return groups.gathered(list(map(groups.future_of, handles)), return_exceptions)
         return self.caller.group(handles, functools.partial(all_values, return_exceptions), is_all=True)
 
     def first(self, handles: Sequence[Any]) -> Any:
@@ -229,7 +229,7 @@ class Front:
             raise InvalidArgumentError("must not be empty", field="handles")
         driver = self.caller.driver()
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
-            futures = _futures_of(handles)
+            futures = list(map(groups.future_of, handles))
             race = groups.Race(futures, cancels_members=self.journal.policy.owns_work)
             cancel_losing_batches(race, handles, futures)
             return race
@@ -303,10 +303,6 @@ class Front:
         arguments = fingerprint_of(texts, kwargs)
         with self.journal.lock:
             return arguments, *self._changed_arguments.note_call((kind, str(name)), arguments, args, kwargs, texts)
-
-
-def _futures_of(handles: Sequence[Any]) -> list[asyncio.Future[Any]]:
-    return [handle if isinstance(handle, Pending) else asyncio.ensure_future(handle) for handle in handles]
 
 
 def _milliseconds(duration: Duration, field: str) -> int:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from ..base.awaiters import Join
+from ..base.interpreter import allow_dropping
 from .outcomes import Suspended
 from .pending import Pending
 
@@ -14,6 +15,16 @@ if TYPE_CHECKING:
     _Future = asyncio.Future[Any]
 else:
     _Future = asyncio.Future
+
+
+def future_of(member: Any) -> asyncio.Future[Any]:
+    """Runs a coroutine in a task. The function has not asked for that task, so it need not end it."""
+    if isinstance(member, Pending):
+        return member
+    future: asyncio.Future[Any] = asyncio.ensure_future(member)
+    if future is not member:
+        allow_dropping(future)
+    return future
 
 
 def gathered(futures: Sequence[asyncio.Future[Any]], return_exceptions: bool) -> asyncio.Future[list[Any]]:
@@ -27,7 +38,7 @@ def gathered(futures: Sequence[asyncio.Future[Any]], return_exceptions: bool) ->
             raise (urgent or failed)[0]
         return results
 
-    return asyncio.ensure_future(gather())
+    return future_of(gather())
 
 
 class Race(Join, _Future):
