@@ -4,6 +4,8 @@ import asyncio
 import contextvars
 import functools
 import gc
+import re
+import socket
 import subprocess
 import sys
 from concurrent.futures import Future
@@ -118,7 +120,6 @@ async def test_the_loop_shows_what_is_ready():
     loop, variables = interpreter.thread_loop(), contextvars.Context()
     handle = loop.call_soon(int, 1, context=variables)
     assert interpreter.handles_of(loop, are_timers=False) == [(handle, int, (1,), variables)]
-    assert interpreter.frame_above(1).f_code is interpreter.RUN_CALLBACK
     assert callable(interpreter.swap_current_task) == (sys.version_info >= (3, 14))
 
 
@@ -166,6 +167,74 @@ async def test_asyncio_looks_methods_up_by_name():
     outer.cancel("why")
     interpreter.override(inner, cancel=None)
     assert calls == ["why"]
+
+
+@on_standard_loop
+async def test_the_first_callback_of_a_task_shows_that_task():
+    task = asyncio.create_task(asyncio.sleep(0))
+    ((_, callback, _, _),) = interpreter.handles_of(task.get_loop(), are_timers=False)
+    assert interpreter.bound_to(callback) is task
+
+
+@on_standard_loop
+async def test_frames_tell_locks_and_queues_from_io():
+    async def kind_of(wait):
+        task = await waiting(wait)
+        while interpreter.waiter_of(task) is None:
+            await asyncio.sleep(0)
+        *_, frame = interpreter.frames_of(task)
+        task.cancel()
+        await asyncio.wait([task])
+        return interpreter.is_in_synchronization(frame), interpreter.is_in_asyncio_io(frame)
+
+    for wait in (asyncio.Event().wait, asyncio.Queue().get, anyio.Semaphore(0).acquire):
+        assert await kind_of(wait()) == (True, False)
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        ours.setblocking(False)
+        assert await kind_of(asyncio.get_running_loop().sock_recv(ours, 1)) == (False, True)
+    assert await kind_of(asyncio.StreamReader().read()) == (False, True)
+
+
+@on_standard_loop
+async def test_a_waiting_frame_shows_its_file_its_object_and_what_that_holds():
+    class Client:
+        async def ask(self):
+            self.answer = asyncio.Future()
+            await self.answer
+
+    client = Client()
+    *_, frame = interpreter.frames_of(await waiting(client.ask()))
+    assert interpreter.file_of(frame).endswith("test_interpreter.py")
+    assert interpreter.locals_of(frame)["self"] is client
+    assert client.answer in interpreter.attributes_of(client)
+    assert [interpreter.is_built_in(kind) for kind in (OSError, Client)] == [True, False]
+
+
+def test_the_stack_shows_whether_the_loop_has_called():
+    def look():
+        seen.append((interpreter.is_loop_on_stack(), interpreter.is_called_by_asyncio()))
+
+    @on_standard_loop
+    async def look_twice():
+        look()
+        asyncio.get_running_loop().call_soon(look)
+
+    seen = []
+    look()
+    look_twice()
+    assert seen == [(False, False), (True, False), (True, True)]
+
+
+def test_no_other_file_of_the_runtime_reads_frames_or_asyncios_private_state():
+    internals = re.compile(
+        r"\b(_getframe|currentframe|f_(back|code|globals|locals)|(cr|gi|ag)_(frame|await)|get_referents|cell_contents"
+        r"|__flags__|_fut_waiter|_callbacks|_scheduled|_log_traceback)\b|\basyncio(\.\w+)*\._[a-z]"
+    )
+    package = Path(interpreter.__file__).parents[1]
+    patterns = ("durable/**/*.py", "context/*.py", "base/awaiters.py", "base/running_loop.py", "base/interpreter.py")
+    files = [path for pattern in patterns for path in package.glob(pattern)]
+    assert [path.name for path in files if internals.search(path.read_text("utf-8"))] == ["interpreter.py"]
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent does not support it yet")

@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
-import functools
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from typing import Any
 
-from .interpreter import callbacks_of, gathered_by, host_of, is_observer, waited_by, waiter_of
-
-_SCHEDULERS = ("asyncio.", "anyio.")
+from .interpreter import (
+    bound_to,
+    callbacks_of,
+    gathered_by,
+    held_by,
+    host_of,
+    is_join_callback,
+    is_observer,
+    waited_by,
+    waiter_of,
+)
 
 
 class Join:
@@ -43,13 +49,13 @@ def awaited_by(task: object) -> Iterator[Any]:
 def variables_of(task: object) -> contextvars.Context | None:
     """The variables of a task that waits. Before Python 3.12, only the callback that wakes it shows them."""
     callbacks = callbacks_of(waiter_of(task))
-    return next((variables for wake, variables in callbacks if getattr(wake, "__self__", None) is task), None)
+    return next((variables for wake, variables in callbacks if bound_to(wake) is task), None)
 
 
 def is_awaited(future: object) -> bool:
     """Whether a task waits for it in a known way. A done callback of the program's own only looks on."""
     callbacks = (callback for callback, _ in callbacks_of(future))
-    return any(_is_schedulers(one) or isinstance(getattr(one, "__self__", None), asyncio.Future) for one in callbacks)
+    return any(is_join_callback(one) or isinstance(bound_to(one), asyncio.Future) for one in callbacks)
 
 
 def awaiters_of(future: Any, *, only_owners: bool = False) -> Iterator[asyncio.Future[Any]]:
@@ -61,7 +67,7 @@ def awaiters_of(future: Any, *, only_owners: bool = False) -> Iterator[asyncio.F
 
 def woken_by(callback: Any) -> Iterator[asyncio.Future[Any]]:
     """The tasks and futures that wait through this done callback."""
-    for part in held_by(callback) if _is_schedulers(callback) else [getattr(callback, "__self__", None)]:
+    for part in held_by(callback) if is_join_callback(callback) else [bound_to(callback)]:
         if isinstance(awaiter := host_of(part) or part, asyncio.Future):
             yield awaiter
 
@@ -72,19 +78,3 @@ def chain_of(future: Any, *, only_owners: bool = False, end: object = None) -> l
     for link in chain:
         chain += {one for one in awaiters_of(link, only_owners=only_owners) if one is not end and one not in chain}
     return chain
-
-
-def held_by(callback: Any) -> Iterator[Any]:
-    """The objects that a callback is bound to, or closes over."""
-    if isinstance(callback, functools.partial):
-        yield from callback.args
-        callback = callback.func
-    yield getattr(callback, "__self__", None)
-    for cell in getattr(callback, "__closure__", None) or ():
-        with suppress(ValueError):  # it is empty
-            yield cell.cell_contents
-
-
-def _is_schedulers(callback: Any) -> bool:
-    function = callback.func if isinstance(callback, functools.partial) else callback
-    return (getattr(function, "__module__", None) or "").startswith(_SCHEDULERS)

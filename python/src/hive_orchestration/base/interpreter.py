@@ -1,4 +1,4 @@
-"""All that the workflow runtime reads or changes of asyncio's, anyio's and gevent's internals.
+"""All that the workflow runtime reads or changes of the internals of CPython, asyncio, anyio and gevent.
 
 ``tests/test_interpreter.py`` fails when one of them disappears. An object without the attribute counts as having none.
 """
@@ -7,21 +7,25 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import functools
 import gc
+import inspect
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from types import FrameType
 from typing import Any, Callable
 
-frame_above = sys._getframe
 thread_loop, set_thread_loop = asyncio._get_running_loop, asyncio._set_running_loop
-RUN_CALLBACK = asyncio.Handle._run.__code__
 # Since Python 3.14, asyncio keeps the current task for each thread, instead of for each loop.
 swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None) if sys.version_info >= (3, 14) else None
 
 _TIMEOUT_CALLBACKS = ("_release_waiter", "_on_timeout", "_handle_timeout")
 _SYNCHRONIZATION = ("asyncio.locks", "asyncio.queues")
 _BLOCKING = "_asyncio_future_blocking"
+_RUN_CALLBACK = asyncio.Handle._run.__code__
+_AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+_HEAP_TYPE = 1 << 9
 
 
 def waiter_of(task: object) -> Any:
@@ -58,6 +62,39 @@ def handles_of(loop: object, *, are_timers: bool) -> list[tuple[Any, Any, Any, c
     """A loop's timers or ready callbacks, as handle, callback, arguments and variables. None if it hides them."""
     handles = getattr(loop, "_scheduled" if are_timers else "_ready", None)
     return None if handles is None else [(one, one._callback, one._args, one._context) for one in handles.copy()]
+
+
+def bound_to(callback: object) -> Any:
+    """The object of a method, or the task that a callback of asyncio starts or wakes; otherwise None."""
+    return getattr(callback, "__self__", None)
+
+
+def held_by(callback: Any) -> Iterator[Any]:
+    """The objects that a callback is bound to, or closes over."""
+    if isinstance(callback, functools.partial):
+        yield from callback.args
+        callback = callback.func
+    yield bound_to(callback)
+    for cell in getattr(callback, "__closure__", None) or ():
+        with suppress(ValueError):  # it is empty
+            yield cell.cell_contents
+
+
+def attributes_of(owner: object) -> Iterator[object]:
+    """The values of an object's attributes and slots. This runs no code of its class."""
+    for part in gc.get_referents(owner):
+        yield from list(part.values()) if type(part) is dict else (part,)
+
+
+def is_built_in(kind: type) -> bool:
+    """Whether the class is compiled into the interpreter or an extension, and not made at run time."""
+    return not kind.__flags__ & _HEAP_TYPE
+
+
+def is_join_callback(callback: Any) -> bool:
+    """Whether a done callback belongs to gather, wait, a task group or the like, and so holds whoever waits."""
+    function = callback.func if isinstance(callback, functools.partial) else callback
+    return (getattr(function, "__module__", None) or "").startswith(("asyncio.", "anyio."))
 
 
 def asyncio_name_of(callback: object) -> str:
@@ -105,6 +142,32 @@ def module_of(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__", ""))
 
 
+def file_of(frame: FrameType) -> str:
+    """The path of that module."""
+    return frame.f_code.co_filename
+
+
+def locals_of(frame: FrameType) -> Mapping[str, Any]:
+    """The local variables of a frame."""
+    return frame.f_locals
+
+
+def is_called_by_asyncio() -> bool:
+    """Whether asyncio itself has called the function that asks."""
+    return module_of(sys._getframe(2)).startswith("asyncio.")
+
+
+def is_loop_on_stack() -> bool:
+    """Whether the calling code runs inside a coroutine, or a callback of asyncio's own loop."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None:
+        code = frame.f_code
+        if code.co_flags & _AWAITING or code is _RUN_CALLBACK:
+            return True
+        frame = frame.f_back
+    return False
+
+
 def is_in_thread_call(frame: FrameType) -> bool:
     """Whether the frame waits for one of anyio's worker threads."""
     return frame.f_code.co_name == "run_sync_in_worker_thread"
@@ -137,7 +200,7 @@ def on_ensure_future(kind: type, callback: Callable[[Any], None]) -> None:
 
     def read(future: Any) -> Any:
         if not (is_blocking := blocking.__get__(future)):
-            frame: FrameType | None = frame_above(1)
+            frame: FrameType | None = sys._getframe(1)
             outermost = None
             while frame is not None and module_of(frame) in ("asyncio.base_futures", "asyncio.tasks"):
                 outermost, frame = frame.f_code, frame.f_back

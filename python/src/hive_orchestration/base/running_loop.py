@@ -7,28 +7,18 @@ although it runs in only one of them. After gevent's monkey patching, every thre
 from __future__ import annotations
 
 import asyncio
-import inspect
 import sys
 import weakref
-from types import FrameType
 from typing import Any, Optional
 
-from .interpreter import RUN_CALLBACK, frame_above, set_thread_loop, swap_current_task, thread_loop
-
-_AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+from .interpreter import is_loop_on_stack, set_thread_loop, swap_current_task, thread_loop
 
 
 def running_loop() -> Optional[asyncio.AbstractEventLoop]:
     """The event loop that runs the calling code; None if there is none, or if it runs in another greenlet."""
     loop = thread_loop()
-    if loop is None or "greenlet" not in sys.modules:
+    if loop is None or "greenlet" not in sys.modules or is_loop_on_stack():  # each greenlet has its own stack
         return loop
-    frame: Optional[FrameType] = frame_above(1)
-    while frame is not None:  # each greenlet has a stack of its own
-        code = frame.f_code
-        if code.co_flags & _AWAITING or code is RUN_CALLBACK:
-            return loop
-        frame = frame.f_back
     # A loop that is written in C, such as uvloop, leaves no frame below its plain callbacks.
     is_native = not isinstance(loop, asyncio.BaseEventLoop)
     return loop if is_native and sys.modules["greenlet"].getcurrent().parent is None else None

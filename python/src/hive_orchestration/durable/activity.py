@@ -17,7 +17,7 @@ from weakref import WeakSet
 
 from ..base.awaiters import variables_of
 from ..base.forks import lock_of_module
-from ..base.interpreter import handles_of, unhandled_error_of
+from ..base.interpreter import bound_to, handles_of, unhandled_error_of
 from ..context import current
 from .places import in_hook, in_step, note_task
 
@@ -139,7 +139,7 @@ class Activity:
         """Looks once for what the function has started before anybody knew that it is durable."""
         loop = self._loop
         ready = handles_of(loop, are_timers=False) or ()
-        self._find_tasks({id(getattr(callback, "__self__", None)): variables for _, callback, _, variables in ready})
+        self._find_tasks({id(bound_to(callback)): variables for _, callback, _, variables in ready})
         self._may_miss_tasks = True
         for handle, callback, args, variables in handles_of(loop, are_timers=True) or ():
             if not handle.cancelled() and self.owns(variables):
@@ -194,7 +194,7 @@ def _telling_soon(base: type, method: str) -> Callable[..., Any]:
         handle = getattr(base, method)(loop, callback, *args, context=variables)
         if activity := _activity_of(loop, variables):
             activity.woken_ticket = next_ticket()
-            if not args and isinstance(task := getattr(callback, "__self__", None), asyncio.Task):
+            if not args and isinstance(task := bound_to(callback), asyncio.Task):
                 activity._started.add(task)
         return handle
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import enum
 import functools
-import gc
 import itertools
 import os
 from collections import deque
@@ -17,14 +16,18 @@ from collections.abc import Collection, Iterator
 from types import FrameType
 from typing import Any
 
-from ..base.awaiters import chain_of, children_of, held_by, parts_of
+from ..base.awaiters import chain_of, children_of, parts_of
 from ..base.interpreter import (
+    attributes_of,
     callbacks_of,
+    file_of,
     frames_of,
+    held_by,
     is_in_asyncio_io,
     is_in_synchronization,
     is_in_thread_call,
     is_thread_job,
+    locals_of,
     module_of,
     waiter_of,
 )
@@ -83,21 +86,21 @@ class OutsideWaits:
         links = {link for future in (*self._tasks, *self._calls) for link in chain_of(future)}
         held = {id(one): one for link in links for callback, _ in callbacks_of(link) for one in held_by(callback)}
         groups = (one for one in held.values() if not issubclass(type(one), (asyncio.Future, Collection)))
-        return {*held, *(id(part) for group in groups for part in _attributes_of(group))}
+        return {*held, *(id(part) for group in groups for part in attributes_of(group))}
 
 
 def _is_in_pool(frame: FrameType) -> bool:
     """Whether it is a method of an installed library's object that holds connections, also through other objects of
     that library. Other functions use these too, so they can end the wait."""
     package = _package_of(module_of(frame))
-    if _INSTALL_FOLDERS.isdisjoint(frame.f_code.co_filename.split(os.sep)) or package == _package_of(__name__):
+    if _INSTALL_FOLDERS.isdisjoint(file_of(frame).split(os.sep)) or package == _package_of(__name__):
         return False
-    found = [frame.f_locals.get("self")]
+    found = [locals_of(frame).get("self")]
     seen = set(map(id, found))
     for one in itertools.islice(found, _POOL_OBJECTS_MAX):  # the list grows meanwhile
         if _is_connection(one) or hasattr(type(one), "fileno"):
             return True
-        for part in _attributes_of(one):
+        for part in attributes_of(one):
             is_holder = type(part) in (list, set, deque) or _package_of(type(part).__module__) == package
             if (is_holder or _is_connection(part)) and id(part) not in seen:
                 seen.add(id(part))
@@ -111,31 +114,23 @@ def _package_of(module: object) -> str:
 
 def _is_event_of_connection(frames: list[FrameType]) -> bool:
     """Some libraries wait for data with an event that their protocol object sets."""
-    event = frames[-1].f_locals.get("self")
+    event = locals_of(frames[-1]).get("self")
     connections = (one for frame in frames[-2:-1] for one in _connections_of(frame))
-    return isinstance(event, asyncio.Event) and any(
-        event is part for one in connections for part in _attributes_of(one)
-    )
+    return isinstance(event, asyncio.Event) and any(event is part for one in connections for part in attributes_of(one))
 
 
 def _holds_connection(frames: list[FrameType]) -> bool:
     if any(True for frame in frames for _ in _connections_of(frame)) or any(map(_is_in_pool, frames)):
         return True
-    variables = frames[-1].f_locals.values() if frames else ()
+    variables = locals_of(frames[-1]).values() if frames else ()
     return any(map(_is_connection, variables))
 
 
 def _connections_of(frame: FrameType) -> Iterator[object]:
     """The transports and protocols of asyncio that a method's object is, or has."""
-    owner = frame.f_locals.get("self")
-    return filter(_is_connection, (owner, *_attributes_of(owner)))
+    owner = locals_of(frame).get("self")
+    return filter(_is_connection, (owner, *attributes_of(owner)))
 
 
 def _is_connection(value: object) -> bool:
     return hasattr(type(value), "connection_lost") or hasattr(type(value), "get_extra_info")
-
-
-def _attributes_of(owner: object) -> Iterator[object]:
-    """The values of an object's attributes and slots. This runs no code of its class."""
-    for part in gc.get_referents(owner):
-        yield from list(part.values()) if type(part) is dict else (part,)

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..base.awaiters import is_awaited
-from ..base.interpreter import callbacks_of, frame_above, module_of, on_ensure_future
+from ..base.interpreter import callbacks_of, is_called_by_asyncio, on_ensure_future
 from .branches import Branches
 from .handles import Handle, Member, Read
 from .journal import Journal
@@ -144,7 +144,7 @@ class Pending(Handle, _Future):
         if _is_done(self) or not self.journal.policy.peeks or in_step.get() is not None:
             return _is_done(self)
         # asyncio.wait asks too, and must not take a signal that has lost its race.
-        if not module_of(frame_above(1)).startswith("asyncio."):
+        if not is_called_by_asyncio():
             with self.journal as machine:
                 if not machine.waits.is_watched(self.watched) and machine.waits.peek(self.watched):
                     self.resolve()

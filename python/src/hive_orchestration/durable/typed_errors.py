@@ -11,6 +11,7 @@ from copy import deepcopy
 from enum import Enum
 from typing import Any, NoReturn, TypeVar
 
+from ..base.interpreter import is_built_in
 from ..context import TaskError
 from ..errors import InvalidArgumentError
 from ..messages.entries import Entry
@@ -22,7 +23,6 @@ Classes = tuple[type[Exception], ...]
 _Class = TypeVar("_Class", bound=type)
 
 _BYTES_MAX = 16 * 1024
-_HEAP_TYPE = 1 << 9  # the flag of classes that a program has defined
 
 _encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode
 
@@ -136,7 +136,7 @@ def _rebuilt(recorded: Mapping[str, Any], classes: Classes) -> Exception | None:
     if kind is None or issubclass(kind, StopIteration):  # a future cannot carry that
         return None
     recorded = _with_enums(recorded)
-    built_in: Any = next(base for base in _layouts(kind) if not base.__flags__ & _HEAP_TYPE)
+    built_in: Any = next(filter(is_built_in, _layouts(kind)))
     failure: Exception = built_in.__new__(kind)
     BaseException.__dict__["args"].__set__(failure, tuple(recorded.get("args", ())))
     slots = slots_of(kind)
@@ -153,7 +153,7 @@ def _rebuilt(recorded: Mapping[str, Any], classes: Classes) -> Exception | None:
 def _has_default(kind: type, name: str) -> bool:
     """Whether the field has a value even if it is not set. That of a built-in class reads as None."""
     if (slot := slots_of(kind).get(name)) is not None:
-        return not slot.__objclass__.__flags__ & _HEAP_TYPE
+        return is_built_in(slot.__objclass__)
     return hasattr(kind, name) and not hasattr(getattr(kind, name), "__get__")
 
 
@@ -214,7 +214,7 @@ def _fields_of(failure: BaseException) -> Iterator[tuple[str, Any]]:
         with suppress(AttributeError):
             value = slot.__get__(failure)
             # A built-in field that is not set, such as an OSError's filename, reads as None.
-            if not name.startswith("__") and (value is not None or slot.__objclass__.__flags__ & _HEAP_TYPE):
+            if not name.startswith("__") and (value is not None or not is_built_in(slot.__objclass__)):
                 yield name, value
     yield from ((name, value) for name, value in vars(failure).items() if name not in MARKS)
 
