@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Callable
 
 from ..context import TaskError
@@ -38,15 +38,16 @@ class FunctionEnd:
         self._last_withdrawn = journal.machine.progress.last_withdrawn  # the end withdraws more
 
     def add_branch_errors(
-        self, errors: Iterable[BaseException], dropped: Container[object], before_cancel: Container[object] = ()
+        self, errors: Iterable[BaseException], dropped: Iterable[object], before_cancel: Iterable[object] = ()
     ) -> None:
         """These exceptions have ended branches of the function, and nobody has handled them. The function has no more
         use for the ``dropped`` ones. A bug from before the task's cancel does not park it again."""
         closing = self._journal.machine.closing
         unwanted = closing.unwanted_numbers() if closing else set()
+        dropped_ids, early_ids = set(map(id, dropped)), set(map(id, before_cancel))
         for error in {id(error): error for error in errors}.values():
-            is_wanted = failed_number(error, with_causes=False) not in unwanted and error not in dropped
-            is_excused = error in before_cancel and self._fate_of(error) is Fate.PARKED
+            is_wanted = failed_number(error, with_causes=False) not in unwanted and id(error) not in dropped_ids
+            is_excused = id(error) in early_ids and self._fate_of(error) is Fate.PARKED
             if self.failure is None and self._journal.policy.owns_work and is_wanted and not is_excused:
                 self.failure = error
             else:

@@ -50,7 +50,7 @@ class Leftovers:
             call = waiter.wait if isinstance(waiter, Pending) else None
             if not isinstance(call, Call) or call.key.kind != STEP or call.shield:
                 continue
-            if not self._journal.machine.is_unawaited(call):
+            if not self._journal.machine.waits.is_unawaited(call):
                 self._journal.warn(f"the function has ended, so its branch is canceled at {described(call.key)}")
                 return
 

@@ -85,7 +85,6 @@ class Machine:
         """A result or a step is kept for the next attempt, so a suspension ends at once."""
         self._horizon = self.ledger.known_number if policy.replays_always else math.inf
         self._loose: list[Call] = []  # the calls that the function's end may have to await or cancel
-        self._background: set[Call] = set()
         self._refused_calls = 0
 
     # ---- what the function does
@@ -135,9 +134,7 @@ class Machine:
 
     def watch(self, wait: Wait, agenda: Agenda, *, is_background: bool = False) -> None:
         """The function begins to wait. ``is_background``: in a task that does nothing else, and that nobody awaits."""
-        if is_background:
-            self._background.update(filter(self.is_unawaited, wait.calls()))
-        self.waits.watch(wait, agenda)
+        self.waits.watch(wait, agenda, is_background=is_background)
 
     def unwatch(self, wait: Wait, agenda: Agenda) -> None:
         """The function no longer waits. The work goes on."""
@@ -163,16 +160,11 @@ class Machine:
                 self.actions.append(WAKE)
 
     def took_request(self, call: Call | None = None) -> None:
-        """The function serves requests, and ``call`` has received one. The node must learn of that before its effects.
-        The timeout is withdrawn, or a loop would pile up open ones, which every waking has to carry."""
+        """The function serves requests, and ``call`` has taken one. The node must learn of that before its effects."""
         self._has_requests = True
         self.work.open_all_steps()
-        if call and not call.is_withdrawn and (call.key in self.ledger.open or self.work.is_recording(call)):
-            call.withdraw(call.position)
-            timeout = Call(call.key.kind, call.key.name)
-            timeout.place(call.shield, call.position, call.seen_number)
-            timeout.match(call.key.ordinal, "")
-            self._withdraw(timeout)
+        if call is not None:
+            self._withdraw_timeout(call)
 
     def restart(
         self, report: Mapping[str, Any], shield: int, agenda: Agenda | None, now: float, host: Host, *, can_close: bool
@@ -345,11 +337,6 @@ class Machine:
     def is_passing_guard(self, agenda: Agenda) -> bool:
         """Whether a false guard holds up a branch. The code that wrote the journal was not at rest here."""
         return bool(self.work.new_markers and self.work.false_markers(agenda)) or self.waits.is_guard_next(agenda)
-
-    def is_unawaited(self, call: Call) -> bool:
-        """Whether the function has left an unfinished call to itself. One that it has stopped watching lost a race."""
-        was_watched = call in self.waits.ever_watched and call not in self._background
-        return not (was_watched or call.number or call.is_withdrawn)
 
     # ---- delivering
 
@@ -554,6 +541,15 @@ class Machine:
         self.work.withdraw(call)
         self.actions.append(WAKE)
 
+    def _withdraw_timeout(self, call: Call) -> None:
+        """The wait has got its request. A loop would pile up open timeouts, which every waking has to carry."""
+        if not call.is_withdrawn and (call.key in self.ledger.open or self.work.is_recording(call)):
+            call.withdraw(call.position)
+            timeout = Call(call.key.kind, call.key.name)
+            timeout.place(call.shield, call.position, call.seen_number)
+            timeout.match(call.key.ordinal, "")
+            self._withdraw(timeout)
+
     # ---- the end
 
     def _enter(self, phase: Phase) -> None:
@@ -564,7 +560,7 @@ class Machine:
     def _take_over_loose_calls(self, closing: Closing) -> None:
         self.match_deferred()
         calls, self._loose = [call for call in self._loose if not call.number], []
-        duties = closing.take_over(calls, self.is_unawaited, self.ledger.closed)
+        duties = closing.take_over(calls, self.waits.is_unawaited, self.ledger.closed)
         if duties.members:
             self.waits.watch(duties, closing.agenda)
 

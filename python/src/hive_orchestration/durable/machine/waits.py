@@ -50,6 +50,7 @@ class Waits:
         self.roots: dict[Wait, list[Agenda]] = {}
         """What the function is waiting for now, without the members of groups."""
         self.ever_watched: set[Wait] = set()
+        self._background: set[Call] = set()  # first watched by a task that nobody awaits
         self._closed = closed
         self._signals = signals
         self._progress = progress
@@ -63,9 +64,11 @@ class Waits:
 
     # ---- watching
 
-    def watch(self, wait: Wait, agenda: Agenda) -> None:
+    def watch(self, wait: Wait, agenda: Agenda, *, is_background: bool = False) -> None:
         """The result gets a turn on ``agenda``, also if it was delivered before."""
         assert wait not in agenda.watched
+        if is_background:
+            self._background.update(filter(self.is_unawaited, wait.calls()))
         agenda.watched.add(wait)
         self.roots.setdefault(wait, []).append(agenda)
         self._add_watcher(wait, agenda, agenda)
@@ -82,6 +85,11 @@ class Waits:
     def is_watched(self, wait: Wait) -> bool:
         """Whether the function waits for it now, alone or in a group."""
         return wait in self._watchers
+
+    def is_unawaited(self, call: Call) -> bool:
+        """Whether the function has left an unfinished call to itself. One that it has stopped watching lost a race."""
+        was_watched = call in self.ever_watched and call not in self._background
+        return not (was_watched or call.number or call.is_withdrawn)
 
     def _add_watcher(self, wait: Wait, watcher: Agenda | Group, agenda: Agenda) -> None:
         self._watchers.setdefault(wait, []).append(watcher)
