@@ -17,7 +17,7 @@ from durable_scene import in_all_modes, only_async, only_plain, scene  # noqa: F
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Worker
-from hive_orchestration.base.interpreter import waiter_of
+from hive_orchestration.base.interpreter import handles_of, waiter_of
 from hive_orchestration.durable import activity, outside, stalls, turns
 from hive_orchestration.durable.outside_waits import OutsideWait, OutsideWaits
 
@@ -38,6 +38,13 @@ def standard_rules(monkeypatch):
 def impatient(monkeypatch):
     monkeypatch.setattr(stalls, "WAIT_SECONDS", 0.1)
     monkeypatch.setattr(stalls, "STRICT_WAIT_SECONDS", 0.3)
+
+
+@pytest.fixture
+def no_time_for_outside_work(monkeypatch):
+    """Any outside work gives a message at once. The watcher of stalls keeps its limits, which load could exceed."""
+    monkeypatch.setattr(outside, "stalls", SimpleNamespace(WAIT_SECONDS=0, STRICT_WAIT_SECONDS=0))
+    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", 0)
 
 
 def pause():
@@ -127,7 +134,7 @@ def test_a_suspension_and_a_replay_wait_for_outside_work(scene, monkeypatch, wor
 
 
 @only_async
-def test_queues_locks_and_the_timers_of_steps_and_hooks_are_not_outside_work(scene, impatient):
+def test_queues_locks_and_the_timers_of_steps_and_hooks_are_not_outside_work(scene, no_time_for_outside_work):
     @scene.workflow
     async def function(ctx):
         queue, event, found = asyncio.Queue(), asyncio.Event(), []
@@ -190,15 +197,20 @@ def test_outside_work_that_does_not_end_is_told(scene, impatient, on_change):
         release.set()
 
 
-async def against_sleep(ctx, call):
-    return await ctx.first(call, asyncio.sleep(PAUSE)) is call
+async def against_sleep(ctx, call, seconds):
+    return await ctx.first(call, asyncio.sleep(seconds)) is call
 
 
-async def against_scope(ctx, call):
-    with anyio.move_on_after(PAUSE):
+async def against_scope(ctx, call, seconds):
+    with anyio.move_on_after(seconds):
         await call
         return True
     return False
+
+
+def only_due_at_first(ctx):
+    """The seconds of a timer that wins in the first attempt, and loses in a replay, however slow that is."""
+    return PAUSE if ctx.attempt == 1 else HOUR
 
 
 races = pytest.mark.parametrize("race", [against_sleep, against_scope])
@@ -211,7 +223,7 @@ def test_a_timer_beside_a_call_parks_a_workflow_before_the_call_starts(scene, ra
     async def function(ctx):
         await ctx.step("first", asyncio.sleep, 0)
         await asyncio.sleep(0.001)  # no call is awaited meanwhile
-        await race(ctx, ctx.step("pay", scene.note, "paid"))
+        await race(ctx, ctx.step("pay", scene.note, "paid"), HOUR)
 
     scene.work()
     assert "a timer, such as asyncio.sleep, is pending" in scene.wait_parked(function.submit())
@@ -223,7 +235,7 @@ def test_a_timer_beside_a_call_parks_a_workflow_before_the_call_starts(scene, ra
 def test_a_lenient_workflow_fails_before_a_replay_takes_the_other_side_of_a_race(scene, race):
     @scene.workflow(on_change="warn", on_bug="fail", structured=False)
     async def function(ctx):
-        is_paid = await race(ctx, ctx.step("pay", scene.wait_note, "refund"))
+        is_paid = await race(ctx, ctx.step("pay", scene.wait_note, "refund"), only_due_at_first(ctx))
         name = "ship" if is_paid else "refund"
         await ctx.step(name, scene.note, name)
         await ctx.signal("go")
@@ -242,7 +254,7 @@ def test_a_plain_task_is_only_warned_when_a_replay_skips_a_reminder(scene):
     @scene.task
     async def function(ctx):
         payment = ctx.step("pay", scene.wait_note, "reminded")
-        if not await against_sleep(ctx, payment):
+        if not await against_sleep(ctx, payment, only_due_at_first(ctx)):
             await ctx.step("remind", scene.note, "reminded")
         await payment
         await ctx.signal("go")
@@ -390,12 +402,23 @@ def test_timers_are_seen_on_a_loop_that_hides_them_as_uvloop_does(scene, monkeyp
 
 
 @only_plain
-def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_for(scene):
+def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_for(scene, monkeypatch):
+    objections, hold = [], outside.OutsideWork.hold
+
+    def noting_hold(*args, **options):
+        objections.append(hold(*args, **options))
+        return objections[-1]
+
+    class Loop(asyncio.SelectorEventLoop):
+        def time(self):
+            """Stands still until the function is about to be suspended, so that the timer cannot fire earlier."""
+            return super().time() if objections else 0
+
     @scene.task
     def function(ctx):
         async def main():
             loop, is_due = asyncio.get_running_loop(), asyncio.Event()
-            loops.append((loop, type(loop)))
+            loops.append(loop)
             loop.call_later(PAUSE, is_due.set)
 
             async def ask():
@@ -404,14 +427,29 @@ def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_
 
             await asyncio.gather(ask(), ctx.signal("reply"))
 
-        with contextlib.closing(asyncio.SelectorEventLoop()) as own_loop:
+        with contextlib.closing(Loop()) as own_loop:
             own_loop.run_until_complete(main())
 
     loops = []
+    monkeypatch.setattr(outside.OutsideWork, "hold", noting_hold)
     scene.work()
     scene.wait_suspended(function.submit())
     assert scene.notes() == ["asked"]
-    assert [type(loop) is kind for loop, kind in loops] == [True]
+    assert objections[0].seconds > 0
+    eventually(lambda: list(map(type, loops)) == [Loop], "the loop has its own class again")
+
+
+def test_a_watch_leaves_no_timer_of_its_own_on_the_loop():
+    async def main():
+        timeout = loop.call_later(HOUR, int)
+        watched = activity.watch(None, has_begun=True)
+        assert [timer.handle for timer in watched.pending_timers()] == [timeout]
+        timeout.cancel()
+        watched.release()
+
+    with contextlib.closing(asyncio.SelectorEventLoop()) as loop:
+        loop.run_until_complete(main())
+        assert [handle for handle, *_ in handles_of(loop, are_timers=True) if not handle.cancelled()] == []
 
 
 @only_async
@@ -437,7 +475,7 @@ def test_timeouts_only_give_warnings_on_another_loop_than_asyncios(scene, monkey
 
 
 @only_async
-def test_anyios_locks_and_a_task_with_other_variables_are_not_outside_work(scene, impatient):
+def test_anyios_locks_and_a_task_with_other_variables_are_not_outside_work(scene, no_time_for_outside_work):
     @scene.workflow
     async def function(ctx):
         async def take(lock):
