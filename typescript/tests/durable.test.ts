@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
 import { type Context, PlanBuilder, StepFailed, TaskError, TaskFailedError, task } from "hive-orchestration";
 import { describe, expect, expectTypeOf } from "vitest";
@@ -239,6 +239,28 @@ test("a step whose result cannot be stored fails at once", async () => {
     expect.stringContaining("cannot hold a Map"),
     expect.stringContaining("rejected the result"),
   ]);
+});
+
+test.each([
+  ["has ended", [["a", "b", "c"]]],
+  ["belongs to another attempt", [["a"], ["b", "c"]]],
+])("a key that a queue reads in a step that %s gives one warning", async (which, runs) => {
+  let queue: AsyncResource | undefined; // it runs all callbacks in the context of its first caller
+  const paying = task("paying", async (names: string[], ctx) => {
+    const pay = () => {
+      queue ??= new AsyncResource("queue");
+      return queue.runInAsyncScope(() => ctx.stepKey);
+    };
+    for (const name of names) await ctx.step(name, pay);
+  });
+  await work([paying]);
+  let logs = "";
+  for (const names of runs) {
+    const handle = await paying.submit(names);
+    await handle.result();
+    logs += await handle.logs();
+  }
+  expect(logs.match(/ctx.stepKey[^;]*/g)).toEqual([`ctx.stepKey is read in the context of the step a, which ${which}`]);
 });
 
 test("a step that uses the journal fails its task for good", async () => {

@@ -116,8 +116,9 @@ export class DurableCalls {
    * empty in a plain task.
    */
   get stepKey(): string {
-    const { stepTry, policy } = this.#source;
-    if (stepTry || !policy.needsStepForKey) return stepTry?.stepKey ?? "";
+    const { activity, policy } = this.#source;
+    const key = activity.readStepKey();
+    if (key || !policy.needsStepForKey) return key ?? "";
     const advice = "read it inside the step's function, as in ctx.step(name, () => pay(ctx.stepKey))";
     throw new HiveError("failed_precondition", `ctx.stepKey has no value outside a step; ${advice}`);
   }

@@ -14,6 +14,7 @@ import { Restarting } from "./restart.js";
 
 const SCOPE = Symbol("hive.scope");
 const IDLE_MS = 1000; // switching the hook for every attempt would cost more than it saves
+const KEY_ADVICE = "a queued callback can get a wrong key, so read the key at the start of the step's function";
 
 type Carrier = { [SCOPE]?: Scope };
 
@@ -172,6 +173,7 @@ export class Activity {
   readonly #unhandled = new Map<object, unknown>();
   isFollowed = false;
   #hasEnded = false;
+  #hasWarnedOfKey = false;
 
   constructor(
     readonly owner: {
@@ -198,6 +200,18 @@ export class Activity {
   get scope(): Scope {
     const scope = currentScope();
     return scope?.activity === this ? scope : this.root;
+  }
+
+  /** A queue may call one step's callback in the scope of another, and nothing shows whose callback it is. */
+  readStepKey(): string | undefined {
+    const step = currentScope()?.step;
+    const own = this.scope.step;
+    if (step && !own?.isRunning && !this.#hasWarnedOfKey && !this.#hasEnded) {
+      this.#hasWarnedOfKey = true;
+      const which = own ? "has ended" : "belongs to another attempt";
+      this.owner.warn(`ctx.stepKey is read in the context of the step ${step.name}, which ${which}; ${KEY_ADVICE}`);
+    }
+    return own?.stepKey;
   }
 
   /** The errors of branches that nobody has handled so far, by their promises. */
