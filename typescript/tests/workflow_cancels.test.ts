@@ -7,6 +7,12 @@ import { gate, reaches, sharedNode } from "./scene.js";
 
 const { client } = await sharedNode();
 
+/** Like a query builder, it does nothing until it is awaited. */
+function lazy(begin: () => Promise<unknown>, base: object = {}) {
+  const then: Promise<unknown>["then"] = (onValue, onError) => begin().then(onValue, onError);
+  return Object.assign(base, { then, describe: () => "lazy" });
+}
+
 describe.each([false, true])("with replayAlways %s", (replayAlways) => {
   const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
@@ -119,6 +125,26 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     await run.waitUntilAsked("word");
     await run.signal("word", "told");
     expect([(await run.ended()).status.state, done]).toEqual(["canceled", [false, false, "told"]]);
+  });
+
+  test.each([
+    ["thenable", () => ({})],
+    ["promise", () => Promise.resolve()],
+  ])("a lazy %s that a shield returns runs in the shield, and the code after it does not", async (_, base) => {
+    const run = await start(async (ctx) => {
+      await ctx.sleep("nap", "1d").catch(nameOf);
+      const undo = lazy(() => ctx.step("undo", () => 1), base());
+      await ctx.shield(() => undo).then(() => ctx.step("after", () => 1));
+    });
+    await reaches(run, "suspended");
+    await run.cancel();
+    await run.ended();
+    expect(await outcomes(run)).toEqual(["nap canceled", "undo completed"]);
+  });
+
+  test("a thenable that a shield returns stays lazy, and keeps its methods", async () => {
+    const run = await start((ctx) => ctx.shield(() => Object.freeze(lazy(() => ctx.step("undo", () => 1)))).describe());
+    expect([await run.result(), await outcomes(run)]).toEqual(["lazy", []]);
   });
 
   test("a workflow that swallows its cancel starts nothing more, and ends as canceled", async () => {

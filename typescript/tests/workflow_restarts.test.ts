@@ -40,6 +40,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
   test.each<[string, Code]>([
     ["an await", (ctx) => ctx.restart(END)],
     ["a shield", (ctx) => ctx.shield(async () => await ctx.restart(END))],
+    ["a shield that returns it", (ctx) => ctx.shield(() => ctx.restart(END))],
     ["ctx.all", (ctx) => ctx.all([ctx.signal("never"), ctx.restart(END)], { returnExceptions: true })],
     ["ctx.first", (ctx) => ctx.first([ctx.start(ctx.signal("never")), ctx.start(() => ctx.restart(END))])],
   ])("a restart passes through %s, and the code after it does not run", async (_, code) => {

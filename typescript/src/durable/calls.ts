@@ -26,7 +26,8 @@ import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome } f
 import { classesByName, type ErrorClass, typedOutcome } from "./raises.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
 import { Restarting } from "./restart.js";
-import { type Activity, Scope, type StepTry } from "./scope.js";
+import type { Activity, StepTry } from "./scope.js";
+import { runShielded } from "./shields.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends options.RetryOptions {
@@ -267,21 +268,7 @@ export class DurableCalls {
    */
   shield<Value>(run: () => Value): Value {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
-    const driver = this.#driver;
-    const scope = driver.scopeForNew("ctx.shield");
-    const rethrow = (error: unknown): never => {
-      driver.errors.noteShieldError(error);
-      throw error;
-    };
-    try {
-      const value = new Scope(scope.activity, scope, { isShield: true }).run(run);
-      if (value instanceof Pending) value.noteShield();
-      if (!(value instanceof Promise)) return value;
-      driver.tell((machine) => machine.countShield(1));
-      return value.catch(rethrow).finally(() => driver.tell((machine) => machine.countShield(-1))) as Value;
-    } catch (error) {
-      return rethrow(error);
-    }
+    return runShielded(this.#driver, run);
   }
 
   /**
