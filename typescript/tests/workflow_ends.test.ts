@@ -1,5 +1,6 @@
 import { stat } from "node:fs/promises";
-import { type Context, TaskError } from "hive-orchestration";
+import { type Context, TaskError, workflow } from "hive-orchestration";
+import { replay } from "hive-orchestration/testing";
 import { describe, expect } from "vitest";
 import { flows, listener, nameOf, outcomes } from "./flows.js";
 import { shortOnlyIf } from "./run_length.js";
@@ -116,6 +117,17 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     const run = await start((ctx) => ctx.first([ctx.signal("never"), ctx.step("pay", () => 1)]));
     await run.result();
     expect(await outcomes(run)).toEqual(["pay completed"]);
+  });
+
+  test("a replay does not take a child that the run's end has canceled for the run's own cancel", async () => {
+    const code = (ctx: Context) => {
+      ctx.start("unserved");
+      return ctx.step("pay", () => 1);
+    };
+    const run = await start(code);
+    await expect.poll(() => outcomes(run)).toEqual(["pay completed", "unserved canceled"]);
+    const flow = workflow("saved", (_, ctx) => code(ctx));
+    expect(await replay(flow, await run.journal())).toEqual({ isFinished: true, result: 1, next: [] });
   });
 
   test("a failure that is retried cleans up only after the last attempt", async () => {

@@ -248,7 +248,7 @@ export class Attempt implements Link {
       const { around } = this.services;
       const value = await (around ? this.#callWithin(around) : this.#call(this.context));
       const { output } = this.task.config;
-      const isEnded = this.#machine?.ending || this.#isCanceledForGood || (value === undefined && this.hasSeenStop);
+      const isEnded = this.#machine?.ending || this.isResultCanceled() || (value === undefined && this.hasSeenStop);
       report = isEnded ? this.#ended() : this.#completed(value);
       if (output && report.completed) {
         report = await validate(output, roundTrip(value, "result"), "result").then(
@@ -415,6 +415,11 @@ export class Attempt implements Link {
     if (this.#driver) thrown = await this.#driver.finish(thrown);
     if (thrown) throw thrown.error;
     return value;
+  }
+
+  /** Whether a cancel takes the place of the value that the function has returned. */
+  protected isResultCanceled(): boolean {
+    return this.#isCanceledForGood;
   }
 
   get #isCanceledForGood(): boolean {

@@ -157,6 +157,11 @@ export class DryRun extends Attempt {
     this.#findings.push(finding);
   }
 
+  /** The end of a completed run also cancels its children, so only a cancel that the function has met counts. */
+  protected override isResultCanceled(): boolean {
+    return super.isResultCanceled() && this.driver.machine.progress.cancel !== undefined;
+  }
+
   /** Stores and sends nothing. */
   protected override async settle(report: Body): Promise<Body> {
     return report;
