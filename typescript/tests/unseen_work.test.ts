@@ -4,13 +4,15 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { get } from "node:http";
 import { connect } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { MessageChannel } from "node:worker_threads";
 import { type Context, workflow } from "hive-orchestration";
-import { expect, onTestFinished } from "vitest";
+import { replay } from "hive-orchestration/testing";
+import { expect, onTestFinished, vi } from "vitest";
 import { flows } from "./flows.js";
-import { longTest, test } from "./run_length.js";
+import { test } from "./run_length.js";
 import { gate, reaches, sharedNode, work } from "./scene.js";
 
 const { server } = await sharedNode();
@@ -21,6 +23,19 @@ async function startAlone(name: string, code: (ctx: Context) => unknown) {
   const flow = workflow(name, (_, ctx) => code(ctx));
   await work([flow], { slots: 1 });
   return flow.submit();
+}
+
+/** Replaces the runtime's clock until the end of the test. */
+function setClock(now: () => number): void {
+  const clock = vi.spyOn(performance, "now").mockImplementation(now);
+  onTestFinished(() => clock.mockRestore());
+}
+
+/** Runs a workflow up to its suspension. The clock stands still, so the runtime never gives up on outside work. */
+function runWithoutTimeLimit(code: (ctx: Context) => unknown) {
+  const flow = workflow("timeless", (_, ctx) => code(ctx));
+  setClock(() => 1);
+  return replay(flow, []);
 }
 
 test("an unreferenced timer that wins against a step gives one warning, and does not park", async () => {
@@ -37,7 +52,7 @@ test("an unreferenced timer that wins against a step gives one warning, and does
 });
 
 test("a function is not suspended while a branch awaits an unknown resource", async () => {
-  const run = await startAlone("unknown", async (ctx) => {
+  const { next } = await runWithoutTimeLimit(async (ctx) => {
     const { port1, port2 } = new MessageChannel();
     const ask = async () => {
       for (let round = 0; round < 20; round++) {
@@ -45,18 +60,30 @@ test("a function is not suspended while a branch awaits an unknown resource", as
         await once(port1, "message");
       }
       port1.close();
-      return ctx.step("ask", () => "asked");
+      return ctx.signal("asked");
     };
-    AsyncResource.bind(() => {}); // only carries a context, so it must give no warning
+    AsyncResource.bind(() => {}); // only carries a context, so nothing must wait for it
     return Promise.race([ask(), ctx.signal("never")]);
   });
-  expect([await run.result({ timeout: "30s" }), await run.logs()]).toEqual(["asked", ""]);
+  expect(next).toEqual(["never", "asked"]);
 });
 
-longTest("an unknown resource that stays open gives one warning, and does not park", async () => {
+test("an unknown resource that stays open gives one warning, and does not park", async () => {
   const channels: MessageChannel[] = [];
   onTestFinished(() => channels[0]?.port1.close());
+  const now = performance.now.bind(performance);
+  let skippedMs = 0;
+  setClock(() => now() + skippedMs);
+  const begun = gate();
+  const skipLimit = async () => {
+    await begun.opened;
+    await nextTurn();
+    await nextTurn(); // the function has come to rest, and the time limit has begun
+    skippedMs = 5000;
+  };
+  void skipLimit();
   const run = await startAlone("open", (ctx) => {
+    begun.open();
     channels.push(new MessageChannel());
     channels[0]?.port1.on("message", () => {});
     return ctx.signal("never");
@@ -66,7 +93,7 @@ longTest("an unknown resource that stays open gives one warning, and does not pa
 });
 
 test("a function's own connection counts after an HTTP request", async () => {
-  const run = await startAlone("socket", async (ctx) => {
+  const { next } = await runWithoutTimeLimit(async (ctx) => {
     await new Promise((resolve) => get(server.url, (response) => response.resume().on("end", resolve)));
     const socket = connect(Number(new URL(server.url).port), "127.0.0.1");
     const ask = async () => {
@@ -75,23 +102,21 @@ test("a function's own connection counts after an HTTP request", async () => {
         await once(socket, "data");
       }
       socket.destroy();
-      return "answered";
+      return ctx.signal("answered");
     };
     return Promise.race([ask(), ctx.signal("never")]);
   });
-  expect(await run.result({ timeout: "30s" })).toBe("answered");
+  expect(next).toEqual(["never", "answered"]);
 });
 
 test("an unreferenced timer does not put off a suspension", async () => {
-  const wasAborted: boolean[] = [];
-  let signal: AbortSignal;
-  const flow = workflow("forgotten", (_, ctx) => {
-    signal = AbortSignal.timeout(4900);
+  let timer: NodeJS.Timeout | undefined;
+  onTestFinished(() => clearTimeout(timer));
+  const { next } = await runWithoutTimeLimit((ctx) => {
+    timer = setTimeout(() => timer?.refresh(), 100).unref(); // always due soon
     return ctx.signal("never");
   });
-  await work([flow], { slots: 1, around: (_, next) => next().finally(() => wasAborted.push(signal.aborted)) });
-  await reaches(await flow.submit(), "suspended");
-  expect(wasAborted).toEqual([false]);
+  expect(next).toEqual(["never"]);
 });
 
 test("a program's enterWith stays inside its run, branch or shield", async () => {
