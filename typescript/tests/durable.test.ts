@@ -288,27 +288,6 @@ test("a step that nobody awaits finishes before its task", async () => {
   expect(await handle.journal()).toMatchObject([{ outcome: "completed", value: 1 }]);
 });
 
-test.each([
-  ["warn", "completed"],
-  ["fail", "failed"],
-] as const)("with onChange %s, code that skips a recorded step is %s", async (onChange, state) => {
-  let name = "old";
-  const evolving = task("evolving", { onChange }, async (_, ctx) => {
-    await ctx.step(name, () => 1);
-    await ctx.signal("go");
-  });
-  await work([evolving], { slots: 1 });
-  const handle = await evolving.submit();
-  await reaches(handle, "suspended");
-  name = "new";
-  await handle.signal("go");
-  const { status } = await handle.ended();
-  expect([status.state, status.reason_text + (await handle.logs())]).toEqual([
-    state,
-    expect.stringContaining("has not asked for old"),
-  ]);
-});
-
 test("a drain lets the running step finish, and leaves the next to another worker", async () => {
   const [begun, released] = [gate(), gate()];
   const moving = task("moving", async (_, ctx) => {

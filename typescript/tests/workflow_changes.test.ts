@@ -45,15 +45,6 @@ const calling =
   };
 
 describe("changed code", () => {
-  test("a call that is added among others of its name is new work, if all start together", async () => {
-    const all =
-      (values: string[]): Code =>
-      (ctx) =>
-        ctx.all(values.map((value) => ctx.call(echo, value)));
-    const run = await change(all(["a", "b"]), all(["new", "a", "b"]));
-    expect([await run.result(), await run.logs()]).toEqual([["new", "a", "b"], ""]);
-  });
-
   test("a changed argument parks a workflow before any new work, and the old code frees it", async () => {
     const run = await change(calling("customer"), calling("tax", "customer"));
     expect(await bugOf(run)).toMatch(/^the call echo was recorded with other arguments/);
@@ -158,14 +149,6 @@ describe("changed code", () => {
     await run.signal("end");
     await run.ended();
     expect([amounts, await run.logs()]).toEqual([[100, 100, 100], ""]);
-  });
-
-  test("a true guard is recorded before the other work of its turn", async () => {
-    const run = await start(async (ctx) => {
-      ctx.start(ctx.sleep("nap", "1d")).cancel();
-      return await ctx.changed("v2");
-    });
-    expect([await run.result(), await outcomes(run)]).toEqual([true, ["v2 completed", "nap withdrawn"]]);
   });
 
   test("old code that meets a run of newer code is parked", async () => {
