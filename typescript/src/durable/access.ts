@@ -69,7 +69,7 @@ export class JournalAccess {
   // The function. A replay sees the same.
 
   get calls(): readonly Call[] {
-    return this.#machine.calls;
+    return this.#machine.matcher.calls;
   }
 
   get shouldRestart(): boolean {

@@ -138,8 +138,8 @@ export class Driver {
 
   /** The node has said that a cancel is pending. */
   noteCancel(lastNumber: number): void {
-    const { calls, policy, published } = this.machine;
-    const hasNoCall = calls.length === 0; // so only its abort signal can tell the function
+    const { matcher, policy, published } = this.machine;
+    const hasNoCall = matcher.calls.length === 0; // so only its abort signal can tell the function
     this.hear({ last_number: lastNumber, is_cancel_pending: true });
     if (hasNoCall && (policy.cancelIsFinal || published.isUsed)) this.link.interrupt();
   }

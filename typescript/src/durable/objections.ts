@@ -16,14 +16,36 @@ function endsBefore(job: Job, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
 }
 
+/** The time limit for one kind of outside work. Once a wait has used it up, that kind is no longer waited for. */
+class Patience {
+  #beganAt: number | undefined;
+  #hasGivenUp = false;
+  #hasWarned = false;
+
+  /** Begins or continues a wait. Returns when it began, or undefined if the time is used up. */
+  wait(limitMs: number): number | undefined {
+    const now = performance.now();
+    this.#beganAt ??= now;
+    this.#hasGivenUp ||= now >= this.#beganAt + limitMs;
+    return this.#hasGivenUp ? undefined : this.#beganAt;
+  }
+
+  reset(): void {
+    this.#beganAt = undefined;
+  }
+
+  /** True only the first time. */
+  takeWarning(): boolean {
+    const isFirst = !this.#hasWarned;
+    this.#hasWarned = true;
+    return isFirst;
+  }
+}
+
 export class Objections {
   readonly #isBug: boolean;
-  /** Since when decisions are put off for known work, and for uncertain work. */
-  #knownSince: number | undefined;
-  #uncertainSince: number | undefined;
-  /** The kinds of work that have used up their time, and those that have had their warning. */
-  readonly #givenUp = new Set<"known" | "uncertain">();
-  readonly #warned = new Set<"known" | "uncertain">();
+  readonly #known = new Patience();
+  readonly #uncertain = new Patience();
   /** The timers that were pending when the divergence showed. */
   #rivals: Set<Job> | undefined;
 
@@ -37,7 +59,7 @@ export class Objections {
     const isBrief = this.link.policy.allowsDeadlines && DELAYING.includes(decision);
     const jobs = this.link.activity.outside.pending();
     if (jobs.length > 0 && this.#waitsForKnown(jobs, isBrief)) return { ms: LOOK_MS };
-    this.#knownSince = undefined;
+    this.#known.reset();
     return { finding: jobs[0] && this.#leave(jobs[0]), ms: this.#waitsForUncertain(isBrief) ? LOOK_MS : 0 };
   }
 
@@ -50,7 +72,9 @@ export class Objections {
 
   /** The function has received a result, so a later wait for outside work begins anew. */
   noteProgress(): void {
-    this.#knownSince = this.#uncertainSince = this.#rivals = undefined;
+    this.#known.reset();
+    this.#uncertain.reset();
+    this.#rivals = undefined;
   }
 
   /** An unreferenced timer has settled a promise during a journal call. */
@@ -69,18 +93,15 @@ export class Objections {
   }
 
   #waitsForKnown(jobs: readonly Job[], isBrief: boolean): boolean {
-    const now = performance.now();
-    this.#knownSince ??= now;
-    const endsAt = this.#knownSince + this.link.policy.outsideMs;
-    if (now >= endsAt) this.#givenUp.add("known");
-    const dueBy = isBrief ? this.#knownSince + PAUSE_MS_MAX : endsAt;
-    return !this.#givenUp.has("known") && jobs.some((job) => endsBefore(job, dueBy));
+    const { outsideMs } = this.link.policy;
+    const beganAt = this.#known.wait(outsideMs);
+    if (beganAt === undefined) return false;
+    return jobs.some((job) => endsBefore(job, beganAt + (isBrief ? PAUSE_MS_MAX : outsideMs)));
   }
 
   #leave({ what }: Job): Finding | undefined {
     if (this.#isBug) return this.#finding(`${what} outside steps does not end in time; move it into a step`);
-    if (this.#warned.has("known")) return undefined;
-    this.#warned.add("known");
+    if (!this.#known.takeWarning()) return undefined;
     return this.#finding(`${what} outside steps is still pending, and the function goes on without it; ${STEP_ADVICE}`);
   }
 
@@ -88,20 +109,15 @@ export class Objections {
   #waitsForUncertain(isBrief: boolean): boolean {
     const { activity, policy } = this.link;
     const [job] = policy.awaitsUncertainWork ? activity.outside.uncertain() : [];
-    if (!job || this.#givenUp.has("uncertain")) return false;
-    const now = performance.now();
-    this.#uncertainSince ??= now;
-    const endsAt = this.#uncertainSince + (isBrief ? PAUSE_MS_MAX : UNCERTAIN_MS);
-    if (now < endsAt) return true;
-    this.#givenUp.add("uncertain");
+    if (!job) return false;
+    if (this.#uncertain.wait(isBrief ? PAUSE_MS_MAX : UNCERTAIN_MS) !== undefined) return true;
     this.#warnOfUncertain(`${job.what} outside steps is still open, and the function goes on without it`);
     return false;
   }
 
   /** This goes only to the log, because it must not fail a dry run. */
   #warnOfUncertain(message: string): void {
-    if (!this.#warned.has("uncertain")) this.link.reporter.log(`hive: ${message}; ${STEP_ADVICE}`, "stderr");
-    this.#warned.add("uncertain");
+    if (this.#uncertain.takeWarning()) this.link.reporter.log(`hive: ${message}; ${STEP_ADVICE}`, "stderr");
   }
 
   #finding(message: string): Finding {

@@ -59,7 +59,7 @@ export class StrayErrors {
   isFailedCleanup(error: unknown): boolean {
     if (!this.machine.closing?.unwinding || isCancel(error)) return false;
     const number = failedNumber(error, true);
-    const failed = number ? this.machine.calls.find((call) => call.number === number) : undefined;
+    const failed = number ? this.machine.matcher.calls.find((call) => call.number === number) : undefined;
     return failed?.isShielded ?? true;
   }
 

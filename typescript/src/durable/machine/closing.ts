@@ -1,8 +1,8 @@
 // Which unfinished calls a function's end awaits, and which it cancels.
-import type { Body } from "../../reports/reporter.js";
 import type { Entry, Key } from "../entries.js";
 import { type Call, Group, type Wait } from "./calls.js";
 import type { Ledger } from "./ledger.js";
+import type { Matcher } from "./matching.js";
 import type { Policy } from "./policy.js";
 import type { Progress } from "./progress.js";
 import type { Action, Exit } from "./protocol.js";
@@ -23,7 +23,7 @@ interface Parts {
   readonly progress: Progress;
   readonly signals: Signals;
   readonly waits: Waits;
-  readonly calls: readonly Call[];
+  readonly matcher: Matcher;
   readonly actions: { push(action: Action): void };
   cancel(call: Call): void;
 }
@@ -92,13 +92,11 @@ class Unwinding {
 export class Closing {
   /** Set if the end cancels the function's other branches. */
   unwinding: Unwinding | undefined;
-  /** False once unshielded calls are skipped. */
-  takesCalls = true;
   /** Whether the function may still be running, because a report has ended it. */
   readonly isImposed: boolean;
   readonly #returnsUncanceled: boolean;
-  #hasFailed = false;
-  #hasTakenOver = false;
+  /** It only moves forward: unshielded calls are taken, then skipped, and then the unfinished ones are taken over. */
+  #stage: "taking" | "skipping" | "takenOver" = "taking";
   /** The calls before this index were searched for shielded work. */
   #searched = 0;
   /** The calls that must close first. Some of them may have closed. */
@@ -113,19 +111,17 @@ export class Closing {
     this.#returnsUncanceled = !exit.hasThrown && !machine.progress.cancel;
   }
 
-  /** The report that ends the attempt, unless a failure has taken its place. */
-  get report(): Body | undefined {
-    return this.#hasFailed ? undefined : this.exit.report;
+  get takesCalls(): boolean {
+    return this.#stage === "taking";
   }
 
-  /** The error of a branch or a step replaces the function's result. */
-  fail(exit = this.exit): void {
-    this.#hasFailed = true;
-    this.exit = exit;
+  /** The error of a branch or a step replaces the function's result, or its restart. */
+  fail({ fate, act } = this.exit): void {
+    this.exit = { fate, act, hasThrown: true };
   }
 
   skipCalls(): void {
-    this.takesCalls = false;
+    if (this.takesCalls) this.#stage = "skipping";
   }
 
   /** Decides whether the other branches are canceled. Returns whether they still get results. */
@@ -143,10 +139,10 @@ export class Closing {
 
   /** The branches have ended. Cancels the calls that must not go on, and notes those that the end must wait for. */
   takeOver(): void {
-    const { policy, calls } = this.machine;
-    if (policy.ownsWork && !this.#hasTakenOver) {
-      this.#hasTakenOver = true;
-      this.skipCalls();
+    const { policy } = this.machine;
+    const { calls } = this.machine.matcher;
+    if (policy.ownsWork && this.#stage !== "takenOver") {
+      this.#stage = "takenOver";
       if (!this.unwinding && this.exit.fate !== "retried") this.#takeOverSteps();
       if (policy.ownsChildren && this.exit.act) this.#takeOverChildren();
     }
@@ -182,7 +178,7 @@ export class Closing {
     if (!policy.ownsWork || !this.#returnsUncanceled) return;
     if (ledger.canceledNumber > 0) {
       this.#warn(MISSED_CANCEL);
-    } else if (!this.#hasFailed && !this.isImposed) {
+    } else if (!this.exit.hasThrown && !this.isImposed) {
       const dropped = [...countByName(signals.dropped(hasRestarted))].map(([name, count]) => `${name} (${count})`);
       const names = dropped.sort().join(", ").slice(0, NAMES_LENGTH_MAX);
       if (names) this.#warn(`the function has returned, so its untaken signals are dropped: ${names}`);
@@ -190,9 +186,9 @@ export class Closing {
   }
 
   #takeOverSteps(): void {
-    const { calls, ledger, waits } = this.machine;
+    const { matcher, ledger, waits } = this.machine;
     const hasReturned = this.exit.fate === "returned";
-    for (const call of calls) {
+    for (const call of matcher.calls) {
       if (call.key.kind !== "step" || call.isMarker || call.isWithdrawn) continue;
       if (hasReturned && !waits.wasWatched(call)) {
         this.#unawaited.push(call);
@@ -208,7 +204,7 @@ export class Closing {
 
   /** The next run under the same limits must not overlap the children's cleanup. */
   #takeOverChildren(): void {
-    for (const call of this.machine.calls) {
+    for (const call of this.machine.matcher.calls) {
       if (call.key.kind !== "call" || !call.isOwnWork) continue;
       this.machine.cancel(call);
       this.#duties.push(call);

@@ -165,7 +165,7 @@ export class Machine {
     this.restartReport = report;
     this.#enter(Phase.RESTARTING);
     // The next payload is fixed, so a signal that these waits took would be lost.
-    for (const call of this.calls) {
+    for (const call of this.matcher.calls) {
       if (!call.isSignal || call.number || call.isShielded || call.isWithdrawn) continue;
       // An open timeout would use up a cancel that nobody receives.
       if (!call.isEndless && this.waits.isWatched(call)) this.#withdraw(call);
@@ -297,11 +297,6 @@ export class Machine {
   }
 
   // Questions
-
-  /** The admitted calls, in order. */
-  get calls(): readonly Call[] {
-    return this.matcher.calls;
-  }
 
   /** Whether the code that runs now has run before. */
   get isReplaying(): boolean {
@@ -585,7 +580,7 @@ export class Machine {
       if (!hasRestartedInPlace) return { type: "settled" };
       this.conclude(false, host);
     }
-    if (closing.report) this.end(closing.report);
+    if (closing.exit.report) this.end(closing.exit.report);
     this.#enter(Phase.ENDED);
     return UNTIL_WOKEN;
   }

@@ -56,6 +56,7 @@ function describe({ key }: Call, count: number): string {
  * claim the entry at its count. {@link decide} settles it once the code has come to rest.
  */
 export class Matcher {
+  /** The admitted calls, in order. */
   readonly calls: Call[] = [];
   /** The entries that earlier attempts have asked for, and this one has not. */
   readonly left = new Set<Entry>();
