@@ -22,13 +22,13 @@ export type { EarlierArrays, PlanFields } from "./client/plan.js";
 export { PlanBuilder, type PlanLike, type StepOptions, type StepRef, type WithSteps } from "./client/plan.js";
 export type { LimitOptions, QueueOptions, ScheduleOptions, Throttle } from "./client/specs.js";
 export type { WaitOptions } from "./client/waiter.js";
-export type { DurableStepOptions, Winner } from "./durable/calls.js";
+export type { DurableStepOptions, Winner } from "./durable/front.js";
 export type { Started } from "./durable/handles.js";
 export type { ArrayCounts, ChildArray, ChildOptions, ChildPlan } from "./durable/children.js";
 export type { Approval } from "./durable/outcomes.js";
-export type { ErrorClass } from "./durable/raises.js";
+export type { ErrorClass } from "./durable/typed_errors.js";
 export type { IncomingRequest } from "./durable/requests.js";
-export { Restarting } from "./durable/restart.js";
+export { Restarting } from "./durable/restarts.js";
 export type { Duration } from "./base/duration.js";
 export {
   type ErrorCode,

@@ -1,7 +1,7 @@
 // Stored journals hold digests, so the vectors in this file must never change.
 import { expect, test } from "vitest";
 import { Raw } from "../src/base/json.js";
-import { digestOf, fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "../src/durable/digest.js";
+import { digestOf, fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "../src/durable/digests.js";
 
 const range = (length: number) => Array.from({ length }, (_, index) => index);
 

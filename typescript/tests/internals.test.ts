@@ -11,7 +11,7 @@ import type { AddressInfo } from "node:net";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
-import * as internals from "../src/durable/internals.js";
+import * as internals from "../src/base/interpreter.js";
 
 /** Collects the first resource of each kind, until the end of the test. */
 function watch(): (kind: ReturnType<typeof internals.kindOf>) => internals.Resource {

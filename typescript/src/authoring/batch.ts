@@ -3,9 +3,9 @@ import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import type { Schema } from "../base/values.js";
-import { type Call, Claim, type JournalAccess } from "../durable/access.js";
-import type { DurableCalls } from "../durable/calls.js";
 import { withSuffix } from "../durable/entries.js";
+import { type Call, Claim, type Runtime } from "../durable/extension.js";
+import type { Front } from "../durable/front.js";
 import { batches, type Started } from "../durable/handles.js";
 import { unfitSignal, withdrawal } from "../durable/outcomes.js";
 import type { IncomingRequest } from "../durable/requests.js";
@@ -31,7 +31,7 @@ export const BATCH_OPTIONS = optionsOf<BatchOptions<unknown>>()(
   STRICT,
 );
 
-type Calls = DurableCalls & { log(text: string, stream: "stderr"): void };
+type Calls = Front & { log(text: string, stream: "stderr"): void };
 
 class Batch<Value> {
   readonly #claim: Claim;
@@ -46,27 +46,27 @@ class Batch<Value> {
 
   constructor(
     readonly ctx: Calls,
-    readonly journal: JournalAccess,
+    readonly runtime: Runtime,
     readonly name: string,
   ) {
     this.#claim = new Claim(name);
   }
 
   async run(options: BatchOptions<Value>): Promise<Value[]> {
-    const { journal } = this;
-    const { resultCount } = journal;
+    const { runtime } = this;
+    const { resultCount } = runtime;
     try {
       await this.#collect(options);
       this.#throwIfCanceled();
     } catch (error) {
-      journal.endBatch(this.#claim, { hasReturned: false });
+      runtime.endBatch(this.#claim, { hasReturned: false });
       if (this.#claim.loss) this.ctx.log(`hive: ${this.#claim.loss}`, "stderr");
       throw error;
     } finally {
       this.#isOver = true;
     }
-    const isOvertaken = journal.resultCount > resultCount;
-    journal.endBatch(this.#claim, { hasReturned: true });
+    const isOvertaken = runtime.resultCount > resultCount;
+    runtime.endBatch(this.#claim, { hasReturned: true });
     if (options.quiet !== undefined) this.#next?.cancel();
     this.#deadline?.cancel();
     if (isOvertaken && !this.#isAwaited && this.#values.length > 0) this.#warnIfIgnored();
@@ -80,7 +80,7 @@ class Batch<Value> {
   cancel(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.journal.giveBack(this.#claim);
+    this.runtime.giveBack(this.#claim);
     this.#next?.cancel();
     this.#deadline?.cancel();
   }
@@ -90,11 +90,11 @@ class Batch<Value> {
    * a function that does nothing on getting the values. They cannot be given back, because it may still read them.
    */
   #warnIfIgnored(): void {
-    const { journal } = this;
-    const [before, count] = [journal.actionCount, this.#values.length];
+    const { runtime } = this;
+    const [before, count] = [runtime.actionCount, this.#values.length];
     // This runs after the function's promise callbacks, and before it gets another result.
     process.nextTick(() => {
-      if (journal.actionCount > before || journal.isEnding) return;
+      if (runtime.actionCount > before || runtime.isEnding) return;
       const problem = `the batch ${this.name} has ended while the function was waiting for something else`;
       const loss = `its values are lost unless the function reads them later: ${count}`;
       this.ctx.log(`hive: ${problem}, so ${loss}; ${RACE_ADVICE}`, "stderr");
@@ -115,7 +115,7 @@ class Batch<Value> {
     while (this.#values.length === 0) if (!(await this.#add(this.#startNext(timeout)))) return;
     if (maxSize === 1) return;
     const timer = ctx.sleep(withSuffix(this.name, ".max_wait"), maxWait);
-    this.journal.claim(timer, this.#claim);
+    this.runtime.claim(timer, this.#claim);
     const deadline = ctx.start(timer);
     this.#deadline = deadline;
     while (this.#values.length < maxSize) {
@@ -127,7 +127,7 @@ class Batch<Value> {
 
   #startNext(timeout: Duration | undefined): Started<IncomingRequest<Value> | undefined> {
     const call = this.ctx.request(this.name, { timeout, schema: this.#schema });
-    this.#wait = this.journal.claim(call, this.#claim);
+    this.#wait = this.runtime.claim(call, this.#claim);
     this.#next = this.ctx.start(call);
     return this.#next;
   }
@@ -157,11 +157,11 @@ class Batch<Value> {
 
 export function collectBatch<Value>(
   ctx: Calls,
-  journal: JournalAccess,
+  runtime: Runtime,
   name: string,
   options: BatchOptions<Value>,
 ): Promise<Value[]> {
-  const batch = new Batch<Value>(ctx, journal, name);
+  const batch = new Batch<Value>(ctx, runtime, name);
   const values = batch.run(options);
   batches.set(values, batch);
   return values;

@@ -3,8 +3,8 @@ import { checkMethods, promises, takes } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
 import { READ_INPUTS, UNREAD_INPUTS } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
-import { JournalAccess } from "../durable/access.js";
-import { type CallSource, DurableCalls } from "../durable/calls.js";
+import { Runtime } from "../durable/extension.js";
+import { type CallSource, Front } from "../durable/front.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Reporter } from "../reports/reporter.js";
@@ -47,7 +47,7 @@ function shadow(context: Context, name: string, value: unknown): void {
 }
 
 /** What a handler knows about its task. Its journal calls, such as `step`, make the handler a durable function. */
-export class Context extends DurableCalls {
+export class Context extends Front {
   readonly #attempt: Attempt;
 
   constructor(attempt: Attempt) {
@@ -55,8 +55,8 @@ export class Context extends DurableCalls {
     this.#attempt = attempt;
   }
 
-  get #journal(): JournalAccess {
-    return new JournalAccess(this.#attempt.useJournal());
+  get #runtime(): Runtime {
+    return new Runtime(this.#attempt.useJournal());
   }
 
   get taskId(): string {
@@ -95,7 +95,7 @@ export class Context extends DurableCalls {
 
   /** True once the function has received 1,000 results or 8 MiB. It should then `restart`, to keep replays short. */
   get shouldRestart(): boolean {
-    return this.#journal.shouldRestart;
+    return this.#runtime.shouldRestart;
   }
 
   set shouldRestart(value: boolean) {
@@ -169,7 +169,7 @@ export class Context extends DurableCalls {
 
   /** Waits for a signal of this name, collects more until a limit is reached, and returns their values. */
   batch<Value = unknown>(name: string, options: BatchOptions<Value>): Promise<Value[]> {
-    return collectBatch(new Context(this.#attempt), this.#journal, name, options);
+    return collectBatch(new Context(this.#attempt), this.#runtime, name, options);
   }
 
   /**
@@ -186,7 +186,7 @@ export class Context extends DurableCalls {
     options: ServeOptions = {},
   ): Promise<State> {
     const { payload, context } = this.#attempt;
-    const attempt = { payload, context, journal: this.#journal };
+    const attempt = { payload, context, runtime: this.#runtime };
     return serveEntity(new Context(this.#attempt), attempt, state, handlers, options) as Promise<State>;
   }
 

@@ -1,8 +1,8 @@
 // The steps in which an entity records its state, so that changed code cannot change its past. One holds the state
 // before the first message, and one the state after each message. The latter has no value if nothing has changed.
 import { Raw, stringify } from "../base/json.js";
-import type { JournalAccess } from "../durable/access.js";
 import { Key, withSuffix } from "../durable/entries.js";
+import type { Runtime } from "../durable/extension.js";
 
 export type Moment = "initial" | "state";
 
@@ -16,8 +16,8 @@ export class EntityRecords {
   /** The recorded states that the replay has yet to reach, the last one first. */
   readonly #ahead: Key[];
 
-  constructor(readonly journal: JournalAccess) {
-    const states = journal.closedEntries().filter(
+  constructor(readonly runtime: Runtime) {
+    const states = runtime.closedEntries().filter(
       ({ key }) => key.kind === "step" && /\.state:\d+$/.test(key.name as string),
     );
     this.#ahead = states.sort((left, right) => right.number - left.number).map((entry) => Key.of(entry));
@@ -28,7 +28,7 @@ export class EntityRecords {
    * the messages that have waited for it into the past.
    */
   nextNames(names: string[]): string[] {
-    while (this.#ahead.length > 0 && !this.journal.isUnasked(this.#ahead.at(-1) as Key)) this.#ahead.pop();
+    while (this.#ahead.length > 0 && !this.runtime.isUnasked(this.#ahead.at(-1) as Key)) this.#ahead.pop();
     const step = this.#ahead.at(-1)?.name;
     if (step === undefined) return names;
     const recorded = names.filter((name) => withSuffix(name, step.slice(step.lastIndexOf("."))) === step);
@@ -37,12 +37,12 @@ export class EntityRecords {
 
   /** The entity has just taken a message of this name. */
   noteMessage(name: string): void {
-    this.#message = { name, count: this.journal.takenSignals(name) };
+    this.#message = { name, count: this.runtime.takenSignals(name) };
   }
 
   /** The JSON that an earlier attempt has recorded: null for an unchanged state, and undefined without an entry. */
   saved(moment: Moment): string | null | undefined {
-    const entry = this.journal.closedEntry(new Key("step", this.#nameOf(moment), 1));
+    const entry = this.runtime.closedEntry(new Key("step", this.#nameOf(moment), 1));
     this.isNew = entry?.outcome !== "completed";
     if (!entry || this.isNew) return undefined;
     if (entry.value === undefined || entry.value === null) return null;
@@ -55,7 +55,7 @@ export class EntityRecords {
     const value = text === this.text ? undefined : new Raw(text);
     if (this.isNew) this.text = text;
     // An attempt can be lost before its reply, and new code must then not give the opposite answer.
-    this.#pending.push(this.journal.record(this.#nameOf(moment), value, { isRejection, isQuiet: hasReply }));
+    this.#pending.push(this.runtime.record(this.#nameOf(moment), value, { isRejection, isQuiet: hasReply }));
   }
 
   /** Waits until the node has the steps. */

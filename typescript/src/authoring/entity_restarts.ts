@@ -2,8 +2,8 @@
 // because `finally` blocks may suspend during the restart, and a replay must then reach them. The same holds
 // for a restart that was put off, because it would have canceled the work that handlers have left running.
 import { jsonBytes } from "../base/json.js";
-import type { JournalAccess } from "../durable/access.js";
 import { Key, withSuffix } from "../durable/entries.js";
+import type { Runtime } from "../durable/extension.js";
 import type { HandlerWork } from "./handler_work.js";
 
 /** An entity that is suspended between its messages replays all earlier ones for each, which soon costs more. */
@@ -29,43 +29,43 @@ export class EntityRestarts {
   #journalBytes = 0;
 
   constructor(
-    readonly journal: JournalAccess,
+    readonly runtime: Runtime,
     readonly work: HandlerWork,
     readonly names: readonly string[],
     readonly messagesMax: number,
   ) {
-    this.#isFirstCall = journal.calls.length === 0;
-    this.#firstKnownNumber = journal.knownNumber;
+    this.#isFirstCall = runtime.calls.length === 0;
+    this.#firstKnownNumber = runtime.knownNumber;
   }
 
   /** The entity has just taken a message of this name. */
   noteMessage(name: string): void {
-    const { journal } = this;
-    this.sleepName = withSuffix(name, `.restart:${journal.takenSignals(name)}`);
+    const { runtime } = this;
+    this.sleepName = withSuffix(name, `.restart:${runtime.takenSignals(name)}`);
     this.#messages++;
-    this.#streamBytes = journal.streamBytes;
-    if (journal.isReplaying) this.#replayedMessages++;
+    this.#streamBytes = runtime.streamBytes;
+    if (runtime.isReplaying) this.#replayedMessages++;
   }
 
   /** Whether an earlier attempt has begun a restart after the current message. */
   get isRecorded(): boolean {
-    return this.journal.isUnasked(new Key("sleep", this.sleepName, 1));
+    return this.runtime.isUnasked(new Key("sleep", this.sleepName, 1));
   }
 
   /** Whether to restart after the current message. `isNew`: no earlier attempt has finished it. */
   isDue(isLong: boolean, isNew: boolean): boolean {
-    if (this.journal.hasUnasked) return false;
+    if (this.runtime.hasUnasked) return false;
     const isOwed = isLong && (isNew || !this.#hasBacklog(this.#firstKnownNumber));
     if (!(isOwed || this.#isWanted)) return false;
     const { awaited, unawaited } = this.work;
-    return (awaited.length === 0 && unawaited.every(({ key }) => this.journal.hasClosed(key))) || this.#isOverdue();
+    return (awaited.length === 0 && unawaited.every(({ key }) => this.runtime.hasClosed(key))) || this.#isOverdue();
   }
 
   #isOverdue(): boolean {
-    const entries = this.journal.closedEntries();
+    const entries = this.runtime.closedEntries();
     for (const { value } of entries.slice(this.#measured)) this.#journalBytes += jsonBytes(value);
     this.#measured = entries.length;
-    const bytes = Math.max(this.#journalBytes, this.journal.streamBytes);
+    const bytes = Math.max(this.#journalBytes, this.runtime.streamBytes);
     return entries.length >= OVERDUE_ENTRIES || bytes >= OVERDUE_BYTES;
   }
 
@@ -73,27 +73,27 @@ export class EntityRestarts {
     if (this.#messages >= this.messagesMax && !this.#hasBacklog(this.#firstKnownNumber)) return true;
     if (this.#hasEmittedEnough) return true;
     if (this.#replayedMessages < REPLAYED_MESSAGES_MAX || !this.#isFirstCall) return false;
-    return this.journal.paysForReplays && this.#losesNothing;
+    return this.runtime.areReplaysCostly && this.#losesNothing;
   }
 
   /** If a step of the current message has just run and emitted, no earlier attempt has got to the backlog. */
   get #hasEmittedEnough(): boolean {
-    const usedBytes = this.journal.streamBytes;
+    const usedBytes = this.runtime.streamBytes;
     if (usedBytes < STREAM_BYTES_MAX) return false;
     return usedBytes > this.#streamBytes || !this.#hasBacklog(this.#firstKnownNumber);
   }
 
   #hasBacklog(numberMax = Number.POSITIVE_INFINITY): boolean {
-    const untaken = this.journal.untakenSignals();
+    const untaken = this.runtime.untakenSignals();
     return untaken.some(({ key, number }) => number <= numberMax && this.names.includes(key.name as string));
   }
 
   /** Whether a restart would cut no work short, move no backlog, and bring no stream nearer to its removal. */
   get #losesNothing(): boolean {
-    const { journal } = this;
-    if (journal.hasOtherBranches || journal.isEnding || journal.streamBytes > 0 || this.#hasBacklog()) return false;
-    return journal.calls.every(
-      ({ key, isSignal, isWithdrawn }) => isSignal || journal.hasClosed(key) || (key.kind === "sleep" && isWithdrawn),
+    const { runtime } = this;
+    if (runtime.hasOtherBranches || runtime.isEnding || runtime.streamBytes > 0 || this.#hasBacklog()) return false;
+    return runtime.calls.every(
+      ({ key, isSignal, isWithdrawn }) => isSignal || runtime.hasClosed(key) || (key.kind === "sleep" && isWithdrawn),
     );
   }
 }

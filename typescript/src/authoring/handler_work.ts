@@ -1,6 +1,6 @@
 // The work that an entity's handlers have left running, which a restart or a return would cancel. It goes by the
 // results that the function has received, and not by the ledger, so a replay finds the same.
-import { Branch, type Call, type JournalAccess } from "../durable/access.js";
+import { Branch, type Call, type Runtime } from "../durable/extension.js";
 import { failureOf } from "../reports/failures.js";
 
 function isEndless(call: Call): boolean {
@@ -21,7 +21,7 @@ export class HandlerWork {
   readonly #forgotten = new Set<Call>();
 
   constructor(
-    readonly journal: JournalAccess,
+    readonly runtime: Runtime,
     readonly log: (message: string) => void,
   ) {}
 
@@ -31,17 +31,17 @@ export class HandlerWork {
 
   /** Updates the lists, and logs the failures that would otherwise fail the run at its end. Branches must be at rest. */
   review(): void {
-    const { journal, branch } = this;
+    const { runtime, branch } = this;
     this.#open = [...this.#open, ...branch.calls.slice(this.#reviewed)].filter(({ number }) => !number);
     this.#reviewed = branch.calls.length;
-    this.awaited = this.#open.filter((call) => journal.isWatched(call));
-    this.unawaited = this.#open.filter((call) => !journal.isWatched(call) && this.#runsOn(call));
+    this.awaited = this.#open.filter((call) => runtime.isWatched(call));
+    this.unawaited = this.#open.filter((call) => !runtime.isWatched(call) && this.#runsOn(call));
     for (const call of this.#forgotten) {
       const { key, number, entry } = call;
       if (number) this.#forgotten.delete(call);
       if (entry?.outcome === "failed") this.log(`the step ${key} has failed after its handler: ${entry.message}`);
     }
-    for (const error of journal.takeFailures(branch)) {
+    for (const error of runtime.takeFailures(branch)) {
       this.log(`a handler's branch has failed: ${failureOf(error).message}`);
     }
   }
@@ -54,7 +54,7 @@ export class HandlerWork {
   /** Waits for all that ends by itself. `pause` lets the branches make their next calls. */
   async finish(pause: () => Promise<void>): Promise<void> {
     this.review();
-    const isRunning = (call: Call) => !call.isEndless && !this.journal.hasClosed(call.key);
+    const isRunning = (call: Call) => !call.isEndless && !this.runtime.hasClosed(call.key);
     const running = [...this.awaited, ...this.unawaited].find(isRunning);
     if (running) this.log(`the entity must restart, so new messages wait for the ${running.key.kind} ${running.key}`);
     while (this.unawaited.length > 0 || !this.awaited.every(isEndless)) {
@@ -66,13 +66,13 @@ export class HandlerWork {
   }
 
   #group(isForBranches: boolean): Promise<undefined> {
-    return this.journal.waitFor(isForBranches ? this.awaited : this.unawaited, { isAll: !isForBranches });
+    return this.runtime.waitFor(isForBranches ? this.awaited : this.unawaited, { isAll: !isForBranches });
   }
 
   /** A step that has lost `ctx.first` does not count, because the handler has had no more use for it. */
   #runsOn(call: Call): boolean {
     if (call.isWithdrawn || !call.isOwnWork || call.isMarker) return false;
-    if (call.key.kind === "step" && !this.journal.wasWatched(call)) this.#forgotten.add(call);
+    if (call.key.kind === "step" && !this.runtime.wasWatched(call)) this.#forgotten.add(call);
     return call.key.kind === "call" || this.#forgotten.has(call);
   }
 }

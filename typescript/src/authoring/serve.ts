@@ -4,11 +4,11 @@ import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode, invalid, TaskStoppedError, TooLargeError } from "../base/errors.js";
 import { isRecord, parse, Raw } from "../base/json.js";
 import { type Schema, validate } from "../base/values.js";
-import { Branch, countByName, type JournalAccess } from "../durable/access.js";
-import type { DurableCalls } from "../durable/calls.js";
 import { checkName } from "../durable/entries.js";
+import { Branch, countByName, type Runtime } from "../durable/extension.js";
+import type { Front } from "../durable/front.js";
 import { encodeReply, type IncomingRequest } from "../durable/requests.js";
-import { Restarting } from "../durable/restart.js";
+import { Restarting } from "../durable/restarts.js";
 import { failureOf, TaskError } from "../reports/failures.js";
 import { EntityRecords } from "./entity_records.js";
 import { EntityRestarts } from "./entity_restarts.js";
@@ -32,11 +32,11 @@ import { PassedState } from "./passed_state.js";
 const UNHANDLED_NAMES_MAX = 20;
 
 /** What an entity needs of its context. */
-type Calls = DurableCalls & { readonly shouldRestart: boolean; log(text: string, stream: "stderr"): void };
+type Calls = Front & { readonly shouldRestart: boolean; log(text: string, stream: "stderr"): void };
 
 interface Attempt {
   readonly payload: Payload;
-  readonly journal: JournalAccess;
+  readonly runtime: Runtime;
   /** The function's own, which the handlers get. */
   readonly context: object;
 }
@@ -84,22 +84,22 @@ function routesOf(handlers: unknown): Map<string, Route> {
 }
 
 /** Whether an error concerns only the message at hand. Bugs, cancels and restarts concern the whole entity. */
-function isRefusal(error: unknown, journal: JournalAccess): boolean {
+function isRefusal(error: unknown, runtime: Runtime): boolean {
   if (error instanceof TaskStoppedError || error instanceof Restarting) return false;
-  return error instanceof TooLargeError || !journal.isBug(error);
+  return error instanceof TooLargeError || !runtime.isBug(error);
 }
 
 /** Call this before a suspension or a restart, when other branches have taken their signals. */
-function warnOfUnhandled(journal: JournalAccess, routes: Map<string, Route>): void {
-  const unhandled = [...countByName(journal.untakenSignals())].filter(([name]) => !routes.has(name));
+function warnOfUnhandled(runtime: Runtime, routes: Map<string, Route>): void {
+  const unhandled = [...countByName(runtime.untakenSignals())].filter(([name]) => !routes.has(name));
   for (const [name, count] of unhandled.sort((left, right) => right[1] - left[1]).slice(0, UNHANDLED_NAMES_MAX)) {
     const advice = "add a handler, because the entity refuses all messages once 10,000 or 32 MiB are waiting";
-    journal.warn(`ctx.serve has no handler for ${name}, so its messages pile up: ${count}; ${advice}`);
+    runtime.warn(`ctx.serve has no handler for ${name}, so its messages pile up: ${count}; ${advice}`);
   }
 }
 
 class Entity {
-  readonly journal: JournalAccess;
+  readonly runtime: Runtime;
   readonly payload: Payload;
   readonly #context: unknown;
   readonly #otherBytes: number;
@@ -112,16 +112,16 @@ class Entity {
 
   constructor(
     readonly ctx: Calls,
-    { journal, payload, context }: Attempt,
+    { runtime, payload, context }: Attempt,
     readonly passed: PassedState,
     readonly routes: Map<string, Route>,
   ) {
-    this.journal = journal;
+    this.runtime = runtime;
     this.payload = payload;
     this.#context = context;
     this.#otherBytes = bytesBesideState(payload);
-    this.records = new EntityRecords(journal);
-    this.work = new HandlerWork(journal, (message) => ctx.log(`hive: ${message}`, "stderr"));
+    this.records = new EntityRecords(runtime);
+    this.work = new HandlerWork(runtime, (message) => ctx.log(`hive: ${message}`, "stderr"));
     this.text = passed.text;
   }
 
@@ -152,23 +152,23 @@ class Entity {
   }
 
   async handle(request: IncomingRequest): Promise<void> {
-    const { ctx, journal, records } = this;
+    const { ctx, runtime, records } = this;
     records.noteMessage(request.name);
     if (!records.text) await this.#begin();
     let reply: unknown;
     let text: string;
     const branch = new Branch({ sparesDetached: true });
     try {
-      const [state, result] = await journal.runIn("ctx.serve", [this.work.branch, branch], () => this.#run(request));
+      const [state, result] = await runtime.runIn("ctx.serve", [this.work.branch, branch], () => this.#run(request));
       reply = request.expectsReply ? encodeReply(result) : undefined;
       text = stateText(state);
       checkRoom(this.#otherBytes, text, this.text);
       if (text !== this.text) await checkState(this.payload, text, records.saved("state") === undefined);
       ctx.publish("state", new Raw(text)); // throws if it is too large
     } catch (error) {
-      if (!isRefusal(error, journal)) throw error;
+      if (!isRefusal(error, runtime)) throw error;
       // The handler's other branches have only its copy of the state, but must not act on a rejected message.
-      journal.cancel(branch);
+      runtime.cancel(branch);
       const message = (error instanceof Error && error.message) || failureOf(error).message;
       if (!request.expectsReply) ctx.log(`hive: the signal ${request.name} has failed: ${message}`, "stderr");
       await this.#settle(request, undefined);
@@ -232,28 +232,28 @@ export async function serveEntity(
     throw invalid("restartEvery", "must be an integer from 1");
   }
   const routes = routesOf(handlers);
-  const { journal, payload } = attempt;
+  const { runtime, payload } = attempt;
   let passed: PassedState;
   try {
     passed = new PassedState(state, attempt.context);
     if (passed.isFirstUse) await checkHandOver(payload, state);
   } catch (error) {
-    if (stateOf(payload.stored) !== undefined) journal.keepKey();
+    if (stateOf(payload.stored) !== undefined) runtime.expectRequests();
     throw error;
   }
-  journal.onSuspension(() => warnOfUnhandled(journal, routes));
+  runtime.onSuspension(() => warnOfUnhandled(runtime, routes));
   try {
     await serveMessages(new Entity(ctx, attempt, passed, routes), { idle, restartEvery });
     return state;
   } finally {
-    journal.onSuspension(undefined);
+    runtime.onSuspension(undefined);
     passed.checkIsOwn();
   }
 }
 
 async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOptions): Promise<void> {
-  const { ctx, journal, payload, work, routes } = entity;
-  const restarts = new EntityRestarts(journal, work, [...routes.keys()], restartEvery ?? Number.POSITIVE_INFINITY);
+  const { ctx, runtime, payload, work, routes } = entity;
+  const restarts = new EntityRestarts(runtime, work, [...routes.keys()], restartEvery ?? Number.POSITIVE_INFINITY);
   ctx.publish("state", new Raw(entity.text));
   for (let request = await entity.next(idle); request; request = await entity.next(idle)) {
     restarts.noteMessage(request.name);
@@ -264,7 +264,7 @@ async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOption
       await ctx.sleep(restarts.sleepName, 0);
       await work.finish(() => ctx.sleep(restarts.sleepName, 0));
     } else if (!isImplied) continue;
-    warnOfUnhandled(journal, routes);
+    warnOfUnhandled(runtime, routes);
     return ctx.restart(await nextInput(payload, entity.text));
   }
 }

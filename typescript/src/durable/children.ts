@@ -1,8 +1,5 @@
 // The children of a durable function, and their form in the journal.
 import { joined, optionsOf, type Parameter, STRICT } from "../base/arguments.js";
-import { withoutSourceHashes } from "../client/cache.js";
-import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
-import type * as Api from "../generated/api.js";
 import { isRecord } from "../base/json.js";
 import { ITEM_MARKER } from "../base/markers.js";
 import {
@@ -16,6 +13,9 @@ import {
 } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { validate } from "../base/values.js";
+import { withoutSourceHashes } from "../client/cache.js";
+import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
+import type * as Api from "../generated/api.js";
 import type { Entry } from "./entries.js";
 import type { RecordBody } from "./machine/calls.js";
 import { callOutcome } from "./outcomes.js";

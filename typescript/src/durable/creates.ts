@@ -1,6 +1,6 @@
 // Finds the tasks, plans and signals that a durable function creates or sends outside its steps.
 import { HiveError } from "../base/errors.js";
-import { type Activity, currentScope } from "./scope.js";
+import { type Activity, currentScope } from "./places.js";
 
 const STEP_ADVICE = "move the call into ctx.step, or give it an idempotency key";
 const CONSEQUENCES = {
@@ -26,7 +26,7 @@ export function judgeCreate(verb: keyof typeof CONSEQUENCES, subject: string): v
   subjects.set(activity, seen);
   const mistake = `${verb} ${subject} outside a step, so ${CONSEQUENCES[verb]}`;
   if (isRefused) {
-    owner.driver.bug(`the workflow ${mistake}`);
+    owner.journal.bug(`the workflow ${mistake}`);
     throw new HiveError("failed_precondition", `the workflow ${mistake}`);
   }
   if (seen.has(subject) || seen.size >= WARNINGS_MAX) return;

@@ -1,178 +1,125 @@
-// Outside work: the timers, thread jobs and I/O that function code starts outside steps. A function that awaits such
-// work only seems to be at rest.
-import { AsyncResource, createHook, executionAsyncId } from "node:async_hooks";
-import * as internals from "./internals.js";
-import type { Resource } from "./internals.js";
+// Tells the machine when outside work speaks against a decision.
+import type { Link } from "./link.js";
+import { STEP_ADVICE } from "./machine/changes.js";
+import type { Finding } from "./machine/findings.js";
+import type { Decision, Objection, RivalTimers } from "./machine/protocol.js";
+import type { Job } from "./outside_waits.js";
 
-const PRUNE_SIZE_MIN = 256;
+const LOOK_MS = 5;
+const UNCERTAIN_MS = 5000;
+const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
+/** While these are put off, the function's calls cannot proceed, so they would miss a deadline of its own. */
+const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
-export interface Job {
-  /** For messages. */
-  readonly what: string;
-  /** Only a timer has this. It gives the time by `performance.now()`, or Infinity if the timer repeats. */
-  dueAt?(): number;
+function endsBefore(job: Job, time: number): boolean {
+  return (job.dueAt?.() ?? 0) < time;
 }
 
-/**
- * - `pending`: the work is under way, and will end.
- * - `uncertain`: the resource is open, but nothing shows whether the function is waiting for it.
- */
-type State = "pending" | "uncertain" | "ended";
+/** The time limit for one kind of outside work. Once a wait has used it up, that kind is no longer waited for. */
+class Patience {
+  #beganAt: number | undefined;
+  #hasGivenUp = false;
+  #hasWarned = false;
 
-interface Watched extends Job {
-  readonly asyncId?: number;
-  state(): State;
+  /** Begins or continues a wait. Returns when it began, or undefined if the time is used up. */
+  wait(limitMs: number): number | undefined {
+    const now = performance.now();
+    this.#beganAt ??= now;
+    this.#hasGivenUp ||= now >= this.#beganAt + limitMs;
+    return this.#hasGivenUp ? undefined : this.#beganAt;
+  }
+
+  reset(): void {
+    this.#beganAt = undefined;
+  }
+
+  /** True only the first time. */
+  takeWarning(): boolean {
+    const isFirst = !this.#hasWarned;
+    this.#hasWarned = true;
+    return isFirst;
+  }
 }
 
-/**
- * The resources whose first callback has not ended yet, by id, each with what to do if that callback settles a promise.
- * The hook is enabled only while there are any.
- */
-const uncalled = new Map<number, (() => void) | undefined>();
-let callbacks: ReturnType<typeof createHook> | undefined;
-
-function awaitCallback(asyncId: number, onSettle?: () => void): void {
-  // A hook that is enabled from inside another hook is not told of promises.
-  if (uncalled.set(asyncId, onSettle).size === 1) queueMicrotask(watchCallbacks);
-}
-
-function watchCallbacks(): void {
-  callbacks ??= createHook({ after: forget, promiseResolve: () => uncalled.get(executionAsyncId())?.() });
-  if (uncalled.size > 0) callbacks.enable();
-}
-
-function forget(asyncId: number): void {
-  if (uncalled.delete(asyncId) && uncalled.size === 0) callbacks?.disable();
-}
-
-/** The outside work of one attempt. */
 export class OutsideWork {
-  readonly #onHiddenTimer: () => void;
-  #jobs: Watched[] = [];
-  #prunesAt = PRUNE_SIZE_MIN;
-  /** The unreferenced timers, by id. Nothing waits for them, but they are watched until they fire. */
-  readonly #hiddenTimers = new Set<number>();
-  /** An HTTP client keeps these open for its next request, so only its requests count. */
-  readonly #httpSockets = new WeakSet<object>();
-  #fetches: Resource[] = [];
+  readonly #isBug: boolean;
+  readonly #known = new Patience();
+  readonly #uncertain = new Patience();
+  /** The timers that were pending when the divergence showed. */
+  #rivals: Set<Job> | undefined;
 
-  /** `onHiddenTimer` is called when an unreferenced timer, as in `AbortSignal.timeout`, settles a promise. */
-  constructor(onHiddenTimer: () => void) {
-    this.#onHiddenTimer = onHiddenTimer;
+  constructor(private readonly link: Link) {
+    this.#isBug = link.policy.bugs.includes("outside");
   }
 
-  /** Takes in a resource that function code has created. It is not fully constructed yet. */
-  addResource(asyncId: number, type: string, resource: Resource): void {
-    const isUncalled = () => uncalled.has(asyncId);
-    const isReferenced = () => !resource.hasRef || resource.hasRef() === true;
-    switch (internals.kindOf(type)) {
-      case "timer":
-        this.#addTimer(asyncId, resource);
-        break;
-      case "immediate":
-        this.#addKnown("a setImmediate callback", () => internals.isScheduled(resource) && isReferenced());
-        break;
-      case "zlib":
-        this.#addKnown("a zlib job", () => internals.isCompressing(resource));
-        break;
-      case "http":
-        this.#httpSockets.add(internals.socketOf(resource) ?? resource);
-        this.#addKnown("an HTTP request", () => internals.awaitsResponse(resource));
-        break;
-      case "request":
-        this.#addKnown("an I/O request or child process", () => isUncalled() && isReferenced(), asyncId);
-        break;
-      case "crypto":
-        this.#addKnown("a crypto job", () => isUncalled() && internals.hasCallback(resource), asyncId);
-        break;
-      case "socket":
-        this.#addSocket(resource);
-        break;
-      case "unknown":
-        this.#addUnknown(asyncId, type, resource);
-        break;
-      case "passive":
-        break;
-    }
+  objection(decision: Decision): Objection | undefined {
+    if (decision === "proceed") return this.#checkTimers();
+    if (decision === "judge") this.#rivals ??= new Set(this.#timers());
+    const isBrief = this.link.policy.allowsDeadlines && DELAYING.includes(decision);
+    const jobs = this.link.activity.outsideWaits.pending();
+    if (jobs.length > 0 && this.#waitsForKnown(jobs, isBrief)) return { ms: LOOK_MS };
+    this.#known.reset();
+    return { finding: jobs[0] && this.#leave(jobs[0]), ms: this.#waitsForUncertain(isBrief) ? LOOK_MS : 0 };
   }
 
-  addFetch(request: Resource): void {
-    this.#fetches.push(request);
-    this.#addKnown("an HTTP request", () => internals.isFetching(request));
+  /** A timer that is set again and again has not decided a race. */
+  rivalTimers(): RivalTimers {
+    const [rivals, pending] = [this.#rivals, this.#timers()];
+    if (!rivals?.size || !pending.every((timer) => rivals.has(timer))) return "none";
+    return pending.length < rivals.size ? "fired" : "pending";
   }
 
-  /** The work that is known to be under way. */
-  pending(): readonly Job[] {
-    return this.#select("pending");
+  /** The function has received a result, so a later wait for outside work begins anew. */
+  noteProgress(): void {
+    this.#known.reset();
+    this.#uncertain.reset();
+    this.#rivals = undefined;
   }
 
-  /** The open resources that the function may be waiting for. */
-  uncertain(): readonly Job[] {
-    return this.#select("uncertain");
+  /** An unreferenced timer has settled a promise during a journal call. */
+  noteHiddenTimer(): void {
+    this.#warnOfUncertain("a timer outside steps has fired during a journal call, and may not in a replay");
   }
 
-  clear(): void {
-    this.#keep(() => false);
-    for (const asyncId of this.#hiddenTimers) forget(asyncId);
-    this.#hiddenTimers.clear();
+  /** A replay gets results at once, so a timer would lose other races. */
+  #checkTimers(): Objection | undefined {
+    if (!this.#isBug || !this.link.activity.outsideWaits.pending().some((job) => job.dueAt)) return undefined;
+    return { finding: this.#finding(`a timer outside steps is pending during a journal call; ${STEP_ADVICE}`) };
   }
 
-  #addKnown(what: string, isPending: () => boolean, asyncId?: number): void {
-    this.#add({ what, asyncId, state: () => (isPending() ? "pending" : "ended") });
+  #timers(): Job[] {
+    return this.link.activity.outsideWaits.pending().filter((job) => Number.isFinite(job.dueAt?.()));
   }
 
-  #addTimer(asyncId: number, timer: Resource): void {
-    const began = performance.now();
-    const dueAt = () => began + internals.delayMsOf(timer);
-    const isHidden = () => !timer.hasRef?.() && Number.isFinite(dueAt());
-    const state = (): State => {
-      if (!internals.isScheduled(timer)) return "ended";
-      if (timer.hasRef?.()) return "pending";
-      if (isHidden()) this.#hiddenTimers.add(asyncId);
-      return "ended";
-    };
-    const onSettle = () => {
-      if (isHidden()) this.#onHiddenTimer();
-    };
-    this.#add({ what: "a timer", asyncId, dueAt, state }, onSettle);
+  #waitsForKnown(jobs: readonly Job[], isBrief: boolean): boolean {
+    const { outsideMs } = this.link.policy;
+    const beganAt = this.#known.wait(outsideMs);
+    if (beganAt === undefined) return false;
+    return jobs.some((job) => endsBefore(job, beganAt + (isBrief ? PAUSE_MS_MAX : outsideMs)));
   }
 
-  #addSocket(socket: Resource): void {
-    if (this.#fetches.some(internals.isFetching)) return; // fetch does not tell which connection is its own
-    const isOpen = () => socket.hasRef?.() && !internals.isStandardStream(socket) && !this.#httpSockets.has(socket);
-    this.#add({ what: "a connection", state: () => (isOpen() ? "uncertain" : "ended") });
+  #leave({ what }: Job): Finding | undefined {
+    if (this.#isBug) return this.#finding(`${what} outside steps does not end in time; move it into a step`);
+    if (!this.#known.takeWarning()) return undefined;
+    return this.#finding(`${what} outside steps is still pending, and the function goes on without it; ${STEP_ADVICE}`);
   }
 
-  /** A handle counts while it keeps the process alive, and anything else until its callback. */
-  #addUnknown(asyncId: number, type: string, resource: Resource): void {
-    if (resource instanceof AsyncResource) return; // it only carries a context, as for the callback of a queue or lock
-    const isOpen = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));
-    this.#add({ what: `a resource of the type ${type}`, asyncId, state: () => (isOpen() ? "uncertain" : "ended") });
+  /** The function may not be waiting for such work at all, so the wait is short, and its end is never a bug. */
+  #waitsForUncertain(isBrief: boolean): boolean {
+    const { activity, policy } = this.link;
+    const [job] = policy.awaitsUncertainWork ? activity.outsideWaits.uncertain() : [];
+    if (!job) return false;
+    if (this.#uncertain.wait(isBrief ? PAUSE_MS_MAX : UNCERTAIN_MS) !== undefined) return true;
+    this.#warnOfUncertain(`${job.what} outside steps is still open, and the function goes on without it`);
+    return false;
   }
 
-  #add(job: Watched, onSettle?: () => void): void {
-    if (this.#jobs.length >= this.#prunesAt) this.#prune();
-    this.#jobs.push(job);
-    if (job.asyncId) awaitCallback(job.asyncId, onSettle);
+  /** This goes only to the log, because it must not fail a dry run. */
+  #warnOfUncertain(message: string): void {
+    if (this.#uncertain.takeWarning()) this.link.reporter.log(`hive: ${message}; ${STEP_ADVICE}`, "stderr");
   }
 
-  #select(state: State): readonly Job[] {
-    if (this.#jobs.length === 0) return [];
-    this.#prune();
-    return this.#jobs.filter((job) => job.state() === state);
-  }
-
-  #prune(): void {
-    this.#keep((job) => job.state() !== "ended");
-    this.#fetches = this.#fetches.filter(internals.isFetching);
-    this.#prunesAt = Math.max(2 * this.#jobs.length, PRUNE_SIZE_MIN);
-  }
-
-  #keep(isKept: (job: Watched) => boolean): void {
-    this.#jobs = this.#jobs.filter((job) => {
-      if (isKept(job)) return true;
-      if (job.asyncId && !this.#hiddenTimers.has(job.asyncId)) forget(job.asyncId);
-      return false;
-    });
+  #finding(message: string): Finding {
+    return { kind: "outside", message, isBug: this.#isBug };
   }
 }

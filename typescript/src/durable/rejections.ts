@@ -3,7 +3,7 @@
 // repeat the crash, and take the other tasks of that worker with it.
 import { consoleLogger } from "../base/logger.js";
 import { failedNumber, isCancel } from "./outcomes.js";
-import { adopt, scopeOf, suspects } from "./scope.js";
+import { adopt, scopeOf, suspects } from "./places.js";
 
 let holders = 0;
 

@@ -3,11 +3,11 @@ import { checkMethods, takes } from "../base/arguments.js";
 import { HiveError, invalid, TooLargeError } from "../base/errors.js";
 import { encodeJson, type Schema } from "../base/values.js";
 import { finalFailure } from "../reports/failures.js";
-import type { Driver } from "./driver.js";
 import { type Entry, Key, withSuffix } from "./entries.js";
-import { Pending } from "./handles.js";
+import type { Journal } from "./journal.js";
 import type { Call, RecordBody } from "./machine/calls.js";
 import { signalOutcome, stepOutcome } from "./outcomes.js";
+import { Pending } from "./pending.js";
 
 const REPLY_BYTES_MAX = 1 << 20;
 
@@ -29,12 +29,12 @@ export class IncomingRequest<Value = unknown> {
   readonly by: string;
   /** False for a plain signal, whose `reply` and `reject` do nothing. */
   readonly expectsReply: boolean;
-  readonly #driver: Driver;
+  readonly #journal: Journal;
   readonly #key: Key;
   #answer: Call | undefined;
 
-  constructor(driver: Driver, entry: Entry, value: Value) {
-    this.#driver = driver;
+  constructor(journal: Journal, entry: Entry, value: Value) {
+    this.#journal = journal;
     this.#key = Key.of(entry);
     this.name = this.#key.name;
     this.value = value;
@@ -55,14 +55,14 @@ export class IncomingRequest<Value = unknown> {
   }
 
   #send(answer: Answer): Promise<void> {
-    const driver = this.#driver;
+    const journal = this.#journal;
     const key = this.#key;
     if (this.#isAnswered) {
       const message = `the request ${key} is answered twice; call reply or reject only once`;
-      driver.bug(message);
+      journal.bug(message);
       throw new HiveError("failed_precondition", message);
     }
-    this.#answer = driver.call({
+    this.#answer = journal.call({
       kind: "step",
       name: withSuffix(key.name, `.reply:${key.count}`),
       // New code that rejects what the sender was told had succeeded has changed the run's past.
@@ -70,7 +70,7 @@ export class IncomingRequest<Value = unknown> {
       body: { reply: { ...answer, request: key.toJSON() } },
       isAnswer: true,
     });
-    return Pending.of(driver, this.#answer, (entry) => void stepOutcome(entry));
+    return Pending.of(journal, this.#answer, (entry) => void stepOutcome(entry));
   }
 
   /** An answer that a cancel has stopped does not count, so that the cleanup can give one. */
@@ -83,8 +83,8 @@ export class IncomingRequest<Value = unknown> {
 checkMethods("request", IncomingRequest, { reply: takes("value"), reject: takes("message") });
 
 /** The result of a wait for a request. Undefined after its timeout. */
-export async function requestOutcome(driver: Driver, entry: Entry, schema: Schema | undefined): Promise<unknown> {
+export async function requestOutcome(journal: Journal, entry: Entry, schema: Schema | undefined): Promise<unknown> {
   if (entry.key.kind !== "signal") return undefined;
-  driver.tell((machine) => machine.tookRequest({ expectsReply: Boolean(entry.is_request) }));
-  return new IncomingRequest(driver, entry, await signalOutcome(entry, schema));
+  journal.tell((machine) => machine.tookRequest({ expectsReply: Boolean(entry.is_request) }));
+  return new IncomingRequest(journal, entry, await signalOutcome(entry, schema));
 }

@@ -1,7 +1,7 @@
 // Runs the code of `ctx.shield`, and follows what it returns.
-import type { Driver } from "./driver.js";
-import { Pending } from "./handles.js";
-import { Scope } from "./scope.js";
+import type { Journal } from "./journal.js";
+import { Pending } from "./pending.js";
+import { Scope } from "./places.js";
 
 function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function";
@@ -24,17 +24,17 @@ function standIn(thenable: object, start: () => Promise<unknown>): unknown {
 }
 
 /** A lazy result begins its work only in `then`, so that is called in the shield too. */
-export function runShielded<Value>(driver: Driver, run: () => Value): Value {
-  const outer = driver.scopeForNew("ctx.shield");
+export function runShielded<Value>(journal: Journal, run: () => Value): Value {
+  const outer = journal.scopeForNew("ctx.shield");
   const shield = new Scope(outer.activity, outer, { isShield: true });
   const rethrow = (error: unknown): never => {
-    driver.errors.noteShieldError(error);
+    journal.functionEnd.noteShieldError(error);
     throw error;
   };
   const follow = (promise: Promise<unknown>) => {
     const noted = shield.run(() => promise.catch(rethrow));
-    driver.tell((machine) => machine.countShield(1));
-    return noted.finally(() => driver.tell((machine) => machine.countShield(-1)));
+    journal.tell((machine) => machine.countShield(1));
+    return noted.finally(() => journal.tell((machine) => machine.countShield(-1)));
   };
   try {
     const value = shield.run(run);

@@ -6,23 +6,23 @@ import { encodeResult } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import type { Answer } from "../reports/advice.js";
 import { failureOf, TaskError } from "../reports/failures.js";
-import { BIND_ADVICE, Emitter, StreamBudget } from "./emitter.js";
 import type { Key } from "./entries.js";
 import type { Link } from "./link.js";
 import type { Call, StepEnd } from "./machine/calls.js";
 import type { Machine } from "./machine/core.js";
 import type { RunStep, StopStep } from "./machine/protocol.js";
 import { type Thrown, withdrawal } from "./outcomes.js";
-import { type ErrorClass, errorFields } from "./raises.js";
-import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./scope.js";
+import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./places.js";
+import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
+import { type ErrorClass, errorFields } from "./typed_errors.js";
 
 const ABANDON_MS = 5000;
 
 /** How a body has ended. Undefined if it was abandoned. */
 type Outcome = { value: unknown } | Thrown | undefined;
 
-/** What steps need of their driver. The class Driver describes these members. */
-interface StepDriver {
+/** What steps need of their journal. The class Journal describes these members. */
+interface StepJournal {
   readonly link: Link;
   readonly machine: Machine;
   tell(input: (machine: Machine) => void): void;
@@ -51,7 +51,7 @@ class Try implements StepTry {
   isStopped = false;
   /** The error of a try whose values have not all reached the stream. Such a try must not complete. */
   streamError: Error | undefined;
-  emitter: Emitter | undefined;
+  output: TryOutput | undefined;
   readonly name: string;
   #isOver = false;
   #hasWarned = false;
@@ -91,8 +91,8 @@ class Try implements StepTry {
     } else if (this.reason instanceof StepTimeout) {
       this.streamError ??= this.reason;
     } else {
-      this.emitter ??= new Emitter(link, this.key, this.number, (answer) => this.#onRefusal(answer));
-      this.emitter.add(streamBudget.admit(value));
+      this.output ??= new TryOutput(link, this.key, this.number, (answer) => this.#onRefusal(answer));
+      this.output.add(streamBudget.admit(value));
     }
   }
 
@@ -153,19 +153,19 @@ export class Steps {
   #stopped = 0;
   #stopReason: Error | undefined;
 
-  constructor(private readonly driver: StepDriver) {
-    this.link = driver.link;
-    this.streamBudget = new StreamBudget(Number(driver.link.assignment.journal?.stream_bytes ?? 0));
+  constructor(private readonly journal: StepJournal) {
+    this.link = journal.link;
+    this.streamBudget = new StreamBudget(Number(journal.link.assignment.journal?.stream_bytes ?? 0));
   }
 
   /** Keeps the body of a step that may have to run, with the async context of its caller. */
   add(call: Call, body: StepBody): void {
-    if (!this.driver.machine.ledger.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
+    if (!this.journal.machine.ledger.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
   }
 
   /** Frees the body of a step that has closed, with all that it refers to. */
   release(call: Call): void {
-    if (this.driver.machine.ledger.hasClosed(call.key)) this.#bodies.delete(call);
+    if (this.journal.machine.ledger.hasClosed(call.key)) this.#bodies.delete(call);
   }
 
   async run({ call, tryNumber }: RunStep): Promise<void> {
@@ -179,7 +179,7 @@ export class Steps {
     const outcome = await context.runInAsyncScope(() => one.run(run));
     clearTimer?.();
     const hasNoticed = one.hasNoticed; // a cancel during the wait below comes too late
-    if (one.emitter) await one.emitter.drain();
+    if (one.output) await one.output.drain();
     const failed = (error: unknown) => this.#failed(call, body, one, error);
     let end: StepEnd;
     if (!outcome) {
@@ -195,7 +195,7 @@ export class Steps {
       if (renewal) end = await renewal.then(() => end, failed);
     }
     this.#running.delete(call);
-    if (one.isStopped && --this.#stopped === 0 && !this.driver.machine.ending) this.link.renewAbortSignal();
+    if (one.isStopped && --this.#stopped === 0 && !this.journal.machine.ending) this.link.renewAbortSignal();
     this.#report(call, end);
   }
 
@@ -232,7 +232,7 @@ export class Steps {
   }
 
   #isUnwanted(call: Call): boolean {
-    return call.isWithdrawn || this.driver.machine.ending !== undefined;
+    return call.isWithdrawn || this.journal.machine.ending !== undefined;
   }
 
   #failed(call: Call, { retry, raises }: StepBody, one: Try, thrown: unknown): StepEnd {
@@ -247,7 +247,7 @@ export class Steps {
   }
 
   #report(call: Call, end: StepEnd): void {
-    this.driver.tell((machine) => machine.stepEnded(call, end, performance.now()));
+    this.journal.tell((machine) => machine.stepEnded(call, end, performance.now()));
   }
 }
 

@@ -8,15 +8,17 @@ import { inputsOf } from "../base/markers.js";
 import { isWorkflow, type TaskRef } from "../base/target.js";
 import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
 import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
-import { Driver } from "../durable/driver.js";
 import { hasHistory } from "../durable/entries.js";
-import { type Link, policyFor } from "../durable/link.js";
+import { Journal } from "../durable/journal.js";
+import type { Link } from "../durable/link.js";
 import type { Machine } from "../durable/machine/core.js";
-import { bugReport, type Finding, misuse, type Policy } from "../durable/machine/policy.js";
+import { type Finding, misuse } from "../durable/machine/findings.js";
+import { bugReport, type Policy } from "../durable/machine/policy.js";
 import type { Fate } from "../durable/machine/protocol.js";
-import { stallOf } from "../durable/objections.js";
 import { failedNumber, unfitSignal } from "../durable/outcomes.js";
-import { Activity, type StepTry } from "../durable/scope.js";
+import { Activity, type StepTry } from "../durable/places.js";
+import { policyFor } from "../durable/rules.js";
+import { stallOf } from "../durable/stalls.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
@@ -50,7 +52,7 @@ export class Attempt implements Link {
   #abort: AbortController | undefined;
   #isInterrupted = false;
   #policy: Policy | undefined;
-  #driver: Driver | undefined;
+  #journal: Journal | undefined;
   #activity: Activity | undefined;
   /** When the handler was called. 0 before that, and after its end. */
   #invokedAt = 0;
@@ -135,23 +137,23 @@ export class Attempt implements Link {
   }
 
   /** Created on first use, so that other tasks do not pay for it. */
-  get driver(): Driver {
-    if (!this.#driver) {
+  get journal(): Journal {
+    if (!this.#journal) {
       if (this.phase === "running") this.activity.follow(this.#invokedAt > 0);
-      this.#driver = new Driver(this);
-      if (this.stopReason) this.#driver.stop();
-      else if (this.#cancelNumber !== undefined) this.#driver.noteCancel(this.#cancelNumber);
+      this.#journal = new Journal(this);
+      if (this.stopReason) this.#journal.stop();
+      else if (this.#cancelNumber !== undefined) this.#journal.noteCancel(this.#cancelNumber);
     }
-    return this.#driver;
+    return this.#journal;
   }
 
   get #machine(): Machine | undefined {
-    return this.#driver?.machine;
+    return this.#journal?.machine;
   }
 
-  useJournal(): Driver {
+  useJournal(): Journal {
     this.services.functionTypes.noteJournal(this.task.type);
-    return this.driver;
+    return this.journal;
   }
 
   get activity(): Activity {
@@ -164,7 +166,7 @@ export class Attempt implements Link {
   }
 
   get isDurable(): boolean {
-    return this.#driver !== undefined || this.assignment.is_structured || hasHistory(this.assignment.journal);
+    return this.#journal !== undefined || this.assignment.is_structured || hasHistory(this.assignment.journal);
   }
 
   get isFunction(): boolean {
@@ -201,7 +203,7 @@ export class Attempt implements Link {
   stop(reason: StopReason): void {
     if (this.stopReason || this.phase === "ended") return;
     this.stopReason = reason;
-    this.#driver?.stop(new TaskStoppedError(STOP_MESSAGES[reason]));
+    this.#journal?.stop(new TaskStoppedError(STOP_MESSAGES[reason]));
     this.interrupt();
   }
 
@@ -210,12 +212,12 @@ export class Attempt implements Link {
     if (this.#invokedAt === 0 || this.#hasStalled) return;
     const { task, services } = this;
     if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
-      const idleMs = now - Math.max(this.#invokedAt, this.#driver?.idleSince ?? 0);
+      const idleMs = now - Math.max(this.#invokedAt, this.#journal?.idleSince ?? 0);
       const stall = stallOf(this, idleMs, this.#machine?.progress.cancel !== undefined);
       if (!stall) return;
       this.#hasStalled = true;
       const isFatal = this.policy.bugs.includes("outside");
-      if (isFatal) this.driver.bug(stall);
+      if (isFatal) this.journal.bug(stall);
       else this.warn(stall);
       if (isFatal || !this.policy.startsWork) this.abandon();
     } else if (now - this.#invokedAt >= PROBE_MS && !this.isFunction) {
@@ -233,7 +235,7 @@ export class Attempt implements Link {
       if (answer.status) this.stop("canceled");
       if (!answer.journal?.is_cancel_pending) return;
       this.#cancelNumber = answer.journal.last_number;
-      this.#driver?.noteCancel(answer.journal.last_number);
+      this.#journal?.noteCancel(answer.journal.last_number);
     });
   }
 
@@ -272,7 +274,7 @@ export class Attempt implements Link {
     if (report.completed?.files) report.completed.files = await withoutData(this.files, report.completed.files);
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
-    if (this.#driver) report = this.#driver.close(report);
+    if (this.#journal) report = this.#journal.close(report);
     const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
     if (isFinal && !this.#isCanceledForGood) this.#logFinalFailure(report);
     return report;
@@ -325,15 +327,15 @@ export class Attempt implements Link {
   }
 
   isFailedCleanup(error: unknown): boolean {
-    return this.#driver?.errors.isFailedCleanup(error) ?? false;
+    return this.#journal?.functionEnd.isFailedCleanup(error) ?? false;
   }
 
   noteHiddenTimer(): void {
-    if (this.#machine?.isInCall) this.driver.objections.noteHiddenTimer();
+    if (this.#machine?.isInCall) this.journal.outside.noteHiddenTimer();
   }
 
   noteStrayRestart(): void {
-    if (this.#invokedAt > 0) this.#driver?.restart.force("ctx.restart has ended a branch that nobody awaits");
+    if (this.#invokedAt > 0) this.#journal?.restart.force("ctx.restart has ended a branch that nobody awaits");
   }
 
   noteFinding(finding: Finding): void {
@@ -402,7 +404,7 @@ export class Attempt implements Link {
   async #call(context: Context): Promise<unknown> {
     let value: unknown;
     let thrown: { error: unknown } | undefined;
-    this.#driver?.reopen();
+    this.#journal?.reopen();
     try {
       value = await new Promise((resolve, reject) => {
         this.#endCall = { resolve, reject };
@@ -412,7 +414,7 @@ export class Attempt implements Link {
       thrown = { error };
     }
     this.#invokedAt = 0;
-    if (this.#driver) thrown = await this.#driver.finish(thrown);
+    if (this.#journal) thrown = await this.#journal.finish(thrown);
     if (thrown) throw thrown.error;
     return value;
   }
@@ -428,7 +430,7 @@ export class Attempt implements Link {
 
   /** Another attempt could not resume the branches that the function's end has canceled. */
   #isFinal(error: unknown): boolean {
-    return this.#machine?.closing?.unwinding?.hasBranches || isFinalFailure(error, this.task.config.retryIf);
+    return this.#machine?.closing?.leftovers?.hasBranches || isFinalFailure(error, this.task.config.retryIf);
   }
 
   /** Whether a durable function has let its cancel pass. */
@@ -452,7 +454,7 @@ export class Attempt implements Link {
     if (isFollowed) this.activity.follow(false);
     // An entity restarts with the input as it was, even if the function changes it.
     this.payload = { stored: isFollowed ? copyOf(stored) : stored, parsed: input, schema: task.config.input };
-    if (isDurable) void this.driver; // it silences the log from the first line on
+    if (isDurable) void this.journal; // it silences the log from the first line on
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns.
     return isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
@@ -489,7 +491,7 @@ export class Attempt implements Link {
     const signal = this.policy.hasLevel ? unfitSignal(error) : undefined;
     const note = signal && { rejected_signal: signal.toJSON() };
     if (this.policy.parks && isBug(error, retryIf)) return { parked: failed, journal: note };
-    if (!this.#driver) return { failed };
+    if (!this.#journal) return { failed };
     if (this.#isFinal(error)) failed.is_retryable = false;
     return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
   }

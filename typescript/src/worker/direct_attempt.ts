@@ -125,7 +125,7 @@ export class DirectAttempt extends Attempt implements Host {
   /** Stores no outputs. */
   protected override async settle(report: Body): Promise<Body> {
     if (!this.isDurable) return report;
-    const closed = this.driver.close(report);
+    const closed = this.journal.close(report);
     try {
       this.#audience.hear(roundTrip({ journal: closed.journal }, "report") as Body);
       this.#audience.close();
@@ -208,6 +208,6 @@ export class DirectAttempt extends Attempt implements Host {
   wake(): void {
     if (this.phase !== "running" || !this.isDurable) return;
     this.#family.clock.noteBusy(this);
-    this.driver.hear({ last_number: this.memory.closed.length });
+    this.journal.hear({ last_number: this.memory.closed.length });
   }
 }

@@ -6,9 +6,9 @@ import type { TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
 import { isBug } from "../durable/bugs.js";
 import { type Entry, Key } from "../durable/entries.js";
-import { JOURNAL_LEVEL, type Mode } from "../durable/link.js";
 import { unfitSignal } from "../durable/outcomes.js";
 import { tolerateJournalErrors } from "../durable/rejections.js";
+import { JOURNAL_LEVEL, type Mode } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
 import type { Answer } from "../reports/advice.js";
@@ -159,7 +159,7 @@ export class DryRun extends Attempt {
 
   /** The end of a completed run also cancels its children, so only a cancel that the function has met counts. */
   protected override isResultCanceled(): boolean {
-    return super.isResultCanceled() && this.driver.machine.progress.cancel !== undefined;
+    return super.isResultCanceled() && this.journal.machine.progress.cancel !== undefined;
   }
 
   /** Stores and sends nothing. */
@@ -170,7 +170,7 @@ export class DryRun extends Attempt {
   /** Foresees what the next waking would find. */
   #judgeEnd(isFinished: boolean): void {
     const { thrown, task, policy } = this;
-    const { matcher, changes, progress } = this.driver.machine;
+    const { matcher, changes, progress } = this.journal.machine;
     if (thrown) {
       const { message } = failureOf(thrown.error);
       const hadGoneOn = matcher.unasked.size > 0 || changes.isInserted(progress.position, false);

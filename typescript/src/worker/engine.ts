@@ -1,26 +1,26 @@
 // The life of a started worker. One loop claims tasks and one sends reports. The response to a task's end brings the
 // next tasks, so a busy worker needs one request per batch.
 import { setTimeout as sleep } from "node:timers/promises";
-import { tolerateJournalErrors } from "../durable/rejections.js";
-import type { Mode } from "../durable/link.js";
-import { warnIfHookIsMissing } from "../durable/scope.js";
 import { HiveError } from "../base/errors.js";
-import type * as Api from "../generated/api.js";
-import type { Connection } from "../http/connection.js";
 import { Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../base/target.js";
+import { warnIfHookIsMissing } from "../durable/places.js";
+import { tolerateJournalErrors } from "../durable/rejections.js";
+import type { Mode } from "../durable/rules.js";
+import type * as Api from "../generated/api.js";
+import type { Connection } from "../http/connection.js";
+import type { Answer } from "../reports/advice.js";
+import { Bell } from "../reports/bell.js";
+import { Outbox, type Report } from "../reports/outbox.js";
+import { type Body, nameOf } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { countExecuting } from "./executing.js";
-import { Bell } from "../reports/bell.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
 import { HeldShares } from "./held_shares.js";
 import { JournalCache } from "./journal_cache.js";
-import type { Answer } from "../reports/advice.js";
-import { Outbox, type Report } from "../reports/outbox.js";
 import { Registration, type Session } from "./registration.js";
-import { type Body, nameOf } from "../reports/reporter.js";
 import type { Around, Services } from "./services.js";
 import { RUNNING_MAX } from "./session_protocol.js";
 import { Slots } from "./slots.js";
@@ -298,7 +298,7 @@ export class Engine implements Services {
     countExecuting(-1);
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.policy.hasLevel) {
-      report.suspended.cached_number = this.journalCache.keep(attempt.assignment, attempt.driver.machine.ledger);
+      report.suspended.cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.machine.ledger);
     }
     this.#end(attempt, report);
   }

@@ -1,5 +1,5 @@
 import type { Context } from "../authoring/context.js";
-import type { Mode } from "../durable/link.js";
+import type { Mode } from "../durable/rules.js";
 import type { Connection } from "../http/connection.js";
 import type { Outbox } from "../reports/outbox.js";
 import type { FailureLog } from "./failure_log.js";

@@ -1,8 +1,9 @@
 // Compares the code with its journal: what lies ahead of a call, and whether the two have diverged.
 import { type Entry, Key } from "../entries.js";
+import type { Finding } from "./findings.js";
 import type { Page } from "./ledger.js";
 import { ADVICE, type Matcher } from "./matching.js";
-import { changeFinding, type Finding, type Policy } from "./policy.js";
+import { changeFinding, type Policy } from "./policy.js";
 import type { RivalTimers } from "./protocol.js";
 
 const NAMES_TOLD = 20;

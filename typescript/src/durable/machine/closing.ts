@@ -32,7 +32,7 @@ interface Parts {
  * Cancels the branches that a function leaves behind, so that they can clean up. Promises do not show which branch they
  * belong to, so every wait that is still watched counts as one.
  */
-class Unwinding {
+class Leftovers {
   readonly hasBranches: boolean;
   /** The waits that have not been cut short yet. */
   readonly #fresh: Wait[];
@@ -91,7 +91,7 @@ class Unwinding {
  */
 export class Closing {
   /** Set if the end cancels the function's other branches. */
-  unwinding: Unwinding | undefined;
+  leftovers: Leftovers | undefined;
   /** Whether the function may still be running, because a report has ended it. */
   readonly isImposed: boolean;
   readonly #returnsUncanceled: boolean;
@@ -132,7 +132,7 @@ export class Closing {
     const unwinds = policy.ownsWork && (isCanceled ? !progress.cancel : this.exit.act);
     // Promise.all passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup.
     if (!unwinds) return isCanceled;
-    this.unwinding = new Unwinding(this.machine);
+    this.leftovers = new Leftovers(this.machine);
     this.#takeOverSteps();
     return true;
   }
@@ -143,7 +143,7 @@ export class Closing {
     const { calls } = this.machine.matcher;
     if (policy.ownsWork && this.#stage !== "takenOver") {
       this.#stage = "takenOver";
-      if (!this.unwinding && this.exit.fate !== "retried") this.#takeOverSteps();
+      if (!this.leftovers && this.exit.fate !== "retried") this.#takeOverSteps();
       if (policy.ownsChildren && this.exit.act) this.#takeOverChildren();
     }
     for (const call of calls.slice(this.#searched)) if (call.isShielded && call.isOwnWork) this.#duties.push(call);

@@ -10,9 +10,10 @@ import type { Body } from "../../reports/reporter.js";
 import { Branch, Call, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
 import { Changes } from "./changes.js";
 import { Closing } from "./closing.js";
+import { type Finding, misuse } from "./findings.js";
 import { Ledger, type Page } from "./ledger.js";
 import { Matcher } from "./matching.js";
-import { bugReport, type Finding, misuse, type Policy } from "./policy.js";
+import { bugReport, type Policy } from "./policy.js";
 import { Progress } from "./progress.js";
 import type { Action, Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
 import { Phase, WAKE } from "./protocol.js";
@@ -110,7 +111,7 @@ export class Machine {
 
   /** The function begins to wait. */
   watch(wait: Wait): void {
-    this.closing?.unwinding?.noteWatch(wait);
+    this.closing?.leftovers?.noteWatch(wait);
     this.waits.watch(wait);
     this.actions.push(WAKE);
   }
@@ -371,7 +372,7 @@ export class Machine {
       const waits = this.waits.deliver();
       const last = waits.at(-1);
       if (!last) continue;
-      this.closing?.unwinding?.noteDelivery(last);
+      this.closing?.leftovers?.noteDelivery(last);
       if (this.phase >= Phase.CLOSING) this.closing?.skipCalls(); // the code after the shield must start nothing
       return { type: "deliver", waits };
     }
@@ -426,7 +427,7 @@ export class Machine {
   /** Compares the code with its journal, before new work. */
   #judge(host: Host): void {
     const { changes, closing } = this;
-    if (changes.hasEntriesAhead) this.#diverge((closing?.unwinding && closing.exit.act) ?? "starts new work", host);
+    if (changes.hasEntriesAhead) this.#diverge((closing?.leftovers && closing.exit.act) ?? "starts new work", host);
     const finding = changes.judge(this.progress.position);
     if (finding) this.found(finding);
   }
@@ -478,7 +479,8 @@ export class Machine {
   }
 
   #patienceMs(suspension: Suspension, host: Host): number {
-    if (!this.policy.lingers || this.ledger.isCancelPending || host.isFull() || host.isDraining()) return 0;
+    const { hasNode, lingers } = this.policy;
+    if (!(hasNode && lingers) || this.ledger.isCancelPending || host.isFull() || host.isDraining()) return 0;
     return suspension.patienceMs(this.ledger, this.#activeAt, this.#served === "requests");
   }
 
@@ -502,7 +504,7 @@ export class Machine {
   }
 
   #heedRefusal(send: Send, { status, advice }: Answer, now: number): void {
-    if (advice?.action === "fail_step" && this.#work.failInstead(send, advice.message ?? "", now)) return;
+    if (advice?.action === "fail_step" && this.#work.refused(send, advice.message ?? "", now)) return;
     const what = send.call ? `the ${send.call.key.kind} ${send.call.key}` : "the journal";
     const failure = finalFailure(`the node refused ${what}: ${status?.message}`);
     if (advice?.action === "stop_attempt") this.end("stopped");
@@ -536,10 +538,10 @@ export class Machine {
   /** Cancels the branches before any gets another result, and enters CLOSING once they have ended. */
   #followBranches(closing: Closing, host: Host): Idle | undefined {
     if (this.phase === Phase.UNWINDING) {
-      const { unwinding } = closing;
-      unwinding?.cutShort();
+      const { leftovers } = closing;
+      leftovers?.cutShort();
       if (this.waits.roots.size > 0) return undefined;
-      const pause = unwinding && (unwinding.expectsCleanup || this.openShields > 0) && this.#putOff("close", host);
+      const pause = leftovers && (leftovers.expectsCleanup || this.openShields > 0) && this.#putOff("close", host);
       if (pause) return pause;
       this.#enter(Phase.CLOSING);
     }

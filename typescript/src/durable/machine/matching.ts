@@ -1,8 +1,9 @@
 // Finds the journal entry of each call: by the digest of its arguments, and otherwise by its count.
-import { digestOf } from "../digest.js";
+import { digestOf } from "../digests.js";
 import { type Entry, Key } from "../entries.js";
 import type { Call } from "./calls.js";
-import { changeFinding, type Finding, type FindingKind, type Policy } from "./policy.js";
+import type { Finding, FindingKind } from "./findings.js";
+import { changeFinding, type Policy } from "./policy.js";
 
 export const ADVICE =
   "if the code has not changed, sort sets, read clocks inside steps, and do not change arguments inside steps";

@@ -1,17 +1,7 @@
 // What the options of a function, a run and a worker mean. The rest of the runtime never reads an option.
 import { finalFailure } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
-
-const CHANGES = ["unasked", "marker", "swapped", "ambiguous", "lost_timer"] as const;
-
-export type FindingKind = (typeof CHANGES)[number] | "arguments" | "outside" | "skipped" | "usage";
-
-/** A warning for the user, or a bug that ends the attempt. */
-export interface Finding {
-  readonly kind: FindingKind;
-  readonly message: string;
-  readonly isBug: boolean;
-}
+import { CHANGES, type Finding, type FindingKind } from "./findings.js";
 
 /** The policy of a plain task on a worker. */
 const PLAIN = {
@@ -76,6 +66,7 @@ const ROWS = {
     ownsWork: true,
     restartCleansUp: true,
   },
+  warn: {},
   fail: { bugs: CHANGES, allowsDeadlines: false },
   strict: {
     bugs: [...CHANGES, "arguments", "outside"],
@@ -91,8 +82,8 @@ const ROWS = {
   replay_always: { lingers: false, replaysAlways: true },
   old_journal: { hasDigests: false },
   old_node: { hasLevel: false, opensSteps: false, parks: false },
-  local: { awaitsUncertainWork: false, hasNode: false, lingers: false },
-  dry: { hasNode: false, lingers: false, startsWork: false },
+  local: { awaitsUncertainWork: false, hasNode: false },
+  dry: { hasNode: false, startsWork: false },
 } satisfies Record<string, Partial<Policy>>;
 
 export type Trait = keyof typeof ROWS;
@@ -111,11 +102,6 @@ export function changeFinding(policy: Policy, kind: FindingKind, message: string
   const advice = 'with onChange: "strict", the default of workflow(), the run would stop here';
   const isBug = policy.bugs.includes(kind);
   return { kind, isBug, message: isBug ? message : `${message}; ${advice}` };
-}
-
-/** The function does what no replay could repeat. */
-export function misuse(message: string): Finding {
-  return { kind: "usage", message, isBug: true };
 }
 
 export function bugReport(policy: Policy, message: string): Body {

@@ -3,7 +3,7 @@ import type * as Api from "../../generated/api.js";
 import type { Body } from "../../reports/reporter.js";
 import type { Key } from "../entries.js";
 import type { Call, Wait } from "./calls.js";
-import type { Finding } from "./policy.js";
+import type { Finding } from "./findings.js";
 
 /** Where an attempt stands. Once the function has ended, it only moves down this list, and may skip phases. */
 export enum Phase {

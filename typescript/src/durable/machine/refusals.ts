@@ -2,7 +2,8 @@
 import type { Body } from "../../reports/reporter.js";
 import type { Branch, Call, DropCause } from "./calls.js";
 import { type Closing, REFUSALS_MAX } from "./closing.js";
-import { type Finding, misuse, type Policy } from "./policy.js";
+import { type Finding, misuse } from "./findings.js";
+import type { Policy } from "./policy.js";
 import type { Progress } from "./progress.js";
 import type { Action } from "./protocol.js";
 
@@ -43,7 +44,7 @@ export class Refusals {
     const canceledBranch = branches.find((branch) => branch.refuses(shield));
     if (isExposed && closing && !closing.takesCalls) this.#skip(call, closing);
     else if (isExposed && policy.cancelIsFinal && progress.cancel) this.#drop(call, "cancel");
-    else if (isExposed && closing?.unwinding) this.#drop(call, "end");
+    else if (isExposed && closing?.leftovers) this.#drop(call, "end");
     else if (canceledBranch) this.#drop(call, "branch", canceledBranch);
     else if (isExposed && restartReport && call.isSignal) this.#drop(call, "restart");
     else return true;

@@ -247,7 +247,7 @@ export class Work {
   }
 
   /** The node has refused a record. Returns whether a step now records this failure instead. */
-  failInstead(send: Send, message: string, now: number): boolean {
+  refused(send: Send, message: string, now: number): boolean {
     const job = this.#takeRecording(send);
     if (!job?.runsCode || job.wasRefused) return false;
     job.wasRefused = true;

@@ -1,17 +1,18 @@
-// The errors that no `await` of the function receives: those of its other branches, unawaited steps and shields.
+// Finds the error, if any, with which an attempt ends, and tells the machine what it means. That may be one that no
+// `await` of the function receives: the error of another branch, an unawaited step or a shield.
 import { failureOf } from "../reports/failures.js";
 import { isMistake } from "./bugs.js";
 import type { Link } from "./link.js";
 import type { Machine } from "./machine/core.js";
 import type { Exit } from "./machine/protocol.js";
 import { failedNumber, isCancel, stepFailure, type Thrown, unfitSignal } from "./outcomes.js";
-import { Restarting } from "./restart.js";
+import { Restarting } from "./restarts.js";
 
 const ERRORS_MAX = 20;
 const RACE_ADVICE = "unless the code has handled that, use ctx.first, because Promise.race discards its losers' errors";
 
-/** A function that owns its work takes these errors over. For any other, they are only logged. */
-export class StrayErrors {
+/** A function that owns its work takes such errors over. For any other, they are only logged. */
+export class FunctionEnd {
   /** The error that the attempt ends with: the function's own, or one that has replaced its result. */
   thrown: Thrown | undefined;
   /** The promises that had failed by the last suspension, which has logged their errors. */
@@ -57,7 +58,7 @@ export class StrayErrors {
 
   /** Whether the function has ended, and a branch has then failed in its cleanup, not in the work that it awaited. */
   isFailedCleanup(error: unknown): boolean {
-    if (!this.machine.closing?.unwinding || isCancel(error)) return false;
+    if (!this.machine.closing?.leftovers || isCancel(error)) return false;
     const number = failedNumber(error, true);
     const failed = number ? this.machine.matcher.calls.find((call) => call.number === number) : undefined;
     return failed?.isShielded ?? true;
@@ -65,7 +66,7 @@ export class StrayErrors {
 
   /** The function has returned or thrown. A restart elsewhere may have canceled it like a branch. */
   noteEnd(thrown: Thrown | undefined): Exit {
-    if (!this.machine.closing?.unwinding) this.thrown ??= thrown;
+    if (!this.machine.closing?.leftovers) this.thrown ??= thrown;
     else if (thrown && this.isFailedCleanup(thrown.error)) this.link.activity.noteRejection(thrown, thrown.error);
     return this.#exitOf(thrown);
   }

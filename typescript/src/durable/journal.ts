@@ -5,28 +5,29 @@ import type { Answer } from "../reports/advice.js";
 import { finalFailure } from "../reports/failures.js";
 import type { Body } from "../reports/reporter.js";
 import { checkName } from "./entries.js";
-import { type Link, requireLevel } from "./link.js";
+import { FunctionEnd } from "./function_end.js";
+import type { Link } from "./link.js";
 import { type Branch, Call, type CallSpec, type Wait } from "./machine/calls.js";
 import { Machine, restartExit } from "./machine/core.js";
+import { misuse } from "./machine/findings.js";
 import type { Page } from "./machine/ledger.js";
-import { misuse } from "./machine/policy.js";
 import type { Action, End, Exit, Host, Idle, Send } from "./machine/protocol.js";
-import { Objections } from "./objections.js";
 import { type Thrown, unfitSignal } from "./outcomes.js";
-import { Restart } from "./restart.js";
-import { type Scope, unscoped } from "./scope.js";
+import { OutsideWork } from "./outside.js";
+import { type Scope, unscoped } from "./places.js";
+import { Restart } from "./restarts.js";
+import { requireLevel } from "./rules.js";
 import { Steps } from "./steps.js";
-import { StrayErrors } from "./stray_errors.js";
 
 const LOOK_MS_MAX = 60_000;
 const POLL_PAUSE_MS = 20;
 
-export class Driver {
+export class Journal {
   /** Others may read it, and change it only through {@link tell}. */
   readonly machine: Machine;
   readonly steps: Steps;
-  readonly errors: StrayErrors;
-  readonly objections: Objections;
+  readonly functionEnd: FunctionEnd;
+  readonly outside: OutsideWork;
   readonly restart = new Restart(this);
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
@@ -39,27 +40,27 @@ export class Driver {
   #timer: NodeJS.Timeout | undefined;
   #poll: AbortController | undefined;
   #isScheduled = false;
-  #isActing = false;
+  #isPerforming = false;
 
   constructor(readonly link: Link) {
     this.machine = new Machine(link.assignment.journal ?? {}, link.policy, performance.now());
     this.steps = new Steps(this);
-    this.errors = new StrayErrors(link, this.machine);
-    this.objections = new Objections(link);
+    this.functionEnd = new FunctionEnd(link, this.machine);
+    this.outside = new OutsideWork(link);
     this.#host = {
       isDraining: () => link.services.isDraining(),
       isFull: () => link.services.isFull(),
-      objection: (decision) => this.objections.to(decision),
-      rivalTimers: () => this.objections.rivalTimers(),
-      reportBranchErrors: () => this.errors.reportBranches(),
-      takeBranchError: () => this.errors.takeBranchError(),
+      objection: (decision) => this.outside.objection(decision),
+      rivalTimers: () => this.outside.rivalTimers(),
+      reportBranchErrors: () => this.functionEnd.reportBranches(),
+      takeBranchError: () => this.functionEnd.takeBranchError(),
     };
   }
 
   /** Gives the machine an input, and carries out the actions that follow. */
   tell<Result>(input: (machine: Machine) => Result): Result {
     const result = input(this.machine);
-    if (!this.#isActing) this.#act();
+    if (!this.#isPerforming) this.#perform();
     return result;
   }
 
@@ -157,17 +158,17 @@ export class Driver {
     const thrown = this.restart.conclude(ownError);
     const misfit = unfitSignal(thrown?.error);
     if (misfit) this.tell(({ signals }) => signals.noteMisfit(misfit));
-    this.#noteExit(this.errors.noteEnd(thrown));
+    this.#noteExit(this.functionEnd.noteEnd(thrown));
     await new Promise<void>((resolve) => {
       this.#onEnd = resolve;
     });
-    return this.errors.thrown;
+    return this.functionEnd.thrown;
   }
 
   /** The function is called again, by a hook that retries it. */
   reopen(): void {
     this.#exit = this.#onEnd = undefined;
-    this.errors.reopen();
+    this.functionEnd.reopen();
     this.tell((machine) => machine.reopen());
   }
 
@@ -187,13 +188,13 @@ export class Driver {
   // Actions
 
   /** An action can run user code, whose inputs only add to the queue. */
-  #act(): void {
+  #perform(): void {
     const { actions } = this.machine;
-    this.#isActing = true;
+    this.#isPerforming = true;
     try {
       for (let action = actions.shift(); action; action = actions.shift()) this.#carryOut(action);
     } finally {
-      this.#isActing = false;
+      this.#isPerforming = false;
     }
   }
 
@@ -260,7 +261,7 @@ export class Driver {
     const exit = this.#exit;
     this.#exit = undefined;
     if (exit) this.tell((machine) => machine.functionEnded(exit, this.#host));
-    if (!this.errors.raiseMisfit()) this.#rest();
+    if (!this.functionEnd.raiseMisfit()) this.#rest();
   }
 
   #rest(): void {
@@ -276,7 +277,7 @@ export class Driver {
         this.link.waitInPlace?.(verdict.keys);
         break;
       case "settled":
-        this.tell((machine) => machine.conclude(this.errors.conclude(), this.#host));
+        this.tell((machine) => machine.conclude(this.functionEnd.conclude(), this.#host));
         this.#rest();
         break;
       case "end":
@@ -291,7 +292,7 @@ export class Driver {
       this.#resumers.delete(wait);
     }
     this.#calledAt = performance.now();
-    this.objections.noteProgress();
+    this.outside.noteProgress();
     this.#wake();
   }
 

@@ -5,12 +5,12 @@
 // are enabled only while they are needed.
 import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { FETCH_CHANNEL } from "../base/interpreter.js";
 import type { Logger } from "../base/logger.js";
-import { FETCH_CHANNEL } from "./internals.js";
 import type { Branch, Place } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
-import { OutsideWork } from "./outside.js";
-import { Restarting } from "./restart.js";
+import { OutsideWaits } from "./outside_waits.js";
+import { Restarting } from "./restarts.js";
 
 const SCOPE = Symbol("hive.scope");
 const IDLE_MS = 1000; // switching the hook for every attempt would cost more than it saves
@@ -33,12 +33,12 @@ function onResource(asyncId: number, type: string, _trigger: number, resource: o
     isHookWorking = true;
     if (scope) (resource as Carrier)[SCOPE] = scope;
   } else {
-    scope?.outside?.addResource(asyncId, type, resource);
+    scope?.outsideWaits?.addResource(asyncId, type, resource);
   }
 }
 
 function onFetch(message: unknown): void {
-  storage.getStore()?.outside?.addFetch((message as { request: object }).request);
+  storage.getStore()?.outsideWaits?.addFetch((message as { request: object }).request);
 }
 
 function enableHook(): { disable(): void } {
@@ -145,8 +145,8 @@ export class Scope implements Place {
   }
 
   /** Where work that starts here is noted. */
-  get outside(): OutsideWork | undefined {
-    return this.step || !this.activity.isFollowed ? undefined : this.activity.outside;
+  get outsideWaits(): OutsideWaits | undefined {
+    return this.step || !this.activity.isFollowed ? undefined : this.activity.outsideWaits;
   }
 
   run<Value>(code: () => Value): Value {
@@ -169,7 +169,7 @@ export function suspects(): Activity[] {
 /** All that one attempt's code does beside its journal calls. */
 export class Activity {
   readonly root: Scope = new Scope(this);
-  readonly outside = new OutsideWork(() => this.owner.noteHiddenTimer());
+  readonly outsideWaits = new OutsideWaits(() => this.owner.noteHiddenTimer());
   readonly #unhandled = new Map<object, unknown>();
   isFollowed = false;
   #hasEnded = false;
@@ -180,7 +180,7 @@ export class Activity {
       readonly policy: Policy;
       /** Whether this attempt has a journal. */
       readonly isDurable: boolean;
-      readonly driver: { bug(message: string): void };
+      readonly journal: { bug(message: string): void };
       /** Writes to the task's log. */
       warn(message: string): void;
       /** Whether the handler is known to be a durable function. */
@@ -233,7 +233,7 @@ export class Activity {
     this.isFollowed = false;
     partlyFollowed.delete(this);
     followedWithoutHook.delete(this);
-    this.outside.clear();
+    this.outsideWaits.clear();
     releaseScopes();
   }
 

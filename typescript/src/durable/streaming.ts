@@ -45,7 +45,7 @@ export class StreamBudget {
 }
 
 /** One report is under way at a time, because the outbox may repeat a report after later ones. */
-export class Emitter {
+export class TryOutput {
   readonly #unsent = new Queue<string>();
   readonly #done = new Bell();
   #sentCount = 0;

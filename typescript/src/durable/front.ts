@@ -14,20 +14,21 @@ import {
   childParameters,
   type ChildPlan,
 } from "./children.js";
-import { fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "./digest.js";
-import type { Driver } from "./driver.js";
-import { BIND_ADVICE } from "./emitter.js";
+import { fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "./digests.js";
 import { checkName, type Kind } from "./entries.js";
-import { batches, Pending, Started, startBranch, startPromise } from "./handles.js";
-import { requireLevel } from "./link.js";
+import { batches, Started, startBranch, startPromise } from "./handles.js";
+import type { Journal } from "./journal.js";
 import { type Call, type CallSpec, Group, MARK, type RecordBody, RUN } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
 import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome } from "./outcomes.js";
-import { classesByName, type ErrorClass, typedOutcome } from "./raises.js";
+import { Pending } from "./pending.js";
+import type { Activity, StepTry } from "./places.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
-import { Restarting } from "./restart.js";
-import type { Activity, StepTry } from "./scope.js";
+import { Restarting } from "./restarts.js";
+import { requireLevel } from "./rules.js";
 import { runShielded } from "./shields.js";
+import { BIND_ADVICE } from "./streaming.js";
+import { classesByName, type ErrorClass, typedOutcome } from "./typed_errors.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends options.RetryOptions {
@@ -46,9 +47,9 @@ export interface DurableStepOptions extends options.RetryOptions {
 /** What the calls need of their attempt. */
 export interface CallSource {
   readonly policy: Policy;
-  readonly driver: Driver;
-  /** Returns the driver, and marks the task type as a durable function. */
-  useJournal(): Driver;
+  readonly journal: Journal;
+  /** Returns the journal, and marks the task type as a durable function. */
+  useJournal(): Journal;
   readonly activity: Activity;
   /** The step whose body runs here. */
   readonly stepTry: StepTry | undefined;
@@ -101,14 +102,14 @@ function promisesOf(list: readonly unknown[]): unknown[] {
  * A function that waits for long is suspended: its promises never settle, and a later attempt starts from the top.
  * A cancel reaches the function as a TaskStoppedError from these calls. Make the calls that clean up inside `shield`.
  */
-export class DurableCalls {
+export class Front {
   readonly #source: CallSource;
 
   constructor(source: CallSource) {
     this.#source = source;
   }
 
-  get #driver(): Driver {
+  get #journal(): Journal {
     return this.#source.useJournal();
   }
 
@@ -136,11 +137,11 @@ export class DurableCalls {
     encodeJson(retry, "retry"); // throws here, and not when a try has failed
     const raises = listed === undefined ? undefined : classesByName(listed);
     const body = { run, retry, raises, timeoutMs: milliseconds(timeout, "timeout") ?? 0 };
-    const driver = this.#driver;
+    const journal = this.#journal;
     if (raises?.size) requireLevel(this.#source.policy, "the step option raises");
-    const call = driver.call({ kind: "step", name, body: RUN, fingerprint: STEP_FINGERPRINT });
-    driver.steps.add(call, body);
-    return Pending.of(driver, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
+    const call = journal.call({ kind: "step", name, body: RUN, fingerprint: STEP_FINGERPRINT });
+    journal.steps.add(call, body);
+    return Pending.of(journal, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
   }
 
   /** Waits for a duration or until a time, without holding a slot. */
@@ -149,7 +150,7 @@ export class DurableCalls {
       throw invalid("time", "must be a duration or a Date, got undefined");
     const wait =
       time instanceof Date ? { until_at: options.timeText(time, "time") } : { duration_ms: milliseconds(time, "time") };
-    return Pending.of(this.#driver, this.#wait("sleep", name, wait), () => undefined);
+    return Pending.of(this.#journal, this.#wait("sleep", name, wait), () => undefined);
   }
 
   /** Takes the next signal of this name, and returns its value. After `timeout` it returns undefined. */
@@ -159,7 +160,7 @@ export class DurableCalls {
     how: { schema?: Schema<unknown, Value>; timeout?: Duration },
   ): Promise<Value | undefined>;
   signal(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
-    return Pending.of(this.#driver, this.#waitForSignal(name, timeout), (entry) => signalOutcome(entry, schema));
+    return Pending.of(this.#journal, this.#waitForSignal(name, timeout), (entry) => signalOutcome(entry, schema));
   }
 
   /** Like `signal`, but gives a request that can be answered. It also takes plain signals of this name. */
@@ -172,17 +173,17 @@ export class DurableCalls {
     how: { schema?: Schema<unknown, Value>; timeout?: Duration },
   ): Promise<IncomingRequest<Value> | undefined>;
   request(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
-    const driver = this.#driver;
+    const journal = this.#journal;
     requireLevel(this.#source.policy, "ctx.request");
     const call = this.#waitForSignal(name, timeout);
     // A value that the schema rejects still needs the timeout.
     const closeTimeout = (request: unknown) => {
-      driver.tell((machine) => machine.closeTimeout(call));
+      journal.tell((machine) => machine.closeTimeout(call));
       return request;
     };
     let taken: Promise<unknown> | undefined; // `first` asks for the result too, and both must get one request
-    return Pending.of(driver, call, (entry) => {
-      taken ??= requestOutcome(driver, entry, schema).then(closeTimeout);
+    return Pending.of(journal, call, (entry) => {
+      taken ??= requestOutcome(journal, entry, schema).then(closeTimeout);
       return taken;
     });
   }
@@ -192,7 +193,7 @@ export class DurableCalls {
    * have 32 names, with 1 MiB of JSON in all. This makes no journal entry, and must be called outside steps.
    */
   publish(name: string, value: unknown): void {
-    const { driver, policy, stepTry } = this.#source;
+    const { journal, policy, stepTry } = this.#source;
     requireLevel(policy, "ctx.publish");
     if (stepTry?.isRunning) {
       const message = `the step ${stepTry.name} calls ctx.publish, which a replay would skip`;
@@ -200,7 +201,7 @@ export class DurableCalls {
     }
     checkName(name);
     const text = stringify(value, "value");
-    driver.tell((machine) => machine.publish(name, text));
+    journal.tell((machine) => machine.publish(name, text));
   }
 
   /**
@@ -225,7 +226,7 @@ export class DurableCalls {
     const { prompt, by, timeout } = how;
     const duration_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
-    return Pending.of(this.#driver, this.#wait("approval", name, wait), approvalOutcome);
+    return Pending.of(this.#journal, this.#wait("approval", name, wait), approvalOutcome);
   }
 
   /** Runs a child plan or definition. */
@@ -256,7 +257,7 @@ export class DurableCalls {
   ): Started<Result>;
   start(...args: Parameters<typeof childOf>): Started {
     const [call] = args;
-    if (typeof call === "function") return startBranch(this.#driver, call as () => unknown);
+    if (typeof call === "function") return startBranch(this.#journal, call as () => unknown);
     if (call instanceof Promise) return startPromise(this.#source.activity, call);
     return new Started(call instanceof Pending ? call : this.#call(args));
   }
@@ -268,7 +269,7 @@ export class DurableCalls {
    */
   shield<Value>(run: () => Value): Value {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
-    return runShielded(this.#driver, run);
+    return runShielded(this.#journal, run);
   }
 
   /**
@@ -291,7 +292,7 @@ export class DurableCalls {
     if (calls.length < promises.length) return allOf(promises, returnExceptions);
     const waits = calls.map(({ wait }) => wait);
     const values = () => calls.map(async (call) => call.value());
-    return new Pending(this.#driver, new Group(waits, true), () => allOf(values(), returnExceptions));
+    return new Pending(this.#journal, new Group(waits, true), () => allOf(values(), returnExceptions));
   }
 
   /** Returns the handle that ends first, also if it has failed. The others go on, and a losing signal is not taken. */
@@ -307,11 +308,11 @@ export class DurableCalls {
       await allOf([Promise.resolve().then(value)], true); // throws a cancel
       return handles[index];
     };
-    const driver = this.#driver;
+    const journal = this.#journal;
     const calls = promises.filter((one) => this.#isCall(one));
     const waits = calls.map(({ wait }) => wait);
     const group = new Group(waits, false);
-    const race = new Pending(driver, group, () => {
+    const race = new Pending(journal, group, () => {
       const winner = calls.find(({ wait }) => wait === group.winner) as Pending<unknown>;
       return won(promises.indexOf(winner), winner.value);
     });
@@ -324,22 +325,22 @@ export class DurableCalls {
       return isGrouped && this.#isCall(promise) ? [] : [Promise.allSettled([promise]).then(() => outcome)];
     });
     const decide = (outcome: () => unknown) => {
-      if (!driver.machine.progress.cancel) for (const member of list) batches.get(member as object)?.cancel();
+      if (!journal.machine.progress.cancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
     if (!isGrouped) return Promise.race(ends).then(decide);
-    driver.scopeFor("for the result of another entry");
+    journal.scopeFor("for the result of another entry");
     return new Promise<() => unknown>((resolve) => {
-      const giveUp = () => driver.unwatch(group);
-      driver.watch(group, () => resolve(() => race.receive()));
+      const giveUp = () => journal.unwatch(group);
+      journal.watch(group, () => resolve(() => race.receive()));
       void Promise.race(ends).then(resolve).then(giveUp);
     }).then(decide);
   }
 
   /** Guards new code: false in runs that had passed this point before the call was added, and true in all others. */
   changed(name: string): Promise<boolean> {
-    const call = this.#driver.call({ kind: "step", name, body: MARK, fingerprint: MARKER_FINGERPRINT });
-    return Pending.of(this.#driver, call, stepOutcome);
+    const call = this.#journal.call({ kind: "step", name, body: MARK, fingerprint: MARKER_FINGERPRINT });
+    return Pending.of(this.#journal, call, stepOutcome);
   }
 
   /**
@@ -351,15 +352,15 @@ export class DurableCalls {
    */
   restart(input?: unknown): Promise<never> {
     const { value, contentType = JSON_TYPE } = encode(input, "payload");
-    const driver = this.#driver;
+    const journal = this.#journal;
     const report = { restarted: { payload: value, content_type: contentType } };
-    driver.scopeFor("restart");
-    return driver.restart.begin(report) ?? Pending.never(driver);
+    journal.scopeFor("restart");
+    return journal.restart.begin(report) ?? Pending.never(journal);
   }
 
   #call(given: Parameters<typeof childOf>): Promise<unknown> {
     const { name, call, args, outcome, task } = childOf(...given);
-    const { link } = this.#driver;
+    const { link } = this.#journal;
     if (task?.handler) link.noteChild?.(task);
     if (call.plan && !link.policy.hasLevel) {
       let hadHash = false;
@@ -371,7 +372,7 @@ export class DurableCalls {
     const body = snapshotOf({ call }); // only arguments that can be stored have a fingerprint
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
-    return Pending.of(this.#driver, this.#driver.call(spec), outcome);
+    return Pending.of(this.#journal, this.#journal.call(spec), outcome);
   }
 
   #waitForSignal(name: string, timeout: Duration | undefined): Call {
@@ -380,26 +381,26 @@ export class DurableCalls {
   }
 
   #wait(kind: Kind, name: string, wait: RecordBody["wait"]): Call {
-    return this.#driver.call({ kind, name, body: wait && snapshotOf({ wait }), isQuiet: true });
+    return this.#journal.call({ kind, name, body: wait && snapshotOf({ wait }), isQuiet: true });
   }
 
   /** Whether this is a journal call, and not a promise of the function's own. */
   #isCall(promise: unknown): promise is Pending<unknown> {
-    return promise instanceof Pending && promise.driver === this.#driver;
+    return promise instanceof Pending && promise.journal === this.#journal;
   }
 }
 
 const STEP_OPTIONS = optionsOf<DurableStepOptions>()([...options.RETRY_OPTIONS.names, "timeout", "raises"], STRICT);
-const RECEIVE_OPTIONS = optionsOf<OptionsAt<DurableCalls["signal"], 1>>()(["schema", "timeout"], STRICT);
-const APPROVAL_OPTIONS = optionsOf<OptionsAt<DurableCalls["approval"], 1>>()(["prompt", "by", "timeout"], STRICT);
-const ALL_OPTIONS = optionsOf<OptionsAt<DurableCalls["all"], 1>>()(["returnExceptions"], STRICT);
+const RECEIVE_OPTIONS = optionsOf<OptionsAt<Front["signal"], 1>>()(["schema", "timeout"], STRICT);
+const APPROVAL_OPTIONS = optionsOf<OptionsAt<Front["approval"], 1>>()(["prompt", "by", "timeout"], STRICT);
+const ALL_OPTIONS = optionsOf<OptionsAt<Front["all"], 1>>()(["returnExceptions"], STRICT);
 
 function startParameters(first: unknown): Parameter[] {
   const isChild = !(typeof first === "function" || first instanceof Promise || first instanceof Pending);
   return isChild ? childParameters(first) : ["call"];
 }
 
-checkMethods("ctx", DurableCalls, {
+checkMethods("ctx", Front, {
   step: takes("name", "run", STEP_OPTIONS),
   sleep: takes("name", "time"),
   signal: takes("name", RECEIVE_OPTIONS),

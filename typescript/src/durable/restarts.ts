@@ -4,8 +4,8 @@ import type { Machine } from "./machine/core.js";
 import { SIGNAL_ADVICE } from "./machine/refusals.js";
 import { type Thrown, withdrawal } from "./outcomes.js";
 
-/** What a restart needs of its driver. The class Driver describes these members. */
-interface RestartDriver {
+/** What a restart needs of its journal. The class Journal describes these members. */
+interface RestartJournal {
   readonly link: { warn(message: string): void };
   readonly machine: Machine;
   tell<Result>(input: (machine: Machine) => Result): Result;
@@ -24,7 +24,7 @@ export class Restart {
   /** The names of the signals whose waits the restart has ended, by their errors. */
   readonly #endedWaits = new WeakMap<object, string>();
 
-  constructor(private readonly driver: RestartDriver) {}
+  constructor(private readonly journal: RestartJournal) {}
 
   /** The error of an unshielded wait for a signal. The new payload is fixed, so a signal that it took would be lost. */
   endOfWait(name: string): Error {
@@ -39,9 +39,9 @@ export class Restart {
    * undefined if the function ends where it stands, as a loop that catches everything must.
    */
   begin(report: Body): Promise<never> | undefined {
-    const { policy, restartReport } = this.driver.machine;
+    const { policy, restartReport } = this.journal.machine;
     const isRepeated = restartReport !== undefined;
-    this.driver.tell((machine) => machine.restart(report));
+    this.journal.tell((machine) => machine.restart(report));
     if (!policy.restartCleansUp) return undefined;
     if (isRepeated) return void this.force("ctx.restart is called again before the function has ended");
     const reject = () => {
@@ -61,8 +61,8 @@ export class Restart {
   force(why: string): void {
     const report = this.#take();
     if (!report) return;
-    this.driver.link.warn(`${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
-    this.driver.restartWith(report);
+    this.journal.link.warn(`${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
+    this.journal.restartWith(report);
   }
 
   /** The function has ended. Returns its error, unless that is the restart. Any other error replaces the restart. */
@@ -70,15 +70,15 @@ export class Restart {
     const isCaught = this.#isThrown && !thrown;
     const report = this.#take();
     const signal = report && this.#endedWaits.get(thrown?.error as object);
-    if (signal) return void this.driver.bug(`the function still waits for the signal ${signal}, but ${SIGNAL_ADVICE}`);
+    if (signal) return void this.journal.bug(`the function still waits for the signal ${signal}, but ${SIGNAL_ADVICE}`);
     if (thrown && !(report && thrown.error instanceof Restarting)) return thrown;
-    if (isCaught) this.driver.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
-    else if (report) this.driver.restartWith(report);
+    if (isCaught) this.journal.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
+    else if (report) this.journal.restartWith(report);
     return undefined;
   }
 
   #take(): Body | undefined {
     this.#isThrown = false;
-    return this.driver.tell((machine) => machine.takeRestart());
+    return this.journal.tell((machine) => machine.takeRestart());
   }
 }

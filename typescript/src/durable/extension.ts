@@ -1,24 +1,24 @@
 // All that entities and batches may use of the runtime, beside the context's public calls.
 import type { Raw } from "../base/json.js";
 import { isBug } from "./bugs.js";
-import type { Driver } from "./driver.js";
 import type { Entry, Key } from "./entries.js";
-import { Pending } from "./handles.js";
+import type { Journal } from "./journal.js";
 import { Branch, Call, Group } from "./machine/calls.js";
 import { Claim, countByName } from "./machine/signals.js";
-import { Scope, scopeOf } from "./scope.js";
+import { Pending } from "./pending.js";
+import { Scope, scopeOf } from "./places.js";
 
 export { Branch, type Call, Claim, countByName };
 
-export class JournalAccess {
-  readonly #driver: Driver;
+export class Runtime {
+  readonly #journal: Journal;
 
-  constructor(driver: Driver) {
-    this.#driver = driver;
+  constructor(journal: Journal) {
+    this.#journal = journal;
   }
 
   get #machine() {
-    return this.#driver.machine;
+    return this.#journal.machine;
   }
 
   // The journal. A replay may see more of it, so a decision that rests on it must be recorded.
@@ -53,7 +53,7 @@ export class JournalAccess {
   }
 
   get streamBytes(): number {
-    return this.#driver.steps.streamBudget.usedBytes;
+    return this.#journal.steps.streamBudget.usedBytes;
   }
 
   get isReplaying(): boolean {
@@ -61,7 +61,7 @@ export class JournalAccess {
   }
 
   /** False in tests and dry runs, whose replays are not worth avoiding. */
-  get paysForReplays(): boolean {
+  get areReplaysCostly(): boolean {
     const { hasNode, replaysAlways } = this.#machine.policy;
     return hasNode && !replaysAlways;
   }
@@ -96,7 +96,7 @@ export class JournalAccess {
 
   /** Whether the function has ended, or has asked for a restart. */
   get isEnding(): boolean {
-    return this.#driver.hasFunctionEnded || this.#machine.restartReport !== undefined;
+    return this.#journal.hasFunctionEnded || this.#machine.restartReport !== undefined;
   }
 
   /** Rises whenever the function makes a call or begins to wait. */
@@ -115,28 +115,28 @@ export class JournalAccess {
   record(name: string, value: Raw | undefined, how: { isRejection: boolean; isQuiet: boolean }): Promise<void> {
     const fingerprint = how.isRejection ? "rejection" : "state";
     const body = { step: { outcome: "completed" as const, value } };
-    const call = this.#driver.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
-    return Pending.of(this.#driver, call, () => undefined);
+    const call = this.#journal.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
+    return Pending.of(this.#journal, call, () => undefined);
   }
 
   /** Waits for all or the first of these calls, and ignores their outcomes. */
   waitFor(calls: readonly Call[], { isAll }: { isAll: boolean }): Promise<undefined> {
-    return new Pending(this.#driver, new Group(calls, isAll), () => undefined);
+    return new Pending(this.#journal, new Group(calls, isAll), () => undefined);
   }
 
   /** Runs code whose calls belong to these branches. `what` names the caller in messages. */
   runIn<Value>(what: string, branches: readonly Branch[], code: () => Value): Value {
-    const outer = this.#driver.scopeFor(what);
+    const outer = this.#journal.scopeFor(what);
     return new Scope(outer.activity, outer, { branches }).run(code);
   }
 
   cancel(branch: Branch): void {
-    this.#driver.cancel(branch);
+    this.#journal.cancel(branch);
   }
 
   /** Returns the unhandled errors of a branch, which then count as handled. A bug stays, and so parks the run. */
   takeFailures(branch: Branch): unknown[] {
-    const { activity } = this.#driver.link;
+    const { activity } = this.#journal.link;
     const failures = [...activity.unhandled].filter(
       ([promise, error]) => !isBug(error, undefined) && scopeOf(promise)?.branches.includes(branch),
     );
@@ -150,38 +150,38 @@ export class JournalAccess {
   claim(promise: Promise<unknown>, claim: Claim): Call | undefined {
     const call = promise instanceof Pending ? promise.wait : undefined;
     if (!(call instanceof Call && call.isAdmitted)) return undefined;
-    this.#driver.tell(({ signals }) => signals.claim(call, claim));
+    this.#journal.tell(({ signals }) => signals.claim(call, claim));
     return call;
   }
 
   /** The next waits get the claim's signals again. */
   giveBack(claim: Claim): void {
-    this.#driver.tell(({ waits }) => waits.giveBack(claim));
+    this.#journal.tell(({ waits }) => waits.giveBack(claim));
   }
 
   endBatch(claim: Claim, how: { hasReturned: boolean }): void {
-    this.#driver.tell(({ waits }) => waits.endBatch(claim, how.hasReturned));
+    this.#journal.tell(({ waits }) => waits.endBatch(claim, how.hasReturned));
   }
 
   // The attempt
 
   /** Whether an error that the function does not catch calls for a fix of its code. */
   isBug(error: unknown): boolean {
-    return isBug(error, this.#driver.link.task.config.retryIf);
+    return isBug(error, this.#journal.link.task.config.retryIf);
   }
 
   /** From now on, a bug parks the run even if it has recorded nothing. */
-  keepKey(): void {
-    this.#driver.tell((machine) => machine.tookRequest({ expectsReply: false }));
+  expectRequests(): void {
+    this.#journal.tell((machine) => machine.tookRequest({ expectsReply: false }));
   }
 
   /** Sets the one listener that is called if the function is suspended with nothing left to do. */
   onSuspension(listener: (() => void) | undefined): void {
-    this.#driver.onSuspension(listener);
+    this.#journal.onSuspension(listener);
   }
 
   /** Warns of the run's state, also in a replay. A dry run judges only the code, so it ignores this. */
   warn(message: string): void {
-    if (this.#machine.policy.startsWork) this.#driver.link.warn(message);
+    if (this.#machine.policy.startsWork) this.#journal.link.warn(message);
   }
 }

@@ -1,0 +1,178 @@
+// Outside work: the timers, thread jobs and I/O that function code starts outside steps. A function that awaits such
+// work only seems to be at rest.
+import { AsyncResource, createHook, executionAsyncId } from "node:async_hooks";
+import * as internals from "../base/interpreter.js";
+import type { Resource } from "../base/interpreter.js";
+
+const PRUNE_SIZE_MIN = 256;
+
+export interface Job {
+  /** For messages. */
+  readonly what: string;
+  /** Only a timer has this. It gives the time by `performance.now()`, or Infinity if the timer repeats. */
+  dueAt?(): number;
+}
+
+/**
+ * - `pending`: the work is under way, and will end.
+ * - `uncertain`: the resource is open, but nothing shows whether the function is waiting for it.
+ */
+type State = "pending" | "uncertain" | "ended";
+
+interface Watched extends Job {
+  readonly asyncId?: number;
+  state(): State;
+}
+
+/**
+ * The resources whose first callback has not ended yet, by id, each with what to do if that callback settles a promise.
+ * The hook is enabled only while there are any.
+ */
+const uncalled = new Map<number, (() => void) | undefined>();
+let callbacks: ReturnType<typeof createHook> | undefined;
+
+function awaitCallback(asyncId: number, onSettle?: () => void): void {
+  // A hook that is enabled from inside another hook is not told of promises.
+  if (uncalled.set(asyncId, onSettle).size === 1) queueMicrotask(watchCallbacks);
+}
+
+function watchCallbacks(): void {
+  callbacks ??= createHook({ after: forget, promiseResolve: () => uncalled.get(executionAsyncId())?.() });
+  if (uncalled.size > 0) callbacks.enable();
+}
+
+function forget(asyncId: number): void {
+  if (uncalled.delete(asyncId) && uncalled.size === 0) callbacks?.disable();
+}
+
+/** The outside work of one attempt. */
+export class OutsideWaits {
+  readonly #onHiddenTimer: () => void;
+  #jobs: Watched[] = [];
+  #prunesAt = PRUNE_SIZE_MIN;
+  /** The unreferenced timers, by id. Nothing waits for them, but they are watched until they fire. */
+  readonly #hiddenTimers = new Set<number>();
+  /** An HTTP client keeps these open for its next request, so only its requests count. */
+  readonly #httpSockets = new WeakSet<object>();
+  #fetches: Resource[] = [];
+
+  /** `onHiddenTimer` is called when an unreferenced timer, as in `AbortSignal.timeout`, settles a promise. */
+  constructor(onHiddenTimer: () => void) {
+    this.#onHiddenTimer = onHiddenTimer;
+  }
+
+  /** Takes in a resource that function code has created. It is not fully constructed yet. */
+  addResource(asyncId: number, type: string, resource: Resource): void {
+    const isUncalled = () => uncalled.has(asyncId);
+    const isReferenced = () => !resource.hasRef || resource.hasRef() === true;
+    switch (internals.kindOf(type)) {
+      case "timer":
+        this.#addTimer(asyncId, resource);
+        break;
+      case "immediate":
+        this.#addKnown("a setImmediate callback", () => internals.isScheduled(resource) && isReferenced());
+        break;
+      case "zlib":
+        this.#addKnown("a zlib job", () => internals.isCompressing(resource));
+        break;
+      case "http":
+        this.#httpSockets.add(internals.socketOf(resource) ?? resource);
+        this.#addKnown("an HTTP request", () => internals.awaitsResponse(resource));
+        break;
+      case "request":
+        this.#addKnown("an I/O request or child process", () => isUncalled() && isReferenced(), asyncId);
+        break;
+      case "crypto":
+        this.#addKnown("a crypto job", () => isUncalled() && internals.hasCallback(resource), asyncId);
+        break;
+      case "socket":
+        this.#addSocket(resource);
+        break;
+      case "unknown":
+        this.#addUnknown(asyncId, type, resource);
+        break;
+      case "passive":
+        break;
+    }
+  }
+
+  addFetch(request: Resource): void {
+    this.#fetches.push(request);
+    this.#addKnown("an HTTP request", () => internals.isFetching(request));
+  }
+
+  /** The work that is known to be under way. */
+  pending(): readonly Job[] {
+    return this.#select("pending");
+  }
+
+  /** The open resources that the function may be waiting for. */
+  uncertain(): readonly Job[] {
+    return this.#select("uncertain");
+  }
+
+  clear(): void {
+    this.#keep(() => false);
+    for (const asyncId of this.#hiddenTimers) forget(asyncId);
+    this.#hiddenTimers.clear();
+  }
+
+  #addKnown(what: string, isPending: () => boolean, asyncId?: number): void {
+    this.#add({ what, asyncId, state: () => (isPending() ? "pending" : "ended") });
+  }
+
+  #addTimer(asyncId: number, timer: Resource): void {
+    const began = performance.now();
+    const dueAt = () => began + internals.delayMsOf(timer);
+    const isHidden = () => !timer.hasRef?.() && Number.isFinite(dueAt());
+    const state = (): State => {
+      if (!internals.isScheduled(timer)) return "ended";
+      if (timer.hasRef?.()) return "pending";
+      if (isHidden()) this.#hiddenTimers.add(asyncId);
+      return "ended";
+    };
+    const onSettle = () => {
+      if (isHidden()) this.#onHiddenTimer();
+    };
+    this.#add({ what: "a timer", asyncId, dueAt, state }, onSettle);
+  }
+
+  #addSocket(socket: Resource): void {
+    if (this.#fetches.some(internals.isFetching)) return; // fetch does not tell which connection is its own
+    const isOpen = () => socket.hasRef?.() && !internals.isStandardStream(socket) && !this.#httpSockets.has(socket);
+    this.#add({ what: "a connection", state: () => (isOpen() ? "uncertain" : "ended") });
+  }
+
+  /** A handle counts while it keeps the process alive, and anything else until its callback. */
+  #addUnknown(asyncId: number, type: string, resource: Resource): void {
+    if (resource instanceof AsyncResource) return; // it only carries a context, as for the callback of a queue or lock
+    const isOpen = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));
+    this.#add({ what: `a resource of the type ${type}`, asyncId, state: () => (isOpen() ? "uncertain" : "ended") });
+  }
+
+  #add(job: Watched, onSettle?: () => void): void {
+    if (this.#jobs.length >= this.#prunesAt) this.#prune();
+    this.#jobs.push(job);
+    if (job.asyncId) awaitCallback(job.asyncId, onSettle);
+  }
+
+  #select(state: State): readonly Job[] {
+    if (this.#jobs.length === 0) return [];
+    this.#prune();
+    return this.#jobs.filter((job) => job.state() === state);
+  }
+
+  #prune(): void {
+    this.#keep((job) => job.state() !== "ended");
+    this.#fetches = this.#fetches.filter(internals.isFetching);
+    this.#prunesAt = Math.max(2 * this.#jobs.length, PRUNE_SIZE_MIN);
+  }
+
+  #keep(isKept: (job: Watched) => boolean): void {
+    this.#jobs = this.#jobs.filter((job) => {
+      if (isKept(job)) return true;
+      if (job.asyncId && !this.#hiddenTimers.has(job.asyncId)) forget(job.asyncId);
+      return false;
+    });
+  }
+}

@@ -1,0 +1,90 @@
+// The promises that journal calls give to a function. Awaiting one watches its call in the machine.
+import { TaskStoppedError } from "../base/errors.js";
+import { copyOf } from "../base/json.js";
+import type { Entry } from "./entries.js";
+import type { Journal } from "./journal.js";
+import { Call, type Wait } from "./machine/calls.js";
+import { withdrawal } from "./outcomes.js";
+
+function cancelError(entry: Entry | undefined): Error {
+  return new TaskStoppedError(entry?.message || "the task was canceled");
+}
+
+/** The error of a call that has ended without a result. */
+function interruptionOf(journal: Journal, call: Call): Error | undefined {
+  const { key, entry, droppedBy } = call;
+  if (droppedBy === "cancel") return cancelError(journal.machine.progress.cancel);
+  if (droppedBy === "restart") return journal.restart.endOfWait(key.name);
+  if (droppedBy) return withdrawal(call.isAdmitted ? `the wait for the ${key.kind} ${key}` : call.title);
+  if (entry?.outcome === "canceled") return cancelError(entry);
+  if (entry?.outcome !== "withdrawn") return undefined;
+  return withdrawal(`the ${call.isSignal ? "wait for the signal" : key.kind} ${key}`, entry);
+}
+
+/** The result of a journal call or a group. The machine learns that the function waits when it is first awaited. */
+export class Pending<Value> implements Promise<Value> {
+  readonly [Symbol.toStringTag] = "Promise";
+  #isResultOfShield = false;
+  #promise: Promise<Value> | undefined;
+
+  /** `value` gives the delivered result, or a promise of it. It throws a failure. */
+  constructor(
+    readonly journal: Journal,
+    readonly wait: Wait,
+    readonly value: () => unknown,
+  ) {}
+
+  /** `outcome` gets a copy of the entry, because the function may change its values. */
+  static of<Value>(journal: Journal, call: Call, outcome: (entry: Entry) => unknown): Pending<Value> {
+    let copy: Entry | undefined;
+    return new Pending(journal, call, () => {
+      const interruption = interruptionOf(journal, call);
+      if (interruption) throw interruption;
+      const entry = call.entry as Entry;
+      copy ??= { ...entry, value: copyOf(entry.value), error_fields: copyOf(entry.error_fields) };
+      return outcome(copy);
+    });
+  }
+
+  /** One that never settles, because its call is never made. */
+  static never(journal: Journal): Pending<never> {
+    return new Pending(journal, new Call({ kind: "sleep", name: "" }), () => undefined);
+  }
+
+  /** `ctx.shield` returns it. The shield cannot use `catch`, which would count as awaiting. */
+  noteShield(): void {
+    this.#isResultOfShield = true;
+  }
+
+  /** What the code that awaits it gets, after its delivery. */
+  receive(): Value {
+    const { machine, functionEnd } = this.journal;
+    if (machine.waits.isOvertakenByCancel(this.wait)) throw cancelError(machine.progress.cancel);
+    try {
+      return this.value() as Value;
+    } catch (error) {
+      if (this.#isResultOfShield) functionEnd.noteShieldError(error);
+      throw error;
+    }
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: this class is meant to be awaited
+  then<Next = Value, Rescued = never>(
+    onValue?: ((value: Value) => Next | PromiseLike<Next>) | null,
+    onError?: ((error: unknown) => Rescued | PromiseLike<Rescued>) | null,
+  ): Promise<Next | Rescued> {
+    this.#promise ??= new Promise<void>((resolve) => {
+      this.journal.scopeFor("for the result of another entry");
+      this.journal.watch(this.wait, resolve);
+    }).then(() => this.receive());
+    return this.#promise.then(onValue, onError);
+  }
+
+  catch<Rescued = never>(onError?: ((error: unknown) => Rescued | PromiseLike<Rescued>) | null) {
+    return this.then(undefined, onError);
+  }
+
+  finally(onEnd?: (() => void) | null): Promise<Value> {
+    return this.then().finally(onEnd);
+  }
+}
