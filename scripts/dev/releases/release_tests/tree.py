@@ -30,6 +30,7 @@ FROM_RELEASE = (
 )
 FROM_TODAY = (
     "LICENSE",
+    "cmake",  # scripts/bootstrap reads it
     "deploy",
     "package.json",
     "python/LICENSE",
