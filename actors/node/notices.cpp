@@ -19,7 +19,9 @@ class notice_list {
     check_quorum();
     check_room();
     for (const v1::ClusterMember& member : cluster_.members()) check_member(member);
-    check_certificate();
+    check_certificate("This node", status_.certificate_expiry_unix_ms());
+    for (const v1::ClusterMember& member : cluster_.members())
+      check_certificate("Node " + std::to_string(member.node_id()), member.certificate_expiry_unix_ms());
     check_copies();
     check_two_databases();
     check_history();
@@ -141,12 +143,12 @@ class notice_list {
     }
   }
 
-  void check_certificate() {
-    const std::int64_t left_ms = status_.certificate_expiry_unix_ms() - status_.now_unix_ms();
-    if (status_.certificate_expiry_unix_ms() == 0 || left_ms >= certificate_notice_days * day_ms) return;
+  void check_certificate(const std::string& node, std::int64_t expiry_unix_ms) {
+    const std::int64_t left_ms = expiry_unix_ms - status_.now_unix_ms();
+    if (expiry_unix_ms == 0 || left_ms >= certificate_notice_days * day_ms) return;
     const std::string when = left_ms > 0 ? "expires in " + format_duration_ms(left_ms) : "has expired";
     add("certificate", left_ms < 7 * day_ms,
-        "This node's certificate or its CA " + when +
+        node + "'s certificate or its CA " + when +
             ". Renew it (a CA needs --authority), and copy the new files over the old ones.",
         "hivectl tls rotate");
   }

@@ -197,17 +197,18 @@ struct replicator_state : ordering, replication::state_machine {
   };
   std::map<std::uint64_t, greeter> greeters;      // not members, as far as we know
   std::map<std::uint64_t, std::string> troubles;  // why a peer is not reached
-  struct peer_storage {
+  struct peer_report {
     bool is_unfit = false;  // to lead
     bool has_index_room = false;
     bool is_damaged = false;
     bool lacks_snapshot_room = false;
     member_room room = {};
+    std::int64_t certificate_expiry_unix_ms = 0;
   };
-  std::map<std::uint64_t, peer_storage> peer_storages;  // as they said last
-  [[nodiscard]] peer_storage storage_of(replication::node_id peer) const {
-    const auto found = peer_storages.find(peer.value);
-    return found == peer_storages.end() ? peer_storage{} : found->second;
+  std::map<std::uint64_t, peer_report> peer_reports;  // as they said last
+  [[nodiscard]] peer_report report_of(replication::node_id peer) const {
+    const auto found = peer_reports.find(peer.value);
+    return found == peer_reports.end() ? peer_report{} : found->second;
   }
   bool has_index_room = false;                                      // this node, as of the last view
   member_room own_room;                                             // as it was measured last

@@ -38,6 +38,7 @@ void replicator_state::send_messages(std::size_t begin, std::size_t end) {
     wire.set_is_disk_full(is_unfit);  // every release reads it as "do not hand over to me"
     wire.set_lacks_snapshot_room(lacks_snapshot_room);
     wire.set_last_backup_unix_ms(context->last_backup_unix_ms);
+    wire.set_certificate_expiry_unix_ms(context->certificate_expiry_unix_s * 1000);
     wire.set_is_storage_full(is_full);
     wire.set_free_bytes(own_room.after_storing(unapplied).free_bytes);
     wire.set_reserve_bytes(own_room.reserve_bytes);

@@ -232,8 +232,12 @@ void replicator_state::on_message(v1::PeerMessage& message) {
   if (message.log_unix_ms() != 0)
     context->time->hear_leader(from->second, message.log_unix_ms(), read_clocks(*context));
   const member_room room{message.is_storage_full(), message.free_bytes(), message.reserve_bytes()};
-  peer_storages[from->second] = {message.is_disk_full(), message.has_index_room(), message.is_damaged(),
-                                 message.lacks_snapshot_room(), room};
+  peer_reports[from->second] = {message.is_disk_full(),
+                                message.has_index_room(),
+                                message.is_damaged(),
+                                message.lacks_snapshot_room(),
+                                room,
+                                message.certificate_expiry_unix_ms()};
   if (message.is_damaged()) return;
   note_backup(*context, message.last_backup_unix_ms());
   states.note({from->second}, {message.digest_index(), message.state_digest()});

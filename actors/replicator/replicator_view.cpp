@@ -131,7 +131,7 @@ bool replicator_state::is_disk_full(persistence::shortage lacking) const {
 
 bool replicator_state::may_find_room() const {
   return is_disk_full() && std::any_of(seen.peers.begin(), seen.peers.end(), [this](const auto& one) {
-           const peer_storage its = storage_of(one.who.id);
+           const peer_report its = report_of(one.who.id);
            const bool has_room = !its.is_unfit || (its.room.reserve_bytes != 0 && !its.room.is_full);
            return one.who.role == replication::member_role::voter && one.is_linked && has_room;
          });
@@ -144,7 +144,7 @@ std::optional<member_room> replicator_state::followers_room() const {
   for (const replication::peer_status& one : seen.peers) {
     if (one.who.role != replication::member_role::voter) continue;
     ++voters;
-    const peer_storage its = storage_of(one.who.id);
+    const peer_report its = report_of(one.who.id);
     if (!one.is_linked || its.is_damaged || its.lacks_snapshot_room) continue;
     const std::uint64_t coming = driver ? stored_per_request_byte * driver->unacknowledged_bytes(one.who.id) : 0;
     usable.push_back(its.room.reserve_bytes == 0 ? unlimited : its.room.after_storing(coming));
@@ -160,7 +160,7 @@ void replicator_state::fit_log_to_room(const persistence::storage_figures& stora
   driver->set_room_for_log(storage.used_bytes <= std::midpoint(storage.limit_bytes, storage.room_bytes));
   driver->set_log_bounds(std::clamp<std::uint64_t>(room / 32, 2ULL << 20, 128ULL << 20),
                          std::clamp<std::uint64_t>(room / 12, 4ULL << 20, 1ULL << 30));
-  const auto cannot_fetch = [this](const auto& one) { return storage_of(one.who.id).lacks_snapshot_room; };
+  const auto cannot_fetch = [this](const auto& one) { return report_of(one.who.id).lacks_snapshot_room; };
   is_log_crowding = driver->keeps_log_for_snapshot() && storage.log_bytes > storage.reserve_bytes() &&
                     storage.used_bytes + storage.reserve_bytes() / 4 > storage.limit_bytes &&
                     std::none_of(seen.peers.begin(), seen.peers.end(), cannot_fetch);
@@ -171,7 +171,7 @@ bool replicator_state::have_peers_index_room() const {
   constexpr replication::log_index lag_max = 16;
   return std::all_of(seen.peers.begin(), seen.peers.end(), [this](const replication::peer_status& one) {
     const bool keeps_up = one.is_linked && one.match != 0 && one.match + lag_max >= seen.commit;
-    return keeps_up && storage_of(one.who.id).has_index_room;
+    return keeps_up && report_of(one.who.id).has_index_room;
   });
 }
 
@@ -181,7 +181,7 @@ void replicator_state::hand_over_if_unfit() {
   if (now_ms() < hand_over_due_ms || seen.is_transferring || !(is_disk_full() || context->store->is_stalled())) return;
   const auto fit = std::find_if(seen.peers.begin(), seen.peers.end(), [this](const replication::peer_status& one) {
     return one.who.role == replication::member_role::voter && one.is_linked && one.refusal.empty() &&
-           one.match >= seen.commit && !storage_of(one.who.id).is_unfit;
+           one.match >= seen.commit && !report_of(one.who.id).is_unfit;
   });
   if (fit == seen.peers.end()) return;
   hand_over_due_ms = now_ms() + hand_over_pause_ms;
@@ -317,9 +317,12 @@ void replicator_state::describe(const replication::driver_status& status) {
     const program its = one.id == own            ? program{context->version, core::rules_level_max}
                         : told != programs.end() ? told->second
                                                  : program{};
-    member.set_is_storage_full(storage_of(one.id).room.is_full);
-    member.set_is_damaged(storage_of(one.id).is_damaged);
-    member.set_lacks_snapshot_room(one.id == own ? lacks_snapshot_room : storage_of(one.id).lacks_snapshot_room);
+    // Followers seldom hear from each other, so their last reports may be long out of date. Only damage is told to all.
+    const peer_report report = status.leader == own || status.leader == one.id ? report_of(one.id) : peer_report{};
+    member.set_is_storage_full(report.room.is_full);
+    member.set_certificate_expiry_unix_ms(report.certificate_expiry_unix_ms);
+    member.set_is_damaged(report_of(one.id).is_damaged);
+    member.set_lacks_snapshot_room(one.id == own ? lacks_snapshot_room : report.lacks_snapshot_room);
     for (const auto& [id, copy] : offered) {
       if (copy.waiting.peer != one.id) continue;
       member.set_snapshot_bytes(copy.bytes);

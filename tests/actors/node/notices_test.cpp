@@ -134,4 +134,14 @@ TEST_CASE_METHOD(notices_fixture, "a cluster without a leader, or with two voter
   CHECK(shown().empty());
 }
 
+TEST_CASE_METHOD(notices_fixture, "a member whose certificate was not renewed with the others is named") {
+  status.set_certificate_expiry_unix_ms(today + 365 * one_day);
+  v1::ClusterMember& member = *cluster.add_members();
+  member.set_node_id(2);
+  member.set_is_linked(true);
+  member.set_certificate_expiry_unix_ms(today + one_day);
+  CHECK(shown() == lines{"certificate! hivectl tls rotate"});
+  CHECK_THAT(first_text(), Catch::StartsWith("Node 2's certificate"));
+}
+
 }  // namespace hive

@@ -69,3 +69,24 @@ TEST_CASE_METHOD(cluster_fixture, "the size at which a node purges falls only wh
   CHECK(threshold_after(2, 4) >= before);
   CHECK(threshold_after(1, 4) < before - mib);
 }
+
+TEST_CASE_METHOD(cluster_fixture, "a member shows the reports of those that it hears from, and no outdated ones") {
+  found(3);
+  const std::uint64_t first = await_leader();
+  const std::uint64_t second = first % 3 + 1;
+  const std::uint64_t third = second % 3 + 1;
+  const auto expiry_seen_by = [&](std::uint64_t node) {
+    return status(node).members(static_cast<int>(first) - 1).certificate_expiry_unix_ms();
+  };
+  members.at(first).context->certificate_expiry_unix_s = 7;
+  advance(seconds{2});
+  CHECK(expiry_seen_by(third) == 7'000);
+
+  v1::ChangeClusterRequest transfer;
+  transfer.mutable_transfer()->set_node_id(second);
+  REQUIRE(change(first, transfer));
+  members.at(first).context->certificate_expiry_unix_s = 9;
+  advance(seconds{2});
+  CHECK(expiry_seen_by(second) == 9'000);
+  CHECK(expiry_seen_by(third) == 0);
+}
