@@ -239,6 +239,7 @@ struct replicator_state : ordering, replication::state_machine {
     std::uint64_t id = 0;                // 0: being made
     replication::snapshot_read waiting;  // the latest pull; a follower repeats it until the copy is made
     std::uint64_t bytes = 0;
+    std::uint64_t bytes_sent = 0;
   };
   std::map<replication::snapshot_id, offered_copy> offered;
   bool is_log_crowding = false;  // the log that is kept for one of them has nearly reached the reserve

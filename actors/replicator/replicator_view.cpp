@@ -326,7 +326,7 @@ void replicator_state::describe(const replication::driver_status& status) {
     for (const auto& [id, copy] : offered) {
       if (copy.waiting.peer != one.id) continue;
       member.set_snapshot_bytes(copy.bytes);
-      member.set_snapshot_bytes_sent(copy.waiting.offset);
+      member.set_snapshot_bytes_sent(copy.bytes_sent);
     }
     member.set_version(its.version);
     member.set_rules_level_max(its.rules_level_max);

@@ -19,9 +19,11 @@ class catch_up_deadline {
       : is_fixed_(limit.has_value()), at_(now + limit.value_or(standstill_max)) {}
 
   /// Takes the leader's figures for the member. Both can fall, because a new leader starts a new snapshot.
-  void observe(std::uint64_t snapshot_bytes_sent, std::uint64_t match_index, time_point now) {
+  /// Neither moves while the member verifies its snapshot, but the leader drops a snapshot whose member has stalled.
+  void observe(std::uint64_t snapshot_bytes_sent, std::uint64_t match_index, time_point now,
+               bool is_verifying = false) {
     if (snapshot_bytes_sent < bytes_sent_) ++restarts_;
-    const bool is_fetching = snapshot_bytes_sent > bytes_sent_ && restarts_ <= restarts_max;
+    const bool is_fetching = (is_verifying || snapshot_bytes_sent > bytes_sent_) && restarts_ <= restarts_max;
     if (!is_fixed_ && (is_fetching || match_index > match_index_)) at_ = now + standstill_max;
     bytes_sent_ = snapshot_bytes_sent;
     match_index_ = match_index;

@@ -218,7 +218,7 @@ result<v1::ChangeClusterResponse> promote_in_time(session& context, const cluste
     missing_since = steady_clock::now();
     if (member->role() == v1::MEMBER_ROLE_VOTER) return v1::ChangeClusterResponse{};
     if (refusal) return *refusal;
-    deadline.observe(member->snapshot_bytes_sent(), member->match_index(), steady_clock::now());
+    deadline.observe(member->snapshot_bytes_sent(), member->match_index(), steady_clock::now(), is_verifying(*member));
     last = describe_catching_up(*member) + failure_of(context, *member);
     progress.show(last);
     if (member->is_linked() && member->match_index() > 0 && member->lag() <= lag_max) {

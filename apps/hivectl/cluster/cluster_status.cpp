@@ -105,10 +105,15 @@ table member_table(const v1::ClusterStatusResponse& status) {
 
 std::string id_text(std::uint64_t node_id) { return "node " + std::to_string(node_id); }
 
+bool is_verifying(const v1::ClusterMember& member) {
+  return member.is_linked() && member.snapshot_bytes() != 0 && member.snapshot_bytes_sent() == member.snapshot_bytes();
+}
+
 std::string data_state_text(const v1::ClusterMember& member) {
   if (member.is_damaged()) return "has found damaged data on its disk, and has stopped replicating";
   if (member.lacks_snapshot_room()) return "needs a snapshot, but its disk has no room for one";
   if (member.snapshot_bytes() == 0) return {};
+  if (is_verifying(member)) return "is verifying a snapshot of " + byte_count(member.snapshot_bytes());
   return "is receiving a snapshot: " + byte_count(member.snapshot_bytes_sent()) + " of " +
          byte_count(member.snapshot_bytes());
 }

@@ -17,6 +17,8 @@ std::string id_text(std::uint64_t node_id);
 
 /// Why a member lacks the current data, such as "is receiving a snapshot: 1 GiB of 4 GiB". Usually empty.
 std::string data_state_text(const v1::ClusterMember& member);
+/// Whether the member has received its whole snapshot, and has yet to install it.
+bool is_verifying(const v1::ClusterMember& member);
 
 /// hivectl cluster status.
 int show_cluster_status(session& context);

@@ -306,6 +306,10 @@ TEST_CASE("the wait for a member goes on while it advances, unless --for limits 
   open.observe(0, 7, minute(20));
   CHECK(open.at() == minute(30));
 
+  hivectl::catch_up_deadline verifying{std::nullopt, minute(0)};
+  for (const int at : {1, 9, 17}) verifying.observe(500, 0, minute(at), true);
+  CHECK(verifying.at() == minute(27));
+
   hivectl::catch_up_deadline fixed{std::chrono::minutes{3}, minute(0)};
   fixed.observe(500, 7, minute(2));
   CHECK(fixed.at() == minute(3));
@@ -323,6 +327,9 @@ TEST_CASE("cluster status and cluster add say why a member lacks the current dat
   joining.set_lag(5'000);
   joining.set_snapshot_bytes(4ULL << 30U);
   joining.set_snapshot_bytes_sent(1ULL << 30U);
+  auto& verifying = add_member(status, 7, "127.0.0.1:7121");
+  verifying.set_snapshot_bytes(4ULL << 30U);
+  verifying.set_snapshot_bytes_sent(4ULL << 30U);
   const std::string progress = "is receiving a snapshot: 1.0 GiB of 4.0 GiB";
 
   const std::string shown = run_cluster(leader.endpoint(), {"status"}).stdout_text;
@@ -331,6 +338,7 @@ TEST_CASE("cluster status and cluster add say why a member lacks the current dat
                                  "node 5 needs a snapshot, but its disk has no room", "hivectl cluster replace 5"})
     CHECK(shown.find(part) != std::string::npos);
   CHECK(shown.find("node 6 " + progress) != std::string::npos);
+  CHECK(shown.find("node 7 is verifying a snapshot of 4.0 GiB") != std::string::npos);
   CHECK(shown.find("hivectl cluster replace 6") == std::string::npos);
   const auto late = run_cluster(leader.endpoint(), {"add", "6", "127.0.0.1:7120", "--for", "1s"});
   CHECK(late.stderr_text.find(progress) != std::string::npos);
