@@ -91,8 +91,15 @@ v1::StatusResponse describe_tables(const service_context& context) {
 void add_notices(const service_context& context, const persistence::storage_figures& figures,
                  v1::StatusResponse& status) {
   const auto damage = context.store->damage();
+  const auto find_largest_work = [&context] {
+    try {
+      return core::largest_unfinished_work(*context.store->read());
+    } catch (const core::table_error&) {
+      return core::unfinished_work{};  // a damaged node must still answer
+    }
+  };
   const notice_facts facts{damage ? damage->message : "", figures.file_bytes, two_databases_bytes(figures),
-                           context.copy_ended_unix_ms};
+                           context.copy_ended_unix_ms, find_largest_work};
   const auto cluster = context.cluster ? context.cluster->status() : v1::ClusterStatusResponse{};
   for (auto& notice : operator_notices(status, cluster, facts)) *status.add_notices() = std::move(notice);
 }

@@ -18,6 +18,7 @@ class notice_list {
     check_damage();
     check_quorum();
     check_room();
+    check_largest_work();
     for (const v1::ClusterMember& member : cluster_.members()) check_member(member);
     check_certificate("This node", status_.certificate_expiry_unix_ms());
     for (const v1::ClusterMember& member : cluster_.members())
@@ -38,6 +39,7 @@ class notice_list {
   static constexpr std::uint64_t near_percent = 80;         // as in the alert HiveStorageFillsUp
   static constexpr std::uint64_t urgent_percent = 95;       // by default, purging holds a database at 91
   static constexpr std::uint64_t lag_entries_max = 10'000;  // as in the alert HiveMemberBehind
+  static constexpr std::uint64_t large_work_percent = 10;
   static constexpr std::uint64_t unused_bytes_min = 1ULL << 30U;
   static constexpr const char* backup_command = "hivectl backup hive.backup";
 
@@ -104,6 +106,21 @@ class notice_list {
     add("room", percent >= urgent_percent,
         "The database has " + std::to_string(percent) + "% of the size at which new work is refused. " + remedy,
         purge_command());
+  }
+
+  void check_largest_work() {
+    const bool is_short = status_.is_storage_full() || used_percent_of(status_.storage_limit_bytes()) >= urgent_percent;
+    if (!is_short || !facts_.find_largest_work) return;
+    const core::unfinished_work work = facts_.find_largest_work();
+    const std::uint64_t percent =
+        work.bytes * 100 / std::max({status_.storage_used_bytes(), work.bytes, std::uint64_t{1}});
+    if (percent < large_work_percent) return;
+    const std::string id = std::to_string(work.task_id);
+    add("room", urgent,
+        "Task " + id + " takes about " + std::to_string(percent) +
+            "% of the database, and its steps or items cannot be purged before it ends. " + more_room() +
+            ", or cancel and purge it.",
+        "hivectl task get " + id);
   }
 
   void check_quorum() {

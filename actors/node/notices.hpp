@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
+#include "core/queries/history.hpp"
 #include "hive/v1/cluster.pb.h"
 #include "hive/v1/node_api.pb.h"
 
@@ -18,6 +20,7 @@ struct notice_facts {
   std::uint64_t file_bytes = 0;
   std::uint64_t two_databases_bytes = 0;  // the size up to which a snapshot fits beside the database
   std::int64_t copy_ended_unix_ms = 0;    // when a copy was last ended to make room; 0: never
+  std::function<core::unfinished_work()> find_largest_work = {};  // called only when room is short; null: unknown
 };
 
 /// What needs an operator, urgent notices first. `cluster` is empty for a standalone node.

@@ -163,6 +163,23 @@ std::optional<finished_task> read_finished_task(const table_reader& tables, std:
                        bytes_of(tables, id, *status)};
 }
 
+unfinished_work largest_unfinished_work(const table_reader& tables) {
+  unfinished_work largest;
+  for (const table where : {table::array, table::plan_status}) {
+    std::vector<std::uint64_t> ids;
+    tables.scan(where, {}, [&](std::string_view row, std::string_view value) {
+      ids.push_back(where == table::array ? views::parse_record<v1::Array>(where, value)->task_id() : read_u64(row, 0));
+      return ids.size() < tasks_max;
+    });
+    for (const std::uint64_t id : ids) {
+      const auto status = views::read_status(tables, id);
+      if (!status || views::is_final_state(status->state())) continue;
+      if (const std::uint64_t bytes = bytes_of(tables, id, *status); bytes > largest.bytes) largest = {id, bytes};
+    }
+  }
+  return largest;
+}
+
 bool is_being_erased(const table_reader& tables, std::uint64_t parent) {
   const key id = key{}.u64(parent);
   return tables.get(table::plan_status, id) || tables.get(table::array, id);

@@ -50,6 +50,14 @@ struct finished_task {
 /// None unless the task exists and can be purged by itself.
 std::optional<finished_task> read_finished_task(const table_reader& tables, std::uint64_t id, std::int64_t now_unix_ms);
 
+struct unfinished_work {
+  std::uint64_t task_id = 0;  // 0: there is none
+  std::uint64_t bytes = 0;    // about what it holds, including its finished steps or items
+};
+
+/// The largest unfinished plan or array. Looks at the oldest 1,000 of each, which are those that purging has left.
+unfinished_work largest_unfinished_work(const table_reader& tables);
+
 /// Whether one of `parents` is still there.
 bool is_being_erased(const table_reader& tables, std::uint64_t parent);
 

@@ -134,11 +134,16 @@ TEST_CASE("an array counts with its items, and is named until it is erased") {
   spec.mutable_fan_out()->set_range_first(1);
   spec.mutable_fan_out()->set_range_last(20);
   const auto array = hive.created(spec);
+  unfinished_work largest;
   for (const auto item : hive.leased(worker, 20)) {
+    largest = largest_unfinished_work(hive.tables);
     auto said = machine_fixture::report(item, 1);
     said.mutable_completed()->set_result(std::string(payload_bytes, 'x'));
     REQUIRE(is_ok(hive.say(worker, said).status()));
   }
+  CHECK(largest.task_id == array);
+  CHECK(largest.bytes == Approx(19 * payload_bytes).epsilon(0.15));
+  CHECK(largest_unfinished_work(hive.tables).task_id == 0);
   const auto other = hive.created();
   hive.end(other);
   const auto found = hive.find(hive.now + 1, {}, 19 * payload_bytes);
@@ -167,6 +172,7 @@ TEST_CASE("a plan counts with its steps, and is named until it is erased") {
   for (auto& step : *document.mutable_steps()) step.mutable_task()->set_payload(std::string(payload_bytes, 'x'));
   const std::uint64_t large = on.create(document);
   CHECK(find(any_bytes).ids.empty());
+  CHECK(largest_unfinished_work(on.tables.inner).task_id == large);
   end_plan();
   const std::uint64_t small = on.create(plan_fixture::document({{"a"}}));
   end_plan();
