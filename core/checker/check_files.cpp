@@ -1,13 +1,12 @@
 #include <algorithm>
-#include <set>
 #include <string>
 
 #include "base/file_tree.hpp"
 #include "core/checker/check_lineage.hpp"
 #include "core/checker/check_run.hpp"
+#include "core/checker/timed_files.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
-#include "core/records/timer_rows.hpp"
 #include "core/records/uploader_rows.hpp"
 #include "core/tables/features.hpp"
 
@@ -16,24 +15,10 @@ namespace {
 
 struct file_walk {
   check_run& run;
-  std::set<std::string> timers = {};  // a file_timer and a hash
+  timed_files timers{run.tables};
   v1::FileStoreStatus counted = {};
   bool is_sweeping = run.has(table::meta, hold_sweep_key);
-
-  [[nodiscard]] bool has_timer(file_timer kind, std::string_view hash) const {
-    return timers.contains(static_cast<char>(kind) + std::string{hash});
-  }
 };
-
-void collect_file_timers(file_walk& on) {
-  scan_timers(on.run.tables, [&](std::string_view at, std::string_view value) {
-    if (static_cast<timer_kind>(read_number(at, 8, 1)) != timer_kind::files) return true;
-    if (value.size() == 1) on.timers.emplace(value);
-    for (std::size_t from = 1; from < value.size(); from += hash_digits)
-      on.timers.insert(joined(value.substr(0, 1), value.substr(from, hash_digits)));
-    return true;
-  });
-}
 
 void check_uploaders(check_run& run) {
   run.tables.scan(table::file_uploader, {}, [&run](std::string_view at, std::string_view) {
@@ -51,8 +36,8 @@ void check_pieces(file_walk& on) {
     const std::string subject = joined("piece ", hash);
     on.counted.set_pieces(on.counted.pieces() + 1);
     on.counted.set_bytes(on.counted.bytes() + piece.bytes());
-    run.expect(has_key_with(run.tables, table::file_piece_use, hash) || on.has_timer(file_timer::pieces, hash), subject,
-               "has neither a use nor a timer");
+    run.expect(has_key_with(run.tables, table::file_piece_use, hash) || on.timers.contains(file_timer::pieces, hash),
+               subject, "has neither a use nor a timer");
     run.expect(!run.has(table::file_trash, key{}.u64(piece.generation())), subject, "its object is marked for removal");
   });
   on.counted.set_pieces_to_remove(run.tables.size(table::file_trash));
@@ -67,9 +52,9 @@ void check_trees(file_walk& on) {
     const v1::TreeListing listing = require_listing(run.tables, hash);
     const v1::FileRef file = reference_to(listing);
     run.expect(file.tree() == hash && file.bytes() == tree.bytes(), subject, "its listing has another hash or size");
-    run.expect(
-        has_key_with(run.tables, table::file_tree_use, hash) || on.has_timer(file_timer::tree, hash) || on.is_sweeping,
-        subject, "has neither a use nor a timer");
+    run.expect(has_key_with(run.tables, table::file_tree_use, hash) || on.timers.contains(file_timer::tree, hash) ||
+                   on.is_sweeping,
+               subject, "has neither a use nor a timer");
     std::uint32_t missing = 0;
     run.expect(tree.has_parts() == file.has_parts(), subject, "its record and its listing disagree about parts");
     for (const v1::TreePart& part : listing.parts()) {
@@ -130,11 +115,11 @@ void check_holds_follow_rows(const file_walk& on) {
   });
 }
 
-void check_uses(const file_walk& on) {
+void check_uses(file_walk& on) {
   const check_run& run = on.run;
   const bool rows_hold_files = has_feature(run.tables, feature::row_file_holds);
   if (rows_hold_files && !are_holds_incomplete(run.tables)) check_holds_follow_rows(on);
-  run.expect(!on.is_sweeping || on.has_timer(file_timer::hold_sweep, {}), "meta file_hold_sweep", "has no timer");
+  run.expect(!on.is_sweeping || on.timers.contains(file_timer::hold_sweep, {}), "meta file_hold_sweep", "has no timer");
   on.run.for_each_row(table::file_tree_use, [&](std::string_view at, std::string_view) {
     const std::string subject = check_run::row_name(table::file_tree_use, at);
     if (at.size() <= hash_digits) return run.violate(subject + ": names no owner");
@@ -160,7 +145,7 @@ void check_cache_entry(file_walk& on, std::string_view cache_key, const std::str
   const auto entry = read_cache_entry(on.run.tables, cache_key);
   if (!entry || entry->key() != cache_key) return on.run.violate(subject + ": its record has a different key");
   on.counted.set_cache_entries(on.counted.cache_entries() + 1);
-  on.run.expect(on.has_timer(file_timer::cache_entry, cache_key), subject, "expires without a timer");
+  on.run.expect(on.timers.contains(file_timer::cache_entry, cache_key), subject, "expires without a timer");
   for (const v1::NamedFile& one : entry->result().files()) {
     const auto tree = read_tree(on.run.tables, one.file().tree());
     const bool is_held = on.run.has(table::file_owner, joined(cache_owner_bytes(cache_key), one.file().tree()));
@@ -192,8 +177,8 @@ void check_cache_row(file_walk& on, std::string_view at, std::string_view value)
       const auto status = read_status(run.tables, read_u64(rest, hash_digits));
       run.expect(status && status->reason() == v1::REASON_SAME_KEY_RUNNING, subject, "its task does not wait");
       return run.expect(
-          read_cache_runner(run.tables, cache_key) != 0 || on.has_timer(file_timer::cache_waiters, cache_key), subject,
-          "nothing will wake its task");
+          read_cache_runner(run.tables, cache_key) != 0 || on.timers.contains(file_timer::cache_waiters, cache_key),
+          subject, "nothing will wake its task");
     }
     case cache_row::candidate: {
       const auto status = read_status(run.tables, read_u64(rest, hash_digits));
@@ -213,7 +198,6 @@ void check_cache_row(file_walk& on, std::string_view at, std::string_view value)
 
 void check_files(check_run& run) {
   file_walk on{run};
-  collect_file_timers(on);
   check_pieces(on);
   check_uploaders(run);
   check_trees(on);

@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <random>
 #include <set>
+#include <string>
 
+#include "core/checker/timed_files.hpp"
 #include "core/records/retention_rows.hpp"
 #include "core/tables/memory_tables.hpp"
 
@@ -37,6 +39,27 @@ TEST_CASE("the checker finds each task's timer, however few of them it holds in 
   };
   CHECK(owners_of(timer_kind::retention) == retained);
   CHECK(owners_of(timer_kind::queue_timeout) == queued);
+}
+
+TEST_CASE("the checker finds each file's timer, however few of them it holds in memory") {
+  const auto hash = [](char digit) { return std::string(hash_digits, digit); };
+  memory_tables tables;
+  tables.put(table::timer, timer_key(1, timer_kind::files, 0), "p" + hash('9') + hash('2') + hash('3'));
+  tables.put(table::timer, timer_key(2, timer_kind::files, 0), "e" + hash('5'));
+  tables.put(table::timer, timer_key(3, timer_kind::files, 0), "p" + hash('0') + hash('9'));
+  tables.put(table::timer, timer_key(4, timer_kind::files, 0), "s");
+  timed_files timers{tables, GENERATE(1U, 2U, 1'000U)};
+  const auto digits_of = [&](file_timer kind) {
+    std::string found;
+    for (char digit = '0'; digit <= '9'; ++digit) {
+      if (timers.contains(kind, hash(digit))) found += digit;
+    }
+    return found;
+  };
+  CHECK(digits_of(file_timer::pieces) == "0239");
+  CHECK(digits_of(file_timer::tree).empty());
+  CHECK(timers.contains(file_timer::hold_sweep, {}));
+  CHECK(digits_of(file_timer::cache_entry) == "5");
 }
 
 }  // namespace hive::core::views
