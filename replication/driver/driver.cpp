@@ -421,7 +421,9 @@ std::uint64_t driver::bytes_after(log_index index) const {
 
 std::uint64_t driver::unacknowledged_bytes(node_id peer) const {
   raft_index match = 0;
-  return is_leader() && raft_match_index(raft_.get(), peer.value, &match) == 0 ? bytes_after(match) : 0;
+  if (!is_leader() || raft_match_index(raft_.get(), peer.value, &match) != 0) return 0;
+  // A peer that has not yet answered in this term is unlikely to lack the whole log.
+  return match == 0 ? unapplied_bytes() : bytes_after(match);
 }
 
 driver_status driver::status() const {

@@ -196,6 +196,9 @@ TEST_CASE("a leader knows the size of the entries that each member has yet to st
   node.cycle([](driver& one) { REQUIRE(one.submit({}, {std::string(large_bytes, 'x')})); });
   CHECK(node.engine->unapplied_bytes() == entry_bytes);
   CHECK(node.engine->unacknowledged_bytes(node_id{2}) == entry_bytes);
+  CHECK(node.engine->unacknowledged_bytes(node_id{3}) == entry_bytes);  // it has not answered yet
+  const driver_status status = node.engine->status();
+  node.hear(3, append_result{status.term, 0, status.first - 1});
   CHECK(node.engine->unacknowledged_bytes(node_id{3}) == stored_log_bytes(node));
 }
 
