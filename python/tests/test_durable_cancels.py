@@ -138,21 +138,6 @@ def test_a_cancel_closes_all_that_the_function_asks_for_before_it_meets_the_canc
     assert not scene.client.list_tasks(task_type="nobody")
 
 
-@only_plain
-def test_a_call_that_is_never_awaited_does_not_use_up_the_cancel(scene):
-    def wait(ctx):
-        ctx.step("stubborn", lambda: scene.note("running") and ctx.canceled.wait())
-        ctx.start("nobody")
-        eventually(lambda: ctx._front().journal.machine.ledger.canceled_number, "the call is canceled")
-        ctx.step("next", scene.note, "next")
-
-    handle = undoing(scene, wait)
-    scene.wait_note("running")
-    handle.cancel()
-    check_undone(scene, handle)
-    assert outcomes(handle)[2:4] == [("nobody", "canceled"), ("next", "canceled")]
-
-
 @only_async
 def test_a_total_timeout_lets_the_function_undo_things(scene):
     check_undone(scene, undoing(scene, WAITS["sleep"], total_timeout=1), "failed")

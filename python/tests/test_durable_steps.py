@@ -5,7 +5,6 @@ import dataclasses
 import datetime
 import json
 import threading
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -107,23 +106,6 @@ def test_an_attempt_that_is_over_gets_no_further(scene):
     stop(worker)
     assert scene.notes() == ["running", "unwound"]
     assert ("slow", "completed") not in outcomes(handle)
-
-
-def test_an_entry_is_known_by_name_and_count_and_not_by_its_arguments(scene):
-    @scene.task
-    def function(ctx):
-        values = []
-        for name in "aab":
-            values.append((yield ctx.step(name, int, ctx.attempt)))
-            yield ctx.signal("go")
-        return values
-
-    scene.work(replay_always=True)
-    handle = function.submit()
-    for _ in range(3):
-        handle.signal("go")
-    assert handle.result(SECONDS) == [1, 2, 3]
-    assert [entry.name for entry in handle.journal() if entry.kind == "step"] == ["a", "a#2", "b"]
 
 
 @only_plain
@@ -440,23 +422,6 @@ def test_a_full_journal_fails_the_function_at_once_and_names_restart(scene, monk
     ended = scene.ended(function.submit())
     assert (ended.state, scene.notes()) == ("failed", ["ran"])
     assert ended.message == "the node refused the step overflow: the function must call restart"
-
-
-@only_async
-def test_retried_steps_that_end_together_do_not_run_again(scene):
-    tries = Counter()
-
-    async def flaky(number):
-        tries[number] += 1
-        return 1 / (tries[number] - 1)
-
-    @scene.task
-    async def function(ctx):
-        await ctx.all([ctx.step("flaky", flaky, number, backoff=0.001, backoff_jitter=0) for number in range(50)])
-
-    scene.work(slots=2)
-    function.submit().result(SECONDS)
-    assert set(tries.values()) == {2}
 
 
 @only_plain

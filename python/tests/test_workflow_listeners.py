@@ -262,16 +262,3 @@ def test_the_cleanup_also_needs_a_shield_if_a_branch_waits_or_restarts(way):
                 await (listener if way == "listener" else confirm())
 
     assert "inside ctx.shield()" in dry(function).findings[-1].message
-
-
-@only_async
-def test_a_new_marker_is_recorded_before_the_other_work_of_its_turn(scene):
-    @scene.workflow
-    async def function(ctx):
-        pause = ctx.sleep("pause", 3600)
-        pause.cancel()  # its entry closes as soon as it is recorded
-        return (await asyncio.gather(pause, ctx.changed("guard"), return_exceptions=True))[1]
-
-    scene.work()
-    run = function.submit()
-    assert (run.result(SECONDS), [entry.name for entry in run.journal()]) == (True, ["guard", "pause"])

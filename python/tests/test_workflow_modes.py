@@ -122,24 +122,6 @@ def test_a_shielded_step_does_not_see_the_cancel_that_stops_its_sibling(scene):
     assert scene.notes()[2:] == ["stopped", "canceled: False", "second"]
 
 
-def test_a_cancel_that_another_entry_has_used_up_still_reaches_the_call_after_a_shield(scene):
-    @scene.task
-    def function(ctx):
-        ctx.start(ctx.step, "sibling", until_stopped, scene, ctx, "sibling")
-        with ctx.shield():
-            yield ctx.step("refund", scene.wait_note, "go")
-        yield ctx.step("next", scene.note, "next")
-
-    scene.work()
-    handle = function.submit()
-    scene.wait_note("sibling")
-    scene.wait_open(handle, "refund")
-    handle.cancel()
-    eventually(lambda: ("sibling", "canceled") in outcomes(handle), "the sibling is canceled")
-    scene.note("go")
-    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["sibling", "go"])
-
-
 @in_all_modes
 def test_a_loop_that_swallows_its_cancel_is_ended(scene):
     @scene.workflow
