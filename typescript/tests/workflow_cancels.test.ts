@@ -127,14 +127,13 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect([(await run.ended()).status.state, done]).toEqual(["canceled", [false, false, "told"]]);
   });
 
-  test.each([
-    ["thenable", () => ({})],
-    ["promise", () => Promise.resolve()],
-  ])("a lazy %s that a shield returns runs in the shield, and the code after it does not", async (_, base) => {
+  test.each<[string, (undo: () => Promise<unknown>) => PromiseLike<unknown>]>([
+    ["thenable of an async function", async (undo) => lazy(undo)],
+    ["promise", (undo) => lazy(undo, Promise.resolve())],
+  ])("a lazy %s runs in the shield that returns it, and the code after it does not", async (_, defer) => {
     const run = await start(async (ctx) => {
       await ctx.sleep("nap", "1d").catch(nameOf);
-      const undo = lazy(() => ctx.step("undo", () => 1), base());
-      await ctx.shield(() => undo).then(() => ctx.step("after", () => 1));
+      await ctx.shield(() => defer(() => ctx.step("undo", () => 1))).then(() => ctx.step("after", () => 1));
     });
     await reaches(run, "suspended");
     await run.cancel();
@@ -142,9 +141,10 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect(await outcomes(run)).toEqual(["nap canceled", "undo completed"]);
   });
 
-  test("a thenable that a shield returns stays lazy, and keeps its methods", async () => {
+  test("a thenable that a shield returns stays lazy, keeps its methods, and gives a warning", async () => {
     const run = await start((ctx) => ctx.shield(() => Object.freeze(lazy(() => ctx.step("undo", () => 1)))).describe());
     expect([await run.result(), await outcomes(run)]).toEqual(["lazy", []]);
+    expect(await run.logs()).toContain("await it inside the shield");
   });
 
   test("a workflow that swallows its cancel starts nothing more, and ends as canceled", async () => {

@@ -39,6 +39,11 @@ def test_a_function_runs_without_the_value_of_a_sub_plan_that_it_does_not_use(ru
     assert "notified" in run_program(release, "unused_sub_plan.py")
 
 
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+def test_a_shield_returns_a_thenable_itself(run_program, release):
+    assert "same=true rows=1,2" in run_program(release, "builder_of_a_shield.mjs")
+
+
 def test_a_workflow_recognizes_its_child_plan_with_limit_units(run_program):
     (task,) = run_program("1.2.0", "child_plan_with_units.mjs")
     assert run_program("today", "child_plan_with_units.mjs", task) == ["published"]

@@ -46,7 +46,7 @@ export class FunctionEnd {
       const { message, error: details } = failureOf(error);
       const text = "a branch that nobody is awaiting has thrown";
       if (isMistake(error)) bug ??= `${text} ${message}; if that is expected, catch it inside the branch`;
-      if (!this.#logged.has(promise)) this.#log(`${text} ${details?.traceback ?? message}`);
+      if (!this.#logged.has(promise)) this.link.log(`${text} ${details?.traceback ?? message}`);
     }
     return bug;
   }
@@ -105,12 +105,8 @@ export class FunctionEnd {
     const shown = new Set([this.thrown?.error, ...this.link.activity.unhandled.values()]);
     const hidden = [...this.#shieldErrors].filter((error) => !shown.has(error));
     for (const error of hidden.slice(-ERRORS_MAX)) {
-      this.#log(`shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
+      this.link.log(`shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
     }
-    if (hidden.length > ERRORS_MAX) this.#log(`these are the last ${ERRORS_MAX} of ${hidden.length} such errors`);
-  }
-
-  #log(text: string): void {
-    this.link.reporter.log(`hive: ${text}`, "stderr");
+    if (hidden.length > ERRORS_MAX) this.link.log(`these are the last ${ERRORS_MAX} of ${hidden.length} such errors`);
   }
 }

@@ -216,7 +216,7 @@ export class Journal {
         this.link.noteFinding(action.finding);
         break;
       case "warn":
-        this.link.reporter.log(`hive: ${action.message}`, "stderr");
+        this.link.log(action.message);
         break;
     }
   }

@@ -21,7 +21,9 @@ export interface Link {
   readonly hasSeenStop: boolean;
   /** Sends a report, in order with the others. */
   ask(body: Body, onAnswer: (answer: Answer) => void): void;
-  /** Tells the user that the function may not do what its code says. */
+  /** Writes a line of the runtime to the task's log. */
+  log(message: string): void;
+  /** The same if the function may not do what its code says. That counts against the code in a dry run. */
   warn(message: string): void;
   /** The same for a finding. A bug also comes in the attempt's last report. */
   noteFinding(finding: Finding): void;

@@ -114,9 +114,8 @@ export class OutsideWork {
     return false;
   }
 
-  /** This goes only to the log, because it must not fail a dry run. */
   #warnOfUncertain(message: string): void {
-    if (this.#uncertain.takeWarning()) this.link.reporter.log(`hive: ${message}; ${STEP_ADVICE}`, "stderr");
+    if (this.#uncertain.takeWarning()) this.link.log(`${message}; ${STEP_ADVICE}`);
   }
 
   #finding(message: string): Finding {

@@ -241,7 +241,7 @@ export class Steps {
     const reason = one.streamError ?? one.reason;
     const { hold_limits_ms: _, ...failure } = reason ? failureOf(reason) : failureOf(thrown, link.task.config.retryIf);
     const details = reason ? failure.message : failure.error?.traceback;
-    link.reporter.log(`hive: a try of the step ${call.key} failed\n${details ?? ""}`, "stderr");
+    link.log(`a try of the step ${call.key} failed\n${details ?? ""}`);
     const fields = raises && !reason ? errorFields(thrown, raises, (message) => link.warn(message)) : undefined;
     return { outcome: "failed", ...failure, retry, error_fields: fields };
   }

@@ -315,8 +315,12 @@ export class Attempt implements Link {
     });
   }
 
-  warn(message: string): void {
+  log(message: string): void {
     this.reporter.log(`hive: ${message}`, "stderr");
+  }
+
+  warn(message: string): void {
+    this.log(message);
   }
 
   logBranchError(error: unknown): void {
