@@ -263,6 +263,27 @@ test.each([
   expect(logs.match(/ctx.stepKey[^;]*/g)).toEqual([`ctx.stepKey is read in the context of the step a, which ${which}`]);
 });
 
+test.each([
+  ["the first step's context", true, [expect.stringContaining("step a more than once, and never in that of b")]],
+  ["their own contexts", false, null],
+])("concurrent steps that read their keys in %s: a warning is %s", async (_, isShared, warnings) => {
+  const paying = task("paying", async (_, ctx) => {
+    let queue: AsyncResource | undefined;
+    const both = gate();
+    const pay = async () => {
+      if (queue) both.open();
+      if (!queue || !isShared) queue = new AsyncResource("queue");
+      await queue.runInAsyncScope(() => both.opened.then(() => [ctx.stepKey, ctx.stepKey]));
+    };
+    await ctx.all([ctx.step("a", pay), ctx.step("b", pay)]);
+    await ctx.step("without a key", () => 1);
+  });
+  await work([paying]);
+  const handle = await paying.submit();
+  await handle.result();
+  expect((await handle.logs()).match(/ctx.stepKey[^;]*/g)).toEqual(warnings);
+});
+
 test("a step that uses the journal fails its task for good", async () => {
   const nested = task("nested", (_, ctx) => ctx.step("outer", () => ctx.sleep("inner", 1)));
   await work([nested]);

@@ -11,10 +11,10 @@ import type { Branch, Place } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
 import { OutsideWaits } from "./outside_waits.js";
 import { Restarting } from "./restarts.js";
+import { KeyReads } from "./step_keys.js";
 
 const SCOPE = Symbol("hive.scope");
 const IDLE_MS = 1000; // switching the hook for every attempt would cost more than it saves
-const KEY_ADVICE = "a queued callback can get a wrong key, so read the key at the start of the step's function";
 
 type Carrier = { [SCOPE]?: Scope };
 
@@ -170,10 +170,10 @@ export function suspects(): Activity[] {
 export class Activity {
   readonly root: Scope = new Scope(this);
   readonly outsideWaits = new OutsideWaits(() => this.owner.noteHiddenTimer());
+  readonly keyReads = new KeyReads((message) => this.owner.warn(message));
   readonly #unhandled = new Map<object, unknown>();
   isFollowed = false;
   #hasEnded = false;
-  #hasWarnedOfKey = false;
 
   constructor(
     readonly owner: {
@@ -202,15 +202,10 @@ export class Activity {
     return scope?.activity === this ? scope : this.root;
   }
 
-  /** A queue may call one step's callback in the scope of another, and nothing shows whose callback it is. */
   readStepKey(): string | undefined {
     const step = currentScope()?.step;
     const own = this.scope.step;
-    if (step && !own?.isRunning && !this.#hasWarnedOfKey && !this.#hasEnded) {
-      this.#hasWarnedOfKey = true;
-      const which = own ? "has ended" : "belongs to another attempt";
-      this.owner.warn(`ctx.stepKey is read in the context of the step ${step.name}, which ${which}; ${KEY_ADVICE}`);
-    }
+    if (step && !this.#hasEnded) this.keyReads.note(step, { isOfThisAttempt: step === own });
     return own?.stepKey;
   }
 

@@ -176,6 +176,7 @@ export class Steps {
     const onTimeout = () => one.interruptFirmly(new StepTimeout(`the try has exceeded its timeout of ${timeoutMs} ms`));
     const clearTimer = timeoutMs > 0 ? startTimer(timeoutMs, onTimeout) : undefined;
     this.#running.set(call, one);
+    const checkKey = this.link.activity.keyReads.follow(one);
     const outcome = await context.runInAsyncScope(() => one.run(run));
     clearTimer?.();
     const hasNoticed = one.hasNoticed; // a cancel during the wait below comes too late
@@ -190,6 +191,7 @@ export class Steps {
     } else if ("error" in outcome || one.streamError || (outcome.value === undefined && hasNoticed)) {
       end = failed("error" in outcome ? outcome.error : one.reason);
     } else {
+      checkKey();
       end = completed(outcome.value);
       const renewal = this.link.renewFiles(end.value);
       if (renewal) end = await renewal.then(() => end, failed);
