@@ -48,6 +48,20 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect((await run.ended()).status.state).toBe("canceled");
   });
 
+  test.each([
+    [true, "completed"],
+    [false, "failed"],
+  ])("if handling a branch's failed call later is %s, the workflow has %s", async (isHandled, state) => {
+    const run = await start(async (ctx) => {
+      const call = ctx.step("first", () => Promise.reject(new Error("no")), { maxAttempts: 1 });
+      const branch = call.then(() => "done");
+      await call.catch(nameOf);
+      await ctx.step("second", () => 1);
+      if (isHandled) await branch.catch(nameOf);
+    });
+    expect((await run.ended()).status.state).toBe(state);
+  });
+
   test("a mistake that is handled before the workflow waits is no bug", async () => {
     const run = await start(async (ctx) => {
       const branch = failLater(ctx, new TypeError("expected"));

@@ -5,6 +5,7 @@ import type { Entry } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { Call, type Wait } from "./machine/calls.js";
 import { withdrawal } from "./outcomes.js";
+import { traceError } from "./places.js";
 
 function cancelError(entry: Entry | undefined): Error {
   return new TaskStoppedError(entry?.message || "the task was canceled");
@@ -58,11 +59,14 @@ export class Pending<Value> implements Promise<Value> {
 
   /** What the code that awaits it gets, after its delivery. */
   receive(): Value {
-    const { machine, functionEnd } = this.journal;
+    const { machine, functionEnd, link } = this.journal;
     if (machine.waits.isOvertakenByCancel(this.wait)) throw cancelError(machine.progress.cancel);
     try {
-      return this.value() as Value;
+      const value = this.value();
+      if (value instanceof Promise) value.catch((error) => traceError(error, link.activity));
+      return value as Value;
     } catch (error) {
+      traceError(error, link.activity);
       if (this.#isResultOfShield) functionEnd.noteShieldError(error);
       throw error;
     }

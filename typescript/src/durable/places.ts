@@ -19,6 +19,7 @@ const IDLE_MS = 1000; // switching the hook for every attempt would cost more th
 type Carrier = { [SCOPE]?: Scope };
 
 const storage = new AsyncLocalStorage<Scope | undefined>();
+const errorScopes = new WeakMap<object, Scope>();
 /** Set while scopes are followed. */
 let hook: { disable(): void } | undefined;
 /** Whether the hook has seen a promise. Other runtimes accept a hook, and call it rarely or never. */
@@ -97,9 +98,14 @@ export function scopeOf(promise: object): Scope | undefined {
   return (promise as Carrier)[SCOPE];
 }
 
-/** The same, but without a working hook the promise gets the scope of the running code. */
-export function adopt(promise: object): Scope | undefined {
-  if (!isHookWorking) (promise as Carrier)[SCOPE] ??= storage.getStore();
+/** A journal call gives this error to the function. That identifies the run if a rejected promise does not. */
+export function traceError(error: unknown, activity: Activity): void {
+  if (!isHookWorking && error instanceof Error) errorScopes.set(error, activity.scope);
+}
+
+/** Like {@link scopeOf}, but without a working hook the promise gets the scope of the running code, or of its error. */
+export function adopt(promise: object, error?: unknown): Scope | undefined {
+  if (!isHookWorking) (promise as Carrier)[SCOPE] ??= storage.getStore() ?? errorScopes.get(error as object);
   return scopeOf(promise);
 }
 

@@ -9,7 +9,7 @@ let holders = 0;
 
 function onRejection(reason: unknown, promise: object): void {
   if (isCancel(reason)) return;
-  const scope = adopt(promise);
+  const scope = adopt(promise, reason);
   const [suspect, another] = scope ? [] : suspects();
   if (scope && !scope.step && scope.activity.owner.isFunction) scope.activity.noteRejection(promise, reason);
   else if (another) consoleLogger.error?.("an error of a promise that nobody awaits was not handled", reason);
