@@ -3,7 +3,7 @@ import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { get } from "node:http";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -15,7 +15,7 @@ import { flows } from "./flows.js";
 import { test } from "./run_length.js";
 import { gate, reaches, sharedNode, work } from "./scene.js";
 
-const { server } = await sharedNode();
+const { server, warnings } = await sharedNode();
 const start = flows();
 
 /** Runs a workflow on a full worker, which suspends it as soon as it can. */
@@ -36,6 +36,25 @@ function runWithoutTimeLimit(code: (ctx: Context) => unknown) {
   const flow = workflow("timeless", (_, ctx) => code(ctx));
   setClock(() => 1);
   return replay(flow, []);
+}
+
+function connectToNode(): Socket {
+  return connect(Number(new URL(server.url).port), "127.0.0.1");
+}
+
+/** A connection that is open before any function runs, like that of a pool. */
+async function sharedConnection(): Promise<Socket> {
+  const socket = connectToNode();
+  onTestFinished(() => void socket.destroy());
+  await once(socket, "connect");
+  return socket;
+}
+
+async function askOften(socket: Socket): Promise<void> {
+  for (let round = 0; round < 5; round++) {
+    socket.write("GET /api/v1/whoami HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n");
+    await once(socket, "data");
+  }
 }
 
 test("an unreferenced timer that wins against a step gives one warning, and does not park", async () => {
@@ -95,18 +114,40 @@ test("an unknown resource that stays open gives one warning, and does not park",
 test("a function's own connection counts after an HTTP request", async () => {
   const { next } = await runWithoutTimeLimit(async (ctx) => {
     await new Promise((resolve) => get(server.url, (response) => response.resume().on("end", resolve)));
-    const socket = connect(Number(new URL(server.url).port), "127.0.0.1");
-    const ask = async () => {
-      for (let round = 0; round < 5; round++) {
-        socket.write("GET /api/v1/whoami HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n");
-        await once(socket, "data");
-      }
-      socket.destroy();
-      return ctx.signal("answered");
-    };
-    return Promise.race([ask(), ctx.signal("never")]);
+    const socket = connectToNode();
+    const answered = askOften(socket).then(() => socket.destroy());
+    return Promise.race([answered.then(() => ctx.signal("answered")), ctx.signal("never")]);
   });
   expect(next).toEqual(["never", "answered"]);
+});
+
+test("a request on a shared connection counts until it is answered", async () => {
+  const socket = (await sharedConnection()).on("data", () => {});
+  const { next } = await runWithoutTimeLimit((ctx) =>
+    Promise.race([askOften(socket).then(() => ctx.signal("answered")), ctx.signal("never")]),
+  );
+  expect(next).toEqual(["never", "answered"]);
+});
+
+test("a write to a shared connection without a reader does not put off a suspension", async () => {
+  const socket = await sharedConnection();
+  const { next } = await runWithoutTimeLimit((ctx) => {
+    socket.write("GET /");
+    return ctx.signal("never");
+  });
+  expect([next, socket.bytesRead, socket.readable]).toEqual([["never"], 0, true]);
+});
+
+test("a wait that nothing shows gives one warning if calls follow it after the suspension", async () => {
+  const shared = gate();
+  const run = await startAlone("unseen", (ctx) =>
+    Promise.all([ctx.signal("never"), ...["one", "two"].map((name) => shared.opened.then(() => ctx.signal(name)))]),
+  );
+  await reaches(run, "suspended");
+  shared.open();
+  await nextTurn();
+  const own = warnings.filter((text) => text.includes(run.id));
+  expect(own).toEqual([expect.stringContaining("the signal one is put off")]);
 });
 
 test("an unreferenced timer does not put off a suspension", async () => {

@@ -2,6 +2,7 @@
 //
 // Node.js has no public way to ask whether an async resource is still pending, and its `destroy` hook would slow down
 // every promise. So these functions read a few of the resources' fields.
+import { Socket } from "node:net";
 
 /** What an `init` hook gets, or a request of `fetch`. Each kind has only some of these fields. */
 export interface Resource {
@@ -69,6 +70,15 @@ export function awaitsResponse({ req }: Resource): boolean {
 /** The socket resource that carries an HTTP request, also below TLS. */
 export function socketOf({ req }: Resource): object | undefined {
   return req?.socket?._handle?._parent ?? req?.socket?._handle;
+}
+
+/** Reports all later writes to sockets. No hook or channel does, because most writes end at once. */
+export function watchWrites(onWrite: (socket: Socket) => void): void {
+  const { write } = Socket.prototype;
+  Socket.prototype.write = function (this: Socket, ...args: unknown[]): boolean {
+    onWrite(this);
+    return Reflect.apply(write, this, args);
+  };
 }
 
 export function isFetching(request: Resource): boolean {

@@ -87,6 +87,7 @@ export class Journal {
     const call = new Call(spec);
     const scope = this.scopeFor(call.title);
     this.#calledAt = performance.now();
+    if (this.#isSuspended) this.outside.noteLateCall(call.title);
     this.tell((machine) => machine.call(call, scope));
     return call;
   }
@@ -314,10 +315,15 @@ export class Journal {
     this.#wake();
   }
 
-  #end({ abandonsFunction }: End): void {
+  /** Whether the function is suspended with nothing left to do. */
+  get #isSuspended(): boolean {
     const { ending, isWithholding } = this.machine;
+    return ending !== "stopped" && ending?.suspended !== undefined && !isWithholding;
+  }
+
+  #end({ abandonsFunction }: End): void {
     this.#poll?.abort();
-    if (ending !== "stopped" && ending?.suspended && !isWithholding) this.#onSuspension?.();
+    if (this.#isSuspended) this.#onSuspension?.();
     this.#onSuspension = undefined;
     if (abandonsFunction) this.link.abandon();
     this.#onEnd?.();

@@ -25,7 +25,9 @@ export interface Link {
   log(message: string): void;
   /** The same if the function may not do what its code says. That counts against the code in a dry run. */
   warn(message: string): void;
-  /** The same for a finding. A bug also comes in the attempt's last report. */
+  /** The same for the worker's log, when the task's log has closed. */
+  warnLate(message: string): void;
+  /** Like `warn`, for a finding. A bug also comes in the attempt's last report. */
   noteFinding(finding: Finding): void;
   /** What becomes of the function if it throws this. */
   fateAfter(error: unknown): Fate;

@@ -81,6 +81,12 @@ export class OutsideWork {
     this.#warnOfUncertain("a timer outside steps has fired during a journal call, and may not in a replay");
   }
 
+  /** The function runs on after its suspension, so it was waiting for something that nothing has shown. */
+  noteLateCall(title: string): void {
+    const problem = `${title} is put off until the run wakes, because a wait outside steps has outlasted the attempt`;
+    if (this.#uncertain.takeWarning()) this.link.warnLate(`${problem}; move that wait into a step`);
+  }
+
   /** A replay gets results at once, so a timer would lose other races. */
   #checkTimers(): Objection | undefined {
     if (!this.#isBug || !this.link.activity.outsideWaits.pending().some((job) => job.dueAt)) return undefined;

@@ -1,6 +1,7 @@
 // Outside work: the timers, thread jobs and I/O that function code starts outside steps. A function that awaits such
 // work only seems to be at rest.
 import { AsyncResource, createHook, executionAsyncId } from "node:async_hooks";
+import type { Socket } from "node:net";
 import * as internals from "../base/interpreter.js";
 import type { Resource } from "../base/interpreter.js";
 
@@ -101,6 +102,14 @@ export class OutsideWaits {
     this.#addKnown("an HTTP request", () => internals.isFetching(request));
   }
 
+  /** Function code writes to a connection, which may be a pool's. If that has a reader, an answer may be on its way. */
+  addWrite(socket: Socket): void {
+    const { bytesRead } = socket;
+    const hasReader = () => socket.listenerCount("data") + socket.listenerCount("readable") > 0;
+    const isOpen = () => socket.readable && socket.bytesRead === bytesRead && hasReader();
+    this.#addUncertain("a request on a connection", isOpen);
+  }
+
   /** The work that is known to be under way. */
   pending(): readonly Job[] {
     return this.#select("pending");
@@ -119,6 +128,10 @@ export class OutsideWaits {
 
   #addKnown(what: string, isPending: () => boolean, asyncId?: number): void {
     this.#add({ what, asyncId, state: () => (isPending() ? "pending" : "ended") });
+  }
+
+  #addUncertain(what: string, isOpen: () => boolean | undefined, asyncId?: number): void {
+    this.#add({ what, asyncId, state: () => (isOpen() ? "uncertain" : "ended") });
   }
 
   #addTimer(asyncId: number, timer: Resource): void {
@@ -140,14 +153,14 @@ export class OutsideWaits {
   #addSocket(socket: Resource): void {
     if (this.#fetches.some(internals.isFetching)) return; // fetch does not tell which connection is its own
     const isOpen = () => socket.hasRef?.() && !internals.isStandardStream(socket) && !this.#httpSockets.has(socket);
-    this.#add({ what: "a connection", state: () => (isOpen() ? "uncertain" : "ended") });
+    this.#addUncertain("a connection", isOpen);
   }
 
   /** A handle counts while it keeps the process alive, and anything else until its callback. */
   #addUnknown(asyncId: number, type: string, resource: Resource): void {
     if (resource instanceof AsyncResource) return; // it only carries a context, as for the callback of a queue or lock
     const isOpen = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));
-    this.#add({ what: `a resource of the type ${type}`, asyncId, state: () => (isOpen() ? "uncertain" : "ended") });
+    this.#addUncertain(`a resource of the type ${type}`, isOpen, asyncId);
   }
 
   #add(job: Watched, onSettle?: () => void): void {

@@ -5,7 +5,7 @@
 // are enabled only while they are needed.
 import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { FETCH_CHANNEL } from "../base/interpreter.js";
+import { FETCH_CHANNEL, watchWrites } from "../base/interpreter.js";
 import type { Logger } from "../base/logger.js";
 import type { Branch, Place } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
@@ -65,7 +65,9 @@ function disableIfIdle(): void {
 export function holdScopes(): void {
   holders++;
   if (hook) return;
+  const hasWorkedBefore = isHookWorking;
   hook = enableHook();
+  if (isHookWorking && !hasWorkedBefore) watchWrites((socket) => storage.getStore()?.outsideWaits?.addWrite(socket));
   subscribe(FETCH_CHANNEL, onFetch);
 }
 

@@ -323,6 +323,10 @@ export class Attempt implements Link {
     this.log(message);
   }
 
+  warnLate(message: string): void {
+    if (this.policy.hasNode) this.services.connection.logger.warn(`${message} ${describe(this.context)}`);
+  }
+
   logBranchError(error: unknown): void {
     const text = "an error in an unawaited branch was not handled";
     const { message, error: details } = failureOf(error);
