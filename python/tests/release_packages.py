@@ -27,7 +27,7 @@ class Packages:
             _build_typescript(self.checkout)
             variables = {"PACKAGE": (self.checkout / "typescript/dist/index.js").as_uri()}
             return [*(self.interpreter or ["node"]), f"{program}.mjs"], variables
-        variables = {"PYTHONPATH": str(self.checkout / "python/src")}
+        variables = {"PYTHONPATH": f"{self.checkout}/python/src:{ROOT}/python/tests"}
         return [*(self.interpreter or [sys.executable]), f"{program}.py"], variables
 
     def start(self, program, language, arguments, url, log):

@@ -11,6 +11,8 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
+from plain_functions import without_loop
+
 from hive_orchestration import StepFailed, TaskCanceledError, TaskError, TaskStoppedError, Worker
 
 IS_ASYNC, EDITION, FOLDER = sys.argv[1] == "async", sys.argv[2], Path(sys.argv[3])
@@ -24,14 +26,6 @@ def note(seed, what, call, value):
 
 async def settled(call):
     return await call if IS_ASYNC else call
-
-
-def without_loop(coroutine):
-    try:
-        coroutine.send(None)
-    except StopIteration as end:
-        return end.value
-    raise RuntimeError("a plain function got a call that needs an event loop")
 
 
 class Run:

@@ -9,6 +9,8 @@ import json
 import sys
 from pathlib import Path
 
+from plain_functions import without_loop
+
 from hive_orchestration import Approval, TaskCanceledError, TaskError, TaskStoppedError, Worker, get_client
 
 IS_ASYNC, NAME, FOLDER = sys.argv[1] == "async", sys.argv[2], Path(sys.argv[3])
@@ -49,14 +51,6 @@ async def settled(call, *, is_async=IS_ASYNC):
 
 async def result_of(handle):
     return await handle if IS_ASYNC else handle.result()
-
-
-def without_loop(coroutine):
-    try:
-        coroutine.send(None)
-    except StopIteration as end:
-        return end.value
-    raise RuntimeError("a plain function got a call that needs an event loop")
 
 
 class Run:

@@ -49,11 +49,18 @@ class Observation:
         status, journal = self.status, self.status.get("journal", {})
         fields = {name: status.get(name) for name in ("reason", "reason_text", "error", "failures")}
         fields |= {name: journal.get(name) for name in _JOURNAL_FIELDS}
+        if self._awaits_cleanup():
+            del fields["needed"]
         fields["failed_entry"] = self._names.get(journal.get("failed_number"))
         fields["asked"] = ["{} {}#{}".format(*key) for key in self.asked]
         if "published" in status:
             fields["published"] = self._read("published").get("values")
         return f"{status['state']} {_text({**fields, 'result': self._result})}"
+
+    def _awaits_cleanup(self):
+        """An ended function is woken once for all such children. In release 1.2.0, TypeScript woke it for each."""
+        children = [one for one in self.entries if one["key"]["kind"] == "call" and not one.get("outcome")]
+        return any(one.get("is_withdrawing") or one.get("is_shielded") for one in children) and not self.asked
 
     def journal(self):
         """An open signal is left out, because it only shows that some attempt was suspended during that wait."""
