@@ -2,7 +2,10 @@
 #include <algorithm>
 #include <array>
 #include <catch2/catch.hpp>
+#include <utility>
 
+#include "persistence/store.hpp"
+#include "replication/log/table_log_store.hpp"
 #include "tests/flipped_bits.hpp"
 #include "tests/http_connection.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
@@ -26,6 +29,41 @@ v1::TaskSpec task_of_size(const std::string& type, std::size_t bytes) {
   v1::TaskSpec spec = task_of(type);
   spec.set_payload(std::string(bytes, 'x'));
   return spec;
+}
+
+/// Adds the entries that only the later of two data folders has to the log of the earlier one.
+void append_unapplied_entries(const std::filesystem::path& earlier, const std::filesystem::path& later) {
+  const auto open = [](const std::filesystem::path& folder) {
+    persistence::store_options options;
+    options.folder = folder;
+    auto opened = persistence::store::open(options);
+    REQUIRE(opened);
+    return *std::move(opened);
+  };
+  const auto source = open(later);
+  const auto target = open(earlier);
+  const auto reading = source->write();
+  const auto change = target->write();
+  const replication::table_log_store from{*reading};
+  replication::table_log_store to{*change};
+  REQUIRE(to.load().last < from.load().last);
+  to.save_vote(from.load().term, {});
+  from.scan(to.load().last + 1, from.load().last, [&](auto index, const auto& entry) { to.append(index, entry); });
+  REQUIRE(change->commit());
+}
+
+/// Leaves the only member as if it had crashed between storing the entry that creates this task and applying it.
+task_id stop_before_applying(cluster& members, const v1::TaskSpec& spec) {
+  const auto earlier = members.folder() / "earlier";
+  REQUIRE(members.stop(0, member_patience) == 0);
+  std::filesystem::copy(members.data_folder(0), earlier);
+  members.start(0);
+  const task_id id = members.connect()->create_task(spec).value().id;
+  REQUIRE(members.stop(0, member_patience) == 0);
+  append_unapplied_entries(earlier, members.data_folder(0));
+  members.wipe(0);
+  std::filesystem::copy(earlier, members.data_folder(0));
+  return id;
 }
 
 /// Three members on disks of 48 MiB.
@@ -228,6 +266,24 @@ TEST_CASE_METHOD(small_cluster,
         return connection->list_tasks(left).value().tasks().empty();
       },
       member_patience));
+}
+
+TEST_CASE("a repair does not take a lost counter for intact because the log writes it anew") {
+  cluster members(1);
+  const task_id used = members.connect()->create_task(task_of("mail")).value().id;
+  // Without this task, only the counter knows that its id is used.
+  REQUIRE(members.ctl({"task", "cancel", to_string(used)}).status == 0);
+  REQUIRE(members.connect()->purge_task(used));
+  stop_before_applying(members, task_of("mail"));
+  const auto crashed = members.data_folder(0);
+  const std::string counter = "next_task";
+  // The value follows its key. A single wrong bit would be corrected.
+  for (const std::size_t bit : {0U, 1U})
+    REQUIRE(flip_bit_at(crashed / "data.mdb", counter, 8 * counter.size() + bit) > 0);
+
+  const auto repair = run({program("hivectl"), "storage", "repair", "--data-dir", crashed});
+  CHECK(repair.status == 20);  // data_loss
+  CHECK_THAT(repair.output, Catch::Contains("cannot run safely without") && Catch::Contains("table meta"));
 }
 
 }  // namespace hive::test
