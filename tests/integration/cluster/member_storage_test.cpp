@@ -31,6 +31,13 @@ v1::TaskSpec task_of_size(const std::string& type, std::size_t bytes) {
   return spec;
 }
 
+double member_metric(const cluster& members, std::size_t i, const std::string& name) {
+  const auto page = http_get(members.metrics_port(i), "/metrics").body;
+  const auto at = page.find("\n" + name + " ");
+  REQUIRE(at != std::string::npos);
+  return std::stod(page.substr(at + name.size() + 2));
+}
+
 /// Adds the entries that only the later of two data folders has to the log of the earlier one.
 void append_unapplied_entries(const std::filesystem::path& earlier, const std::filesystem::path& later) {
   const auto open = [](const std::filesystem::path& folder) {
@@ -284,6 +291,46 @@ TEST_CASE("a repair does not take a lost counter for intact because the log writ
   const auto repair = run({program("hivectl"), "storage", "repair", "--data-dir", crashed});
   CHECK(repair.status == 20);  // data_loss
   CHECK_THAT(repair.output, Catch::Contains("cannot run safely without") && Catch::Contains("table meta"));
+}
+
+TEST_CASE("a member that cannot write does not grow with each try, and catches up with room") {
+  if (!can_mount()) return report_skipped("mounting a file system is not permitted here");
+  constexpr std::size_t entry_bytes = 8UL << 20U;
+  const last_will will;
+  cluster_network network;
+  network.prefixes = {{"env", "ASAN_OPTIONS=quarantine_size_mb=0"}};  // or freed memory would count
+  cluster members(1, {"--set", "tasks.payload_bytes_max=" + std::to_string(entry_bytes)}, {}, network);
+  will.add("rm -rf --one-file-system " + members.folder().string());
+  REQUIRE(members.connect()->create_task(task_of("first")));
+  const task_id id = stop_before_applying(members, task_of_size("large", entry_bytes));
+  const auto moved = members.folder() / "moved";
+  std::filesystem::rename(members.data_folder(0), moved);
+  small_disk disk;
+  REQUIRE(disk.mount(members.data_folder(0), "48m", will));
+  std::filesystem::copy(moved, members.data_folder(0));
+  disk.fill(1U << 20U);
+  members.start(0);
+
+  const auto failures = [&] {
+    return member_metric(members, 0, R"(hive_ledger_batches_failed_total{code="resource_exhausted"})");
+  };
+  // The least, because each try needs memory while it runs.
+  const auto least_memory_during = [&](int tries) {
+    std::uint64_t least = UINT64_MAX;
+    const double last = failures() + tries;
+    REQUIRE(eventually(
+        [&] {
+          least = std::min(least, members.hived(0).memory_bytes());
+          return failures() >= last;
+        },
+        member_patience));
+    return least;
+  };
+  const std::uint64_t before = least_memory_during(2);
+  REQUIRE(eventually([&, last = failures() + 6] { return failures() >= last; }, member_patience));
+  CHECK(least_memory_during(2) < before + 5 * entry_bytes);
+  disk.resize("200m");
+  CHECK(members.connect()->get_task(id, {true, false}).value().spec().payload().size() == entry_bytes);
 }
 
 }  // namespace hive::test
