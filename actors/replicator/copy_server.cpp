@@ -11,6 +11,7 @@
 #include <caf/typed_event_based_actor.hpp>
 #include <caf/typed_response_promise.hpp>
 
+#include "actors/context/cluster_view.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "config/repeated_line.hpp"
@@ -21,7 +22,15 @@ namespace {
 
 constexpr const char* log_component = "persistence";
 constexpr std::size_t listed_pieces_max = 1'000;
-constexpr auto tick_interval = std::chrono::seconds(10);
+constexpr auto tick_interval = std::chrono::seconds(1);
+/// Clients follow the leader, so they cannot close their copy at the former one. One that stays keeps reading.
+constexpr auto idle_after_failover_max = std::chrono::seconds(2);
+
+bool follows_another_node(const service_context& context) {
+  if (!context.cluster) return false;
+  const v1::Leadership known = context.cluster->leadership();
+  return !known.is_leader() && !known.endpoint().empty();
+}
 
 /// Keeps the node from removing pieces from the file store while it lives.
 class removal_pause {
@@ -110,6 +119,7 @@ struct copy_server_state {
   struct holder {
     copier_actor copier;
     caf::typed_response_promise<copy_info> opener;
+    bool began_at_follower = false;
     std::optional<caf::actor_clock::time_point> read_at = {};  // none while it is being opened
   };
 
@@ -133,7 +143,7 @@ caf::result<copy_info> copy_server_state::on_open(open_copy request) {
   const std::uint64_t id = next_id++;
   const auto worker = is_threaded ? self->spawn<caf::detached>(copier, context) : self->spawn(copier, context);
   auto answer = self->make_response_promise<copy_info>();
-  holders[id] = {worker, answer};
+  holders[id] = {worker, answer, follows_another_node(*context)};
   when_answered(
       self, self->request(worker, caf::infinite, request),
       [this, id](copy_info made) {
@@ -159,7 +169,8 @@ caf::result<copy_bytes> copy_server_state::on_read(const read_copy& request) {
   if (found == holders.end() || !found->second.read_at) {
     return make_error({errc::not_found,
                        "there is no copy " + std::to_string(request.id) + ": it was released, it was idle for " +
-                           std::to_string(copy_idle_max.count()) + " minutes, or the node restarted",
+                           std::to_string(copy_idle_max.count()) +
+                           " minutes, the leader changed, or the node restarted",
                        {}});
   }
   found->second.read_at = self->clock().now();
@@ -174,10 +185,13 @@ void copy_server_state::drop(std::uint64_t id) {
 }
 
 void copy_server_state::on_tick() {
-  const auto oldest = self->clock().now() - copy_idle_max;
+  const auto now = self->clock().now();
+  const bool is_follower = follows_another_node(*context);
   for (auto one = holders.begin(); one != holders.end();) {
     const auto& [id, held] = *one++;
-    if (held.read_at && *held.read_at <= oldest) drop(id);
+    const std::chrono::seconds idle_max =
+        is_follower && !held.began_at_follower ? idle_after_failover_max : copy_idle_max;
+    if (held.read_at && now - *held.read_at >= idle_max) drop(id);
   }
   is_ticking = !holders.empty();
   if (is_ticking) self->delayed_send(self, tick_interval, caf::tick_atom::value);
