@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <catch2/catch.hpp>
+#include <future>
 #include <utility>
 
 #include "persistence/store.hpp"
@@ -119,6 +120,70 @@ struct small_cluster {
   std::array<small_disk, 3> disks;
   cluster members{
       3, {}, [this](std::size_t i, const std::filesystem::path& folder) { disks.at(i).mount(folder, "48m", will); }};
+};
+
+/// A leader with so little room that a backup slows new work. Its followers have enough.
+struct slowed_backup : small_cluster {
+  /// Submits faster than the backup advances. Calls `on_progress` from the moment that the leader holds a task back.
+  result<std::uint64_t> back_up(const backup_progress& on_progress) {
+    for (const std::size_t step : {1U, 2U}) disks.at((sender + step) % 3).resize("200m");
+    while (acknowledged.size() < 48) acknowledged.push_back(submitter->create_task(spec).value().id);
+    lead_at(sender);
+    return members.connect()->backup(file, [&](std::uint64_t done, std::uint64_t total) {
+      for (int i = 0; i < 2 && !held_back.valid(); ++i) submit();
+      if (held_back.valid()) on_progress(done, total);
+    });
+  }
+  [[nodiscard]] double refusals() const { return member_metric(members, sender, "hive_storage_refusals_total"); }
+  void submit() {
+    lead_at(sender);  // a busy machine may have caused an election
+    auto made = submitter->async().create_task(spec);
+    const auto is_answered = [&] { return made.wait_for(std::chrono::milliseconds{50}) == std::future_status::ready; };
+    REQUIRE(eventually([&] { return is_answered() || refusals() > 0; }, member_patience));
+    if (refusals() == 0) return acknowledged.push_back(made.get().value().id);
+    REQUIRE(member_metric(members, sender, "hive_storage_pinned_bytes") > 0);
+    REQUIRE_FALSE(submitter->status().value().is_storage_full());
+    held_back = std::move(made);
+  }
+  void lead_at(std::size_t i) {
+    const std::vector<std::string> transfer{"cluster", "transfer", std::to_string(members.node_id(i))};
+    REQUIRE(
+        eventually([&] { return members.wait_leader() == i || members.ctl(transfer).status == 0; }, member_patience));
+  }
+  void check_acknowledged(client& reader) const {
+    for (const task_id id : acknowledged) {
+      const bool is_intact = reader.get_task(id, {true, false}).value().spec().payload() == spec.payload();
+      CHECK(is_intact);
+    }
+  }
+  void check_backup_restores() const {
+    node alone;
+    REQUIRE(alone.stop() == 0);
+    std::filesystem::remove_all(alone.data_folder());
+    REQUIRE(run({program("hivectl"), "restore", file, "--data-dir", alone.data_folder()}).status == 0);
+    alone.start();
+    check_acknowledged(*alone.connect());
+    CHECK(alone.ctl({"debug", "check"}).status == 0);
+  }
+  /// Also under the former leader, which must have let go of its copy.
+  void check_work_goes_on() {
+    REQUIRE(held_back.valid());
+    acknowledged.push_back(held_back.get().value().id);
+    check_acknowledged(*submitter);
+    REQUIRE(eventually([&] { return member_metric(members, sender, "hive_storage_pinned_bytes") == 0; }));
+    CHECK(member_metric(members, sender, "hive_storage_copies_ended_total") == 0);  // which would raise an alert
+    lead_at(sender);
+    const double refusals_before = refusals();
+    CHECK(submitter->create_task(spec));
+    CHECK(refusals() == refusals_before);
+  }
+
+  std::size_t sender = members.wait_leader();
+  std::shared_ptr<client> submitter = members.connect();
+  std::filesystem::path file = members.folder() / "slowed.backup";
+  v1::TaskSpec spec = task_of_size("kept", 500'000);
+  std::vector<task_id> acknowledged;
+  async_client::future<task_change> held_back;
 };
 
 }  // namespace
@@ -331,6 +396,40 @@ TEST_CASE("a member that cannot write does not grow with each try, and catches u
   CHECK(least_memory_during(2) < before + 5 * entry_bytes);
   disk.resize("200m");
   CHECK(members.connect()->get_task(id, {true, false}).value().spec().payload().size() == entry_bytes);
+}
+
+TEST_CASE_METHOD(slowed_backup, "a slowed backup is whole after a failover, and new work goes on") {
+  if (!is_usable()) return;
+  const bool is_killed = GENERATE(true, false);
+  CAPTURE(is_killed);
+  bool has_failed_over = false;
+  const auto saved = back_up([&](auto, auto) {
+    if (std::exchange(has_failed_over, true)) return;
+    if (is_killed) members.kill(sender);
+    lead_at((sender + 1) % 3);
+    held_back.wait();  // the new leader takes it, although the backup has not advanced
+  });
+  if (!saved) FAIL(to_string(saved.failure()) << "\n" << members.logs());
+  if (is_killed) members.start(sender);
+  check_backup_restores();
+  check_work_goes_on();
+}
+
+TEST_CASE_METHOD(slowed_backup, "a slowed backup that loses its leader in every try fails, and leaves no file") {
+  if (!is_usable()) return;
+  bool is_first_try = true;
+  const auto saved = back_up([&](std::uint64_t done, auto) {
+    if (!std::exchange(is_first_try, false) && done != 0) return;
+    const std::size_t leader = members.wait_leader();
+    members.kill(leader);
+    members.start(leader);
+  });
+  REQUIRE_FALSE(saved);
+  CHECK_THAT(saved.failure().message, Catch::Contains("the leader changed"));
+  CHECK_FALSE(std::filesystem::exists(file));
+  CHECK_FALSE(std::filesystem::exists(file.string() + ".part"));
+  CHECK(submitter->status().value().last_backup_unix_ms() == 0);
+  check_work_goes_on();
 }
 
 }  // namespace hive::test
