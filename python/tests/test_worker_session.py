@@ -66,6 +66,16 @@ def test_a_result_that_a_node_could_not_take_is_told_again_at_once(refusal: Tupl
     assert all(session["running"] for session in scene.opened[1:])
 
 
+def test_a_worker_keeps_its_session_while_a_full_node_refuses_its_result() -> None:
+    scene = Scene(grace_ms=200)
+    scene.refusals = [(429, "resource_exhausted")] * 10  # the pauses between them outlast the grace
+    with FakeNode(scene.answer) as node, worker_that_notes([], node.url):
+        has_ended = scene.has_ended.wait(12 * SECONDS)
+        scene.may_claim.set()
+    assert has_ended
+    assert len(scene.opened) == 1
+
+
 def test_a_task_that_comes_while_the_worker_ends_is_done_before() -> None:
     scene = Scene()
     runs: List[str] = []

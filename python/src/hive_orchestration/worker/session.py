@@ -127,6 +127,9 @@ class Session:
         timeout = timeouts.get(kind, _ANSWER_SECONDS)
         try:
             answer = self._connections.send_to(self.url, request, wait + timeout, sent)
+        except ResourceExhaustedError:
+            self._silent_since = None  # a full or busy node keeps this session, but may be unable to open another
+            raise
         except HiveError:
             now = time.monotonic()
             if now - asked_at >= wait + timeout:
