@@ -101,9 +101,8 @@ int repair_storage(const session& context, const storage_arguments& told) {
   }
   if (done) return 0;
   return fail_storage(told, done.failure(),
-                      report.rows.is_member ? "replace this member: see hivectl cluster replace --help"
-                                            : "keep this folder, and restore a backup into a new one with hivectl "
-                                              "restore. For a cluster member, see hivectl cluster replace --help");
+                      "if a cluster has healthy members, replace this member: see hivectl cluster replace --help. "
+                      "Otherwise keep this folder, and restore a backup into a new one with hivectl restore");
 }
 
 }  // namespace
