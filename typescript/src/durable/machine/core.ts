@@ -10,7 +10,7 @@ import type { Body } from "../../reports/reporter.js";
 import { Branch, Call, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
 import { Changes } from "./changes.js";
 import { Closing } from "./closing.js";
-import { type Finding, misuse } from "./findings.js";
+import { type Finding, type FindingKind, misuse } from "./findings.js";
 import { Ledger, type Page } from "./ledger.js";
 import { Matcher } from "./matching.js";
 import { bugReport, type Policy } from "./policy.js";
@@ -25,7 +25,7 @@ import { Suspension } from "./suspension.js";
 import { Waits } from "./waits.js";
 import { type Job, Work } from "./work.js";
 
-const WARNINGS_MAX = 20; // of one attempt, because changed arguments can affect every call
+const WARNINGS_MAX = 20; // of one kind, because changed arguments can affect every call
 const UNTIL_WOKEN: Idle = { type: "idle", ms: Number.POSITIVE_INFINITY };
 
 /** The exit of a function that restarts with this report. */
@@ -73,7 +73,7 @@ export class Machine {
   /** Results above this number are withheld. */
   readonly #horizon: number;
   #activeAt: number;
-  #warnings = 0;
+  readonly #warnings = new Map<FindingKind, number>();
   /** What `ctx.request` has given the function. */
   #served: "nothing" | "signals" | "requests" = "nothing";
 
@@ -248,7 +248,10 @@ export class Machine {
 
   /** Warns, or ends the attempt for a bug. No cleanup runs then, as in a suspension. */
   found(finding: Finding): void {
-    if (finding.isBug ? this.ending : ++this.#warnings > WARNINGS_MAX) return;
+    if (finding.isBug && this.ending) return;
+    const count = this.#warnings.get(finding.kind) ?? 0;
+    if (!finding.isBug && count >= WARNINGS_MAX) return;
+    this.#warnings.set(finding.kind, count + 1);
     this.actions.push({ type: "found", finding });
     if (finding.isBug) this.end(bugReport(this.policy, finding.message));
   }
