@@ -147,6 +147,16 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect(await run.logs()).toContain("await it inside the shield");
   });
 
+  test("ctx.first starts a lazy thenable only once", async () => {
+    const run = await start((ctx) => ctx.first([lazy(() => ctx.step("pay", () => 1))]));
+    expect([await run.result(), await outcomes(run)]).toEqual([{ index: 0, value: 1 }, ["pay completed"]]);
+  });
+
+  test("a function in the list of ctx.all gives a warning", async () => {
+    const run = await start(async (ctx) => (await ctx.all([() => ctx.step("pay", () => 1)])).length);
+    expect([await run.result(), await run.logs()]).toEqual([1, expect.stringContaining("do not call a function")]);
+  });
+
   test("a workflow that swallows its cancel starts nothing more, and ends as canceled", async () => {
     let runs = 0;
     const run = await start(async (ctx) => {

@@ -51,6 +51,8 @@ export interface CallSource {
   /** Returns the journal, and marks the task type as a durable function. */
   useJournal(): Journal;
   readonly activity: Activity;
+  readonly isReplaying: boolean;
+  log(message: string): void;
   /** The step whose body runs here. */
   readonly stepTry: StepTry | undefined;
 }
@@ -87,12 +89,6 @@ async function allOf(promises: readonly unknown[], returnsErrors: boolean): Prom
 /** A copy that the function cannot change before it is sent. A mistake in it is thrown here. */
 function snapshotOf(body: RecordBody): RecordBody {
   return Object.fromEntries(Object.entries(body).map(([field, part]) => [field, encodeJson(part, field)]));
-}
-
-/** The members of a list for `all` or `first`, with promises in place of handles. */
-function promisesOf(list: readonly unknown[]): unknown[] {
-  if (!Array.isArray(list)) throw invalid("list", "must be an array of calls or handles");
-  return list.map((member) => (member instanceof Started ? member.result() : member));
 }
 
 /**
@@ -286,7 +282,7 @@ export class Front {
     how: { returnExceptions: boolean },
   ): Promise<{ -readonly [Place in keyof List]: ResultOf<List[Place]> | Error }>;
   all(list: readonly unknown[], { returnExceptions = false } = {}): Promise<unknown[]> {
-    const promises = promisesOf(list);
+    const promises = this.#promisesOf(list);
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
     if (calls.length < promises.length) return allOf(promises, returnExceptions);
@@ -300,7 +296,7 @@ export class Front {
   /** The same for promises. It returns the winner's place and result, or throws its failure. It cancels a losing batch. */
   first<const List extends readonly unknown[]>(list: List): Promise<Winner<List>>;
   first(list: readonly unknown[]): Promise<unknown> {
-    const promises = promisesOf(list);
+    const promises = this.#promisesOf(list);
     if (promises.length === 0) throw invalid("list", "must not be empty");
     const handles = list.every((member) => member instanceof Started) ? [...list] : undefined;
     const won = async (index: number, value: () => unknown) => {
@@ -321,8 +317,10 @@ export class Front {
     // The group is given up when another promise wins. In a journal that release 1.1.0 began, its signals were taken.
     const isGrouped = calls.length > 0 && this.#source.policy.hasDigests;
     const ends = promises.flatMap((promise, index) => {
-      const outcome = () => won(index, () => promise);
-      return isGrouped && this.#isCall(promise) ? [] : [Promise.allSettled([promise]).then(() => outcome)];
+      if (isGrouped && this.#isCall(promise)) return [];
+      const member = Promise.resolve(promise); // a lazy thenable would start again if it were awaited twice
+      const outcome = () => won(index, () => (promise instanceof Pending ? promise : member));
+      return [Promise.allSettled([member]).then(() => outcome)];
     });
     const decide = (outcome: () => unknown) => {
       if (!journal.machine.progress.cancel) for (const member of list) batches.get(member as object)?.cancel();
@@ -382,6 +380,15 @@ export class Front {
 
   #wait(kind: Kind, name: string, wait: RecordBody["wait"]): Call {
     return this.#journal.call({ kind, name, body: wait && snapshotOf({ wait }), isQuiet: true });
+  }
+
+  /** The members of a list for `all` or `first`, with promises in place of handles. */
+  #promisesOf(list: readonly unknown[]): unknown[] {
+    if (!Array.isArray(list)) throw invalid("list", "must be an array of calls or handles");
+    if (list.some((member) => typeof member === "function") && !this.#source.isReplaying) {
+      this.#source.log("ctx.all and ctx.first do not call a function in their list; call it, or pass it to ctx.start");
+    }
+    return list.map((member) => (member instanceof Started ? member.result() : member));
   }
 
   /** Whether this is a journal call, and not a promise of the function's own. */
