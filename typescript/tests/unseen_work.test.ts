@@ -150,6 +150,18 @@ test("a wait that nothing shows gives one warning if calls follow it after the s
   expect(own).toEqual([expect.stringContaining("the signal one is put off")]);
 });
 
+test.each([
+  ["pay", 1],
+  ["mail", 0],
+])("a step %s that follows outside work beside a step pay gives %i warnings", async (name, count) => {
+  const run = await start((ctx) => {
+    const begun = gate();
+    return Promise.all([ctx.step("pay", () => begun.open()), begun.opened.then(() => ctx.step(name, () => 1))]);
+  });
+  await run.result();
+  expect((await run.logs()).match(/may swap their results/g) ?? []).toHaveLength(count);
+});
+
 test("an unreferenced timer does not put off a suspension", async () => {
   let timer: NodeJS.Timeout | undefined;
   onTestFinished(() => clearTimeout(timer));

@@ -39,6 +39,8 @@ export class Journal {
   #calledAt = 0;
   #timer: NodeJS.Timeout | undefined;
   #poll: AbortController | undefined;
+  /** At the last rest, the function awaited calls and got no result. So only outside work can have resumed it. */
+  #isWaiting = false;
   #isScheduled = false;
   #isPerforming = false;
 
@@ -89,6 +91,7 @@ export class Journal {
     this.#calledAt = performance.now();
     if (this.#isSuspended) this.outside.noteLateCall(call.title);
     this.tell((machine) => machine.call(call, scope));
+    if (call.runsCode) this.outside.noteStep(call.key, { followsOutsideWork: this.#isWaiting });
     return call;
   }
 
@@ -267,6 +270,7 @@ export class Journal {
 
   #rest(): void {
     const verdict = this.tell((machine) => machine.atRest(performance.now(), this.#host));
+    this.#isWaiting = verdict.type === "idle" && this.machine.waits.roots.size > 0;
     switch (verdict.type) {
       case "deliver":
         this.#deliver(verdict.waits);

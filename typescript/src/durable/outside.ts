@@ -1,4 +1,5 @@
 // Tells the machine when outside work speaks against a decision.
+import type { Key } from "./entries.js";
 import type { Link } from "./link.js";
 import { STEP_ADVICE } from "./machine/changes.js";
 import type { Finding } from "./machine/findings.js";
@@ -11,6 +12,9 @@ const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
 /** While these are put off, the function's calls cannot proceed, so they would miss a deadline of its own. */
 const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
+/** An attempt gets one warning about each. */
+type Subject = "known" | "uncertain" | "order";
+
 function endsBefore(job: Job, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
 }
@@ -19,7 +23,6 @@ function endsBefore(job: Job, time: number): boolean {
 class Patience {
   #beganAt: number | undefined;
   #hasGivenUp = false;
-  #hasWarned = false;
 
   /** Begins or continues a wait. Returns when it began, or undefined if the time is used up. */
   wait(limitMs: number): number | undefined {
@@ -32,19 +35,14 @@ class Patience {
   reset(): void {
     this.#beganAt = undefined;
   }
-
-  /** True only the first time. */
-  takeWarning(): boolean {
-    const isFirst = !this.#hasWarned;
-    this.#hasWarned = true;
-    return isFirst;
-  }
 }
 
 export class OutsideWork {
   readonly #isBug: boolean;
   readonly #known = new Patience();
   readonly #uncertain = new Patience();
+  readonly #warnedOf = new Set<Subject>();
+  readonly #unorderedNames = new Set<string>();
   /** The timers that were pending when the divergence showed. */
   #rivals: Set<Job> | undefined;
 
@@ -81,10 +79,18 @@ export class OutsideWork {
     this.#warnOfUncertain("a timer outside steps has fired during a journal call, and may not in a replay");
   }
 
+  /** A step is known by its name and count. Outside work may give the counts to other branches in a replay. */
+  noteStep({ name, count }: Key, { followsOutsideWork }: { followsOutsideWork: boolean }): void {
+    if (followsOutsideWork) this.#unorderedNames.add(name);
+    if (count <= 1 || !this.#unorderedNames.has(name)) return;
+    const problem = `work outside steps has decided the order of the steps ${name}, so a replay may swap their results`;
+    if (this.#isFirst("order")) this.link.log(`${problem}; give each its own name`);
+  }
+
   /** The function runs on after its suspension, so it was waiting for something that nothing has shown. */
   noteLateCall(title: string): void {
     const problem = `${title} is put off until the run wakes, because a wait outside steps has outlasted the attempt`;
-    if (this.#uncertain.takeWarning()) this.link.warnLate(`${problem}; move that wait into a step`);
+    if (this.#isFirst("uncertain")) this.link.warnLate(`${problem}; move that wait into a step`);
   }
 
   /** A replay gets results at once, so a timer would lose other races. */
@@ -106,7 +112,7 @@ export class OutsideWork {
 
   #leave({ what }: Job): Finding | undefined {
     if (this.#isBug) return this.#finding(`${what} outside steps does not end in time; move it into a step`);
-    if (!this.#known.takeWarning()) return undefined;
+    if (!this.#isFirst("known")) return undefined;
     return this.#finding(`${what} outside steps is still pending, and the function goes on without it; ${STEP_ADVICE}`);
   }
 
@@ -121,7 +127,13 @@ export class OutsideWork {
   }
 
   #warnOfUncertain(message: string): void {
-    if (this.#uncertain.takeWarning()) this.link.log(`${message}; ${STEP_ADVICE}`);
+    if (this.#isFirst("uncertain")) this.link.log(`${message}; ${STEP_ADVICE}`);
+  }
+
+  #isFirst(subject: Subject): boolean {
+    const isFirst = !this.#warnedOf.has(subject);
+    this.#warnedOf.add(subject);
+    return isFirst;
   }
 
   #finding(message: string): Finding {
