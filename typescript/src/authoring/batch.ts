@@ -7,7 +7,7 @@ import { withSuffix } from "../durable/entries.js";
 import { type Call, Claim, type Runtime } from "../durable/extension.js";
 import type { Front } from "../durable/front.js";
 import { batches, type Started } from "../durable/handles.js";
-import { unfitSignal, withdrawal } from "../durable/outcomes.js";
+import { misfitSignal, withdrawal } from "../durable/outcomes.js";
 import type { IncomingRequest } from "../durable/requests.js";
 import { flawOf } from "./flaws.js";
 
@@ -141,7 +141,7 @@ class Batch<Value> {
       if (flaw) this.ctx.log(`hive: the batch skips a signal: ${this.name} ${flaw}`, "stderr");
       else this.#values.push(request.value);
     } catch (error) {
-      const signal = unfitSignal(error);
+      const signal = misfitSignal(error);
       if (!signal) throw error;
       this.ctx.log(`hive: the batch skips a signal: ${signal} does not fit: ${(error as Error).message}`, "stderr");
     }

@@ -1,7 +1,7 @@
 // Tells bugs from the failures that a function means.
 import { TaskStoppedError } from "../base/errors.js";
 import { failureOf, TaskError } from "../reports/failures.js";
-import { failedNumber, isWithdrawal, unfitSignal } from "./outcomes.js";
+import { failedNumber, isWithdrawal, misfitSignal } from "./outcomes.js";
 
 type RetryIf = ((error: unknown) => boolean) | undefined;
 
@@ -23,7 +23,7 @@ export class UnfitPayload extends TaskError {
 /** Whether an error that a function has not caught calls for a fix of its code. Does not throw. */
 export function isBug(error: unknown, retryIf: RetryIf, depth = 0): boolean {
   try {
-    if (error instanceof UnfitPayload || unfitSignal(error)) return true;
+    if (error instanceof UnfitPayload || misfitSignal(error)) return true;
     if (error instanceof AggregateError && error.errors.length > 0 && depth < 10) {
       return error.errors.some((part) => isBug(part, retryIf, depth + 1));
     }

@@ -41,11 +41,11 @@ export class Runtime {
 
   /** Whether an earlier attempt has asked for this entry, and this one has not. */
   isUnasked(key: Key): boolean {
-    return this.#machine.matcher.unasked.has(key.id);
+    return this.#machine.matcher.unaskedWork.has(key.id);
   }
 
   get hasUnasked(): boolean {
-    return this.#machine.matcher.unasked.size > 0;
+    return this.#machine.matcher.unaskedWork.size > 0;
   }
 
   untakenSignals(): Entry[] {
@@ -172,7 +172,7 @@ export class Runtime {
 
   /** From now on, a bug parks the run even if it has recorded nothing. */
   expectRequests(): void {
-    this.#journal.tell((machine) => machine.tookRequest({ expectsReply: false }));
+    this.#journal.tell((machine) => machine.tookRequest());
   }
 
   /** Sets the one listener that is called if the function is suspended with nothing left to do. */

@@ -174,7 +174,7 @@ export class Front {
     const call = this.#waitForSignal(name, timeout);
     // A value that the schema rejects still needs the timeout.
     const closeTimeout = (request: unknown) => {
-      journal.tell((machine) => machine.closeTimeout(call));
+      if (request) journal.tell((machine) => machine.tookRequest({ call }));
       return request;
     };
     let taken: Promise<unknown> | undefined; // `first` asks for the result too, and both must get one request

@@ -5,7 +5,7 @@ import { isMistake } from "./bugs.js";
 import type { Link } from "./link.js";
 import type { Machine } from "./machine/core.js";
 import type { Exit } from "./machine/protocol.js";
-import { failedNumber, isCancel, stepFailure, type Thrown, unfitSignal } from "./outcomes.js";
+import { failedNumber, isCancel, stepFailure, type Thrown, misfitSignal } from "./outcomes.js";
 import { Restarting } from "./restarts.js";
 
 const ERRORS_MAX = 20;
@@ -31,7 +31,7 @@ export class FunctionEnd {
     if (!link.policy.ownsWork || machine.closing || machine.ending) return false;
     for (const [promise, error] of link.activity.unhandled) {
       if (machine.progress.position <= machine.changes.suspendedPosition) this.#logged.add(promise);
-      if (!unfitSignal(error)) continue;
+      if (!misfitSignal(error)) continue;
       link.activity.noteHandled(promise);
       link.raise(error);
       return true;
@@ -97,7 +97,7 @@ export class FunctionEnd {
   #exitOf(thrown: Thrown | undefined): Exit {
     if (!thrown) return this.machine.isCanceledForGood ? { fate: "canceled" } : { fate: "returned", act: "returns" };
     const fate = this.link.fateAfter(thrown.error);
-    const isOwnAct = fate === "final" && !unfitSignal(thrown.error);
+    const isOwnAct = fate === "final" && !misfitSignal(thrown.error);
     return { fate, act: isOwnAct ? `throws ${failureOf(thrown.error).message}` : undefined, hasThrown: true };
   }
 

@@ -12,7 +12,7 @@ import { Machine, restartExit } from "./machine/core.js";
 import { misuse } from "./machine/findings.js";
 import type { Page } from "./machine/ledger.js";
 import type { Action, End, Exit, Host, Idle, Send } from "./machine/protocol.js";
-import { type Thrown, unfitSignal } from "./outcomes.js";
+import { type Thrown, misfitSignal } from "./outcomes.js";
 import { OutsideWork } from "./outside.js";
 import { type Scope, unscoped } from "./places.js";
 import { Restart } from "./restarts.js";
@@ -137,7 +137,7 @@ export class Journal {
     return waits.roots.size > 0 || this.hasFunctionEnded || ending ? Number.POSITIVE_INFINITY : this.#calledAt;
   }
 
-  hear(page: Page): void {
+  heard(page: Page): void {
     this.tell((machine) => machine.heard(page, performance.now()));
   }
 
@@ -145,7 +145,7 @@ export class Journal {
   noteCancel(lastNumber: number): void {
     const { matcher, policy, published } = this.machine;
     const hasNoCall = matcher.calls.length === 0; // so only its abort signal can tell the function
-    this.hear({ last_number: lastNumber, is_cancel_pending: true });
+    this.heard({ last_number: lastNumber, is_cancel_pending: true });
     if (hasNoCall && (policy.cancelIsFinal || published.isUsed)) this.link.interrupt();
   }
 
@@ -160,7 +160,7 @@ export class Journal {
   /** After the function's end, waits for the work that it has left behind. Resolves with the attempt's error. */
   async finish(ownError: Thrown | undefined): Promise<Thrown | undefined> {
     const thrown = this.restart.conclude(ownError);
-    const misfit = unfitSignal(thrown?.error);
+    const misfit = misfitSignal(thrown?.error);
     if (misfit) this.tell(({ signals }) => signals.noteMisfit(misfit));
     this.#noteExit(this.functionEnd.noteEnd(thrown));
     await new Promise<void>((resolve) => {
@@ -313,7 +313,7 @@ export class Journal {
     // After a failure, the suspension or the next record finds out what is wrong.
     const page = await this.link.readJournal(query, this.#poll.signal).catch(() => ({}));
     const { knownNumber } = ledger;
-    this.hear(page);
+    this.heard(page);
     if (ledger.knownNumber === knownNumber) await sleep(POLL_PAUSE_MS);
     this.#poll = undefined;
     this.#wake();
@@ -321,8 +321,8 @@ export class Journal {
 
   /** Whether the function is suspended with nothing left to do. */
   get #isSuspended(): boolean {
-    const { ending, isWithholding } = this.machine;
-    return ending !== "stopped" && ending?.suspended !== undefined && !isWithholding;
+    const { ending } = this.machine;
+    return ending !== "stopped" && Boolean(ending?.suspended?.awaited?.length);
   }
 
   #end({ abandonsFunction }: End): void {

@@ -67,21 +67,21 @@ export function isWithdrawal(error: unknown): boolean {
   return withdrawals.has(error as object);
 }
 
-const unfitSignals = new WeakMap<object, Key>();
+const misfitSignals = new WeakMap<object, Key>();
 
 /** A signal's value, as its schema gives it. */
 export function signalOutcome(entry: Entry, schema: Schema | undefined): unknown {
   if (entry.key?.kind !== "signal") return undefined;
   if (!schema) return valueOfEntry(entry);
   return validate(schema, valueOfEntry(entry), "signal").catch((error) => {
-    if (hasCode(error, "invalid_argument")) unfitSignals.set(error, Key.of(entry));
+    if (hasCode(error, "invalid_argument")) misfitSignals.set(error, Key.of(entry));
     throw error;
   });
 }
 
 /** The signal whose schema has thrown this error. */
-export function unfitSignal(error: unknown): Key | undefined {
-  return unfitSignals.get(error as object);
+export function misfitSignal(error: unknown): Key | undefined {
+  return misfitSignals.get(error as object);
 }
 
 export function valueOfEntry(entry: Entry): unknown {

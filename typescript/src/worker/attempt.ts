@@ -15,7 +15,7 @@ import type { Machine } from "../durable/machine/core.js";
 import { type Finding, misuse } from "../durable/machine/findings.js";
 import { bugReport, type Policy } from "../durable/machine/policy.js";
 import type { Fate } from "../durable/machine/protocol.js";
-import { failedNumber, unfitSignal } from "../durable/outcomes.js";
+import { failedNumber, misfitSignal } from "../durable/outcomes.js";
 import { Activity, type StepTry } from "../durable/places.js";
 import { policyFor } from "../durable/rules.js";
 import { stallOf } from "../durable/stalls.js";
@@ -496,7 +496,7 @@ export class Attempt implements Link {
     const failed: Failure = failureOf(error, retryIf);
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");
-    const signal = this.policy.hasLevel ? unfitSignal(error) : undefined;
+    const signal = this.policy.hasLevel ? misfitSignal(error) : undefined;
     const note = signal && { rejected_signal: signal.toJSON() };
     if (this.policy.parks && isBug(error, retryIf)) return { parked: failed, journal: note };
     if (!this.#journal) return { failed };

@@ -127,7 +127,7 @@ export class DirectAttempt extends Attempt implements Host {
     if (!this.isDurable) return report;
     const closed = this.journal.close(report);
     try {
-      this.#audience.hear(roundTrip({ journal: closed.journal }, "report") as Body);
+      this.#audience.heard(roundTrip({ journal: closed.journal }, "report") as Body);
       this.#audience.close();
     } catch (error) {
       this.#family.fail(error);
@@ -143,7 +143,7 @@ export class DirectAttempt extends Attempt implements Host {
       if (this.phase === "running") {
         this.#family.clock.noteBusy(this);
         const report = roundTrip(body, "report") as Body;
-        this.#audience.hear(report);
+        this.#audience.heard(report);
         answer = { journal: report.record && this.memory.answer(report.record) };
       }
     } catch (error) {
@@ -208,6 +208,6 @@ export class DirectAttempt extends Attempt implements Host {
   wake(): void {
     if (this.phase !== "running" || !this.isDurable) return;
     this.#family.clock.noteBusy(this);
-    this.journal.hear({ last_number: this.memory.closed.length });
+    this.journal.heard({ last_number: this.memory.closed.length });
   }
 }

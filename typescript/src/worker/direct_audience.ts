@@ -17,7 +17,7 @@ export class Audience {
   ) {}
 
   /** Takes a report that has gone through JSON. */
-  hear({ journal, emit, record }: Body): void {
+  heard({ journal, emit, record }: Body): void {
     for (const { name, value } of journal?.published ?? []) this.hooks.onPublish?.(name as string, value);
     if (emit) this.#emit(emit);
     if (record?.reply) {

@@ -6,7 +6,7 @@ import type { TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
 import { isBug } from "../durable/bugs.js";
 import { type Entry, Key } from "../durable/entries.js";
-import { unfitSignal } from "../durable/outcomes.js";
+import { misfitSignal } from "../durable/outcomes.js";
 import { tolerateJournalErrors } from "../durable/rejections.js";
 import { JOURNAL_LEVEL, type Mode } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
@@ -173,13 +173,13 @@ export class DryRun extends Attempt {
     const { matcher, changes, progress } = this.journal.machine;
     if (thrown) {
       const { message } = failureOf(thrown.error);
-      const hadGoneOn = matcher.unasked.size > 0 || changes.isInserted(progress.position, false);
-      if (hadGoneOn || (isBug(thrown.error, task.config.retryIf) && !unfitSignal(thrown.error))) {
+      const hadGoneOn = matcher.unaskedWork.size > 0 || changes.isInserted(progress.position, false);
+      if (hadGoneOn || (isBug(thrown.error, task.config.retryIf) && !misfitSignal(thrown.error))) {
         this.#findings.push({ message: `the function throws ${message}`, isBug: true });
-      } else if (unfitSignal(thrown.error)) {
-        this.warn(`the signal ${unfitSignal(thrown.error)} would be rejected: ${message}`);
+      } else if (misfitSignal(thrown.error)) {
+        this.warn(`the signal ${misfitSignal(thrown.error)} would be rejected: ${message}`);
       }
-    } else if (matcher.unasked.size > 0 && !this.#hasDiverged) {
+    } else if (matcher.unaskedWork.size > 0 && !this.#hasDiverged) {
       const message = `the code has changed: it does not ask for ${changes.passedBy().join(", ")}`;
       this.#findings.push({ message, isBug: policy.bugs.includes("unasked") && !isFinished });
     }

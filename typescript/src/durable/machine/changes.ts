@@ -24,7 +24,7 @@ export class Changes {
   /** The position of the last suspension, or -1. */
   readonly suspendedPosition: number;
   readonly #entries: readonly Entry[];
-  /** The entries by position. The last is the highest one that may be left. */
+  /** The entries by position. The last is the highest one that may be unasked. */
   readonly #byPosition: Entry[];
   /** The same without markers. */
   readonly #workByPosition: Entry[];
@@ -39,7 +39,7 @@ export class Changes {
   ) {
     this.suspendedPosition = page.suspended_position ?? -1;
     this.#entries = page.entries ?? [];
-    const placed = policy.hasDigests ? [...matcher.left] : [];
+    const placed = policy.hasDigests ? [...matcher.unasked] : [];
     this.#byPosition = placed.sort((left, right) => positionOf(left) - positionOf(right));
     this.#workByPosition = placed.filter((entry) => !entry.is_marker);
     this.#lastWork = this.#workByPosition.at(-1);
@@ -49,7 +49,7 @@ export class Changes {
 
   /** Whether the function is expected to ask for more recorded entries. */
   get hasEntriesAhead(): boolean {
-    return !this.isJudged && this.matcher.unasked.size > 0;
+    return !this.isJudged && this.matcher.unaskedWork.size > 0;
   }
 
   /**
@@ -57,16 +57,16 @@ export class Changes {
    * all work after a deleted guard would count as inserted.
    */
   isInserted(position: number, isMarker: boolean): boolean {
-    if (isMarker && !this.policy.hasDigests) return this.matcher.unasked.size > 0;
+    if (isMarker && !this.policy.hasDigests) return this.matcher.unaskedWork.size > 0;
     if (this.suspendedPosition >= position) return true;
     const entries = isMarker ? this.#byPosition : this.#workByPosition;
-    while (entries.length > 0 && !this.matcher.left.has(entries.at(-1) as Entry)) entries.pop();
+    while (entries.length > 0 && !this.matcher.unasked.has(entries.at(-1) as Entry)) entries.pop();
     return entries.length > 0 && positionOf(entries.at(-1)) >= position;
   }
 
   /** The names of the first unasked entries. */
   passedBy(): string[] {
-    return [...this.matcher.unasked.values()].slice(0, NAMES_TOLD).map(String);
+    return [...this.matcher.unaskedWork.values()].slice(0, NAMES_TOLD).map(String);
   }
 
   /** New work starts. Finds a skipped guard whose branch may have been running when an attempt was lost. */
@@ -84,7 +84,7 @@ export class Changes {
   divergence(act: string, position: number, timers: RivalTimers): Finding {
     const { policy } = this;
     const message = `the code has changed: it ${act}, but has not asked for ${this.passedBy().join(", ")}`;
-    const guard = this.#skippedGuard(this.matcher.left, position);
+    const guard = this.#skippedGuard(this.matcher.unasked, position);
     if (guard) return this.#blameGuard(message, guard);
     // A timer that is still pending has not beaten a signal, because the function is suspended before it fires.
     if (timers !== "none" && this.#mayFollowRace(timers === "fired")) return this.#blameTimer(message);
@@ -94,7 +94,7 @@ export class Changes {
   /** A guard that this run has passed as true, and that the code has skipped on its way to `position`. */
   #skippedGuard(entries: Iterable<Entry>, position: number): Key | undefined {
     for (const entry of entries) {
-      if (isTrue(entry) && this.matcher.left.has(entry) && positionOf(entry) <= position) return Key.of(entry);
+      if (isTrue(entry) && this.matcher.unasked.has(entry) && positionOf(entry) <= position) return Key.of(entry);
     }
     return undefined;
   }
@@ -111,7 +111,7 @@ export class Changes {
   #blameTimer(divergence: string): Finding {
     const message = `${divergence}; a timer outside steps may have decided this; ${STEP_ADVICE}`;
     const last = this.#lastWork;
-    const missesLastWait = last && this.matcher.left.has(last) && ["sleep", "approval"].includes(last.key.kind);
+    const missesLastWait = last && this.matcher.unasked.has(last) && ["sleep", "approval"].includes(last.key.kind);
     if (missesLastWait) return { kind: "lost_timer", message, isBug: true };
     return changeFinding(this.policy, "lost_timer", message);
   }
@@ -121,12 +121,12 @@ export class Changes {
    * for a signal leaves no trace, so `withSignals` counts every later signal. Without positions, nothing shows a race.
    */
   #mayFollowRace(withSignals: boolean): boolean {
-    const { left } = this.matcher;
-    const first = this.#workByPosition.find((entry) => left.has(entry));
+    const { unasked } = this.matcher;
+    const first = this.#workByPosition.find((entry) => unasked.has(entry));
     if (!first) return false;
     const position = positionOf(first);
     const isRival = (entry: Entry) =>
-      entry.key.kind === "signal" ? withSignals : !left.has(entry) && positionOf(entry) <= position;
+      entry.key.kind === "signal" ? withSignals : !unasked.has(entry) && positionOf(entry) <= position;
     return this.#entries.some((entry) => entry.number > position && isRival(entry));
   }
 }

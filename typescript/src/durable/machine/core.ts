@@ -45,7 +45,6 @@ function needsNews(wait: Wait): boolean {
  * `now` is in milliseconds, on any clock that never goes back.
  */
 export class Machine {
-  phase = Phase.RUNNING;
   /** Set from `restart` until `takeRestart`. */
   restartReport: Body | undefined;
   /** Set once the function has ended. */
@@ -54,8 +53,6 @@ export class Machine {
   ending: Ending | undefined;
   /** How many async functions are running in shields. */
   openShields = 0;
-  /** A result or a step is kept for the next attempt, so a suspension ends at once. */
-  isWithholding = false;
   readonly actions = new Queue<Action>();
 
   readonly ledger: Ledger;
@@ -69,6 +66,9 @@ export class Machine {
   readonly #work: Work;
   readonly #refusals = new Refusals(this, () => this.#endInPlace({ fate: "final", report: { canceled: {} } }));
 
+  #phase = Phase.RUNNING;
+  /** A result or a step is kept for the next attempt, so a suspension ends at once. */
+  #isWithholding = false;
   readonly #page: Page;
   /** Results above this number are withheld. */
   readonly #horizon: number;
@@ -144,15 +144,14 @@ export class Machine {
     this.actions.push(WAKE);
   }
 
-  /** The function serves messages. The node must learn that a request is taken before that has an effect. */
-  tookRequest({ expectsReply }: { expectsReply: boolean }): void {
+  /**
+   * The function serves messages. The node must learn that a request is taken before that has an effect. With `call`,
+   * the timeout of that wait is closed, or a loop would pile up open ones, which every waking has to carry.
+   */
+  tookRequest({ expectsReply, call }: { expectsReply?: boolean; call?: Call } = {}): void {
     if (this.#served !== "requests") this.#served = expectsReply ? "requests" : "signals";
     if (expectsReply) this.#work.openAllSteps();
-  }
-
-  /** Closes the timeout of a wait that has ended. A loop would pile up open ones, which every waking has to carry. */
-  closeTimeout(call: Call): void {
-    if (!this.#work.isBusy(call) && !this.ledger.has(call.key)) return;
+    if (!call || !(this.#work.isBusy(call) || this.ledger.has(call.key))) return;
     this.#work.withdraw(call, this.progress.origin);
     this.actions.push(WAKE);
   }
@@ -187,7 +186,7 @@ export class Machine {
     this.closing = new Closing(this, exit);
     if (this.ending) return;
     this.#takeBranchError(this.closing, host);
-    if (this.phase < Phase.PARKING) this.#enter(this.closing.begin() ? Phase.UNWINDING : Phase.CLOSING);
+    if (this.#phase < Phase.PARKING) this.#enter(this.closing.begin() ? Phase.UNWINDING : Phase.CLOSING);
   }
 
   /** Ends the closing, after the verdict `settled`. `hasFailed`: an unawaited step's error is now the function's. */
@@ -203,7 +202,7 @@ export class Machine {
   /** The function is called again, by a hook that retries it. */
   reopen(): void {
     this.closing = undefined;
-    if (!this.ending) this.phase = Phase.RUNNING;
+    if (!this.ending) this.#phase = Phase.RUNNING;
   }
 
   // What the steps, the node and the worker do
@@ -219,7 +218,7 @@ export class Machine {
       return;
     }
     const withdrawal = this.#work.dropTry(call);
-    if (withdrawal && this.phase < Phase.PARKING) this.#work.start([withdrawal], now);
+    if (withdrawal && this.#phase < Phase.PARKING) this.#work.start([withdrawal], now);
     this.actions.push(WAKE);
   }
 
@@ -235,7 +234,7 @@ export class Machine {
     this.#work.accepted(send);
     // An opened step need not wait for the next rest, unless a result may come first and make the function cancel it.
     const isAlone = send.record.open && this.#records.unanswered === 0 && !this.#nextNumber();
-    const runsStep = isAlone && this.phase < Phase.PARKING && this.#work.runOpened(now);
+    const runsStep = isAlone && this.#phase < Phase.PARKING && this.#work.runOpened(now);
     // Code that waits beside a step must now watch the node.
     if (!runsStep || this.matcher.hasWaits) this.actions.push(WAKE);
   }
@@ -273,7 +272,7 @@ export class Machine {
     // The node fails a run that has recorded nothing, instead of parking it. An entity would then give up its key.
     if (report.parked && this.#served !== "nothing") this.#records.tell({ is_quiet: true });
     // Code that has left the recorded path has wrong values.
-    const hasDiverged = report.parked && this.matcher.unasked.size > 0;
+    const hasDiverged = report.parked && this.matcher.unaskedWork.size > 0;
     if (!report.returned && !hasDiverged) this.#stagePublished();
     // Any note tells the node that step keys may be in use.
     return this.#records.lastNote() ?? (this.#work.hasRun && this.policy.hasDigests ? {} : undefined);
@@ -284,15 +283,15 @@ export class Machine {
   /** None of the function's code can run. Delivers one result, or else starts new work, and then waits or suspends. */
   atRest(now: number, host: Host): Verdict {
     const pause = this.closing && this.#followBranches(this.closing, host);
-    const verdict = this.phase < Phase.PARKING ? this.#advance(now, host) : UNTIL_WOKEN;
-    if (this.phase >= Phase.PARKING) return this.#isBusy ? UNTIL_WOKEN : this.#finish();
+    const verdict = this.#phase < Phase.PARKING ? this.#advance(now, host) : UNTIL_WOKEN;
+    if (this.#phase >= Phase.PARKING) return this.#isBusy ? UNTIL_WOKEN : this.#finish();
     return pause && verdict.type === "idle" ? pause : verdict;
   }
 
   #advance(now: number, host: Host): Verdict {
     const earlier = this.#beforeWork(now, host);
     if (earlier) return earlier;
-    if (this.closing && this.phase >= Phase.CLOSING) return this.#close(this.closing, now, host);
+    if (this.closing && this.#phase >= Phase.CLOSING) return this.#close(this.closing, now, host);
     const pause = this.#startWork(now, host);
     if (pause) return pause;
     if (this.#isBusy || this.waits.roots.size === 0) return this.#waitInPlace(now);
@@ -304,7 +303,7 @@ export class Machine {
 
   /** Whether the code that runs now has run before. */
   get isReplaying(): boolean {
-    if (this.changes.isJudged || (this.closing && this.phase >= Phase.CLOSING)) return false;
+    if (this.changes.isJudged || (this.closing && this.#phase >= Phase.CLOSING)) return false;
     return this.changes.hasEntriesAhead || this.progress.seenNumber < (this.#page.first_new_number ?? 0);
   }
 
@@ -333,7 +332,7 @@ export class Machine {
 
   /** Everything that goes before new work, in order. */
   #beforeWork(now: number, host: Host): Verdict | undefined {
-    const pause = this.phase < Phase.CLOSING && this.isInCall ? this.#putOff("proceed", host) : undefined;
+    const pause = this.#phase < Phase.CLOSING && this.isInCall ? this.#putOff("proceed", host) : undefined;
     return pause ?? this.#passGuards(now, host) ?? this.#matchDeferred(now, host) ?? this.#deliver(now);
   }
 
@@ -368,7 +367,7 @@ export class Machine {
     const horizon = this.policy.ownsWork && this.#work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
     for (let number = this.#nextNumber(); number; number = this.#nextNumber()) {
       if (number > horizon && !this.waits.isGuardNext) {
-        this.isWithholding = true;
+        this.#isWithholding = true;
         break;
       }
       this.#activeAt = now;
@@ -376,14 +375,14 @@ export class Machine {
       const last = waits.at(-1);
       if (!last) continue;
       this.closing?.leftovers?.noteDelivery(last);
-      if (this.phase >= Phase.CLOSING) this.closing?.skipCalls(); // the code after the shield must start nothing
+      if (this.#phase >= Phase.CLOSING) this.closing?.skipCalls(); // the code after the shield must start nothing
       return { type: "deliver", waits };
     }
     return undefined;
   }
 
   #nextNumber(): number {
-    return this.waits.nextNumber(this.phase >= Phase.CLOSING);
+    return this.waits.nextNumber(this.#phase >= Phase.CLOSING);
   }
 
   #putOff(decision: Decision, host: Host): Idle | undefined {
@@ -403,7 +402,7 @@ export class Machine {
     const pause = hasEntriesAhead && this.#putOff(markers.length > 0 ? "guard" : "judge", host);
     if (pause) return pause;
     // The code behind a marker, or behind a result that is still to come, may yet ask for the entries.
-    const mayStillAsk = hasEntriesAhead && (markers.length > 0 || this.#isBusy || this.isWithholding);
+    const mayStillAsk = hasEntriesAhead && (markers.length > 0 || this.#isBusy || this.#isWithholding);
     if (mayStillAsk || markers.length === due.length) {
       this.#work.start(markers, now);
       return undefined;
@@ -420,10 +419,10 @@ export class Machine {
   /** A worker that wants to stop leaves new steps to the next attempt. */
   #dueJobs(now: number, host: Host): Job[] {
     const due = this.#work.due(now);
-    const mustFinish = this.phase >= Phase.CLOSING || this.ledger.isCancelPending;
+    const mustFinish = this.#phase >= Phase.CLOSING || this.ledger.isCancelPending;
     if (due.length === 0 || mustFinish || !host.isDraining()) return due;
     const brief = due.filter((job) => !job.runsCode);
-    this.isWithholding ||= brief.length < due.length;
+    this.#isWithholding ||= brief.length < due.length;
     return brief;
   }
 
@@ -456,21 +455,21 @@ export class Machine {
 
   /** Work is under way, or the function waits for something other than its journal. */
   #waitInPlace(now: number): Idle {
-    const waitsBesideStep = this.#work.isRunning && this.matcher.hasWaits && this.phase < Phase.CLOSING;
-    const ms = this.isWithholding ? Number.POSITIVE_INFINITY : this.#work.nextRetryAt - now;
+    const waitsBesideStep = this.#work.isRunning && this.matcher.hasWaits && this.#phase < Phase.CLOSING;
+    const ms = this.#isWithholding ? Number.POSITIVE_INFINITY : this.#work.nextRetryAt - now;
     return this.#idle(ms, waitsBesideStep && [...this.waits.roots].some(needsNews));
   }
 
   /** The function only waits for entries that others close. */
   #lingerOrSuspend(awaited: Suspension, now: number, host: Host): Verdict {
-    const suspension = this.isWithholding ? new Suspension() : awaited;
+    const suspension = this.#isWithholding ? new Suspension() : awaited;
     const suspendsAt = this.#activeAt + this.#patienceMs(suspension, host);
     if (suspendsAt > now) return this.#idle(Math.min(suspendsAt, this.#work.nextRetryAt) - now, true);
-    const pause = this.phase < Phase.CLOSING && this.#putOff("suspend", host);
-    if (pause) return this.#idle(pause.ms, !this.isWithholding);
+    const pause = this.#phase < Phase.CLOSING && this.#putOff("suspend", host);
+    if (pause) return this.#idle(pause.ms, !this.#isWithholding);
     const mistake = this.policy.ownsWork && !this.closing && host.reportBranchErrors();
     // A withheld result may still lead to a handler, and a cancel must get to its cleanup.
-    if (mistake && !this.isWithholding && !this.ledger.hasCancel) {
+    if (mistake && !this.#isWithholding && !this.ledger.hasCancel) {
       this.found(misuse(mistake));
     } else if (this.policy.hasNode || !this.policy.startsWork) {
       this.#suspend(suspension);
@@ -503,7 +502,7 @@ export class Machine {
   #heed(closed: readonly string[]): void {
     if (this.ledger.takeCancel()) this.#work.interrupt({ sparesShields: true });
     for (const id of closed) this.waits.review(id);
-    if (this.phase < Phase.CLOSING || (this.phase < Phase.PARKING && this.#hasDuties)) this.#records.catchUp();
+    if (this.#phase < Phase.CLOSING || (this.#phase < Phase.PARKING && this.#hasDuties)) this.#records.catchUp();
   }
 
   #heedRefusal(send: Send, { status, advice }: Answer, now: number): void {
@@ -527,7 +526,7 @@ export class Machine {
   // The end
 
   #enter(phase: Phase): void {
-    this.phase = Math.max(this.phase, phase);
+    this.#phase = Math.max(this.#phase, phase);
   }
 
   /** Ends the function where it stands. Work that it has asked for, such as a detached child, still starts. */
@@ -540,7 +539,7 @@ export class Machine {
 
   /** Cancels the branches before any gets another result, and enters CLOSING once they have ended. */
   #followBranches(closing: Closing, host: Host): Idle | undefined {
-    if (this.phase === Phase.UNWINDING) {
+    if (this.#phase === Phase.UNWINDING) {
       const { leftovers } = closing;
       leftovers?.cutShort();
       if (this.waits.roots.size > 0) return undefined;
@@ -548,7 +547,7 @@ export class Machine {
       if (pause) return pause;
       this.#enter(Phase.CLOSING);
     }
-    if (this.phase === Phase.CLOSING) this.#takeBranchError(closing, host);
+    if (this.#phase === Phase.CLOSING) this.#takeBranchError(closing, host);
     return undefined;
   }
 
@@ -568,7 +567,7 @@ export class Machine {
     if (pause) return pause;
     if (this.#isBusy) {
       // The steps of a function that is retried cannot change its end.
-      const isSettled = !hasDuties && this.phase === Phase.CLOSING && closing.exit.fate === "retried";
+      const isSettled = !hasDuties && this.#phase === Phase.CLOSING && closing.exit.fate === "retried";
       return isSettled ? { type: "settled" } : this.#waitInPlace(now);
     }
     if (!hasDuties) return this.#settle(closing, host);
@@ -580,7 +579,7 @@ export class Machine {
   #settle(closing: Closing, host: Host): Verdict {
     const pause = this.openShields > 0 && this.#putOff("close", host);
     if (pause) return pause;
-    if (this.phase === Phase.CLOSING) {
+    if (this.#phase === Phase.CLOSING) {
       const hasRestartedInPlace = closing.isImposed && !this.policy.restartCleansUp;
       if (!hasRestartedInPlace) return { type: "settled" };
       this.conclude(false, host);
@@ -592,7 +591,7 @@ export class Machine {
 
   /** How the code ends the run, if it may do that only after it has asked for all entries. */
   #prematureAct({ exit }: Closing): string | undefined {
-    return this.policy.checksEnd && this.matcher.unasked.size > 0 ? exit.act : undefined;
+    return this.policy.checksEnd && this.matcher.unaskedWork.size > 0 ? exit.act : undefined;
   }
 
   get #hasDuties(): boolean {

@@ -60,9 +60,9 @@ export class Matcher {
   /** The admitted calls, in order. */
   readonly calls: Call[] = [];
   /** The entries that earlier attempts have asked for, and this one has not. */
-  readonly left = new Set<Entry>();
+  readonly unasked = new Set<Entry>();
   /** Those of them whose absence from the code is a divergence, by id. */
-  readonly unasked = new Map<string, Key>();
+  readonly unaskedWork = new Map<string, Key>();
   /** Whether a call was not a step. */
   hasWaits = false;
   readonly #names = new Map<string, Namesakes>();
@@ -112,8 +112,8 @@ export class Matcher {
     const { recorded, countsByDigest } = this.#namesakesOf(key);
     recorded.set(key.count, entry);
     if (entry.digest) countsByDigest.set(entry.digest, [...(countsByDigest.get(entry.digest) ?? []), key.count]);
-    this.left.add(entry);
-    if (!entry.is_marker) this.unasked.set(key.id, key);
+    this.unasked.add(entry);
+    if (!entry.is_marker) this.unaskedWork.set(key.id, key);
     if (entry.is_copied) this.#copied.push(key);
   }
 
@@ -179,13 +179,13 @@ export class Matcher {
     namesakes.taken.add(count);
     const entry = namesakes.recorded.get(count);
     if (entry) {
-      this.left.delete(entry);
-      this.unasked.delete(call.key.id);
+      this.unasked.delete(entry);
+      this.unaskedWork.delete(call.key.id);
     }
     // A rerun may leave out an approval or a step about a child, and copy later entries. Those cannot be reached before
     // its result, and another answer may lead elsewhere.
     const isRepeatable = call.key.kind === "approval" || call.spec.child;
-    if (isRepeatable && !entry?.is_copied) for (const { id } of this.#copied.splice(0)) this.unasked.delete(id);
+    if (isRepeatable && !entry?.is_copied) for (const { id } of this.#copied.splice(0)) this.unaskedWork.delete(id);
   }
 
   #find(kind: FindingKind, message: string): void {
