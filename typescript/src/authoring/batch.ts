@@ -3,12 +3,18 @@ import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import type { Schema } from "../base/values.js";
-import { withSuffix } from "../durable/entries.js";
-import { type Call, Claim, type Runtime } from "../durable/extension.js";
-import type { Front } from "../durable/front.js";
-import { batches, type Started } from "../durable/handles.js";
-import { misfitSignal, withdrawal } from "../durable/outcomes.js";
-import type { IncomingRequest } from "../durable/requests.js";
+import {
+  batches,
+  type Call,
+  Claim,
+  type Front,
+  type IncomingRequest,
+  misfitSignal,
+  type Runtime,
+  type Started,
+  withdrawal,
+  withSuffix,
+} from "../durable/extension.js";
 import { flawOf } from "./flaws.js";
 
 const SIZE_MAX = 10_000;

@@ -1,8 +1,7 @@
 // The steps in which an entity records its state, so that changed code cannot change its past. One holds the state
 // before the first message, and one the state after each message. The latter has no value if nothing has changed.
 import { Raw, stringify } from "../base/json.js";
-import { Key, withSuffix } from "../durable/entries.js";
-import type { Runtime } from "../durable/extension.js";
+import { Key, type Runtime, withSuffix } from "../durable/extension.js";
 
 export type Moment = "initial" | "state";
 

@@ -2,8 +2,7 @@
 // because `finally` blocks may suspend during the restart, and a replay must then reach them. The same holds
 // for a restart that was put off, because it would have canceled the work that handlers have left running.
 import { jsonBytes } from "../base/json.js";
-import { Key, withSuffix } from "../durable/entries.js";
-import type { Runtime } from "../durable/extension.js";
+import { Key, type Runtime, withSuffix } from "../durable/extension.js";
 import type { HandlerWork } from "./handler_work.js";
 
 /** An entity that is suspended between its messages replays all earlier ones for each, which soon costs more. */

@@ -4,11 +4,16 @@ import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode, invalid, TaskStoppedError, TooLargeError } from "../base/errors.js";
 import { isRecord, parse, Raw } from "../base/json.js";
 import { type Schema, validate } from "../base/values.js";
-import { checkName } from "../durable/entries.js";
-import { Branch, countByName, type Runtime } from "../durable/extension.js";
-import type { Front } from "../durable/front.js";
-import { encodeReply, type IncomingRequest } from "../durable/requests.js";
-import { Restarting } from "../durable/restarts.js";
+import {
+  Branch,
+  checkName,
+  countByName,
+  encodeReply,
+  type Front,
+  type IncomingRequest,
+  Restarting,
+  type Runtime,
+} from "../durable/extension.js";
 import { failureOf, TaskError } from "../reports/failures.js";
 import { EntityRecords } from "./entity_records.js";
 import { EntityRestarts } from "./entity_restarts.js";

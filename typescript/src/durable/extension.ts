@@ -8,6 +8,12 @@ import { Claim, countByName } from "./machine/signals.js";
 import { Pending } from "./pending.js";
 import { Scope, scopeOf } from "./places.js";
 
+export { checkName, Key, withSuffix } from "./entries.js";
+export type { Front } from "./front.js";
+export { batches, type Started } from "./handles.js";
+export { misfitSignal, withdrawal } from "./outcomes.js";
+export { encodeReply, type IncomingRequest } from "./requests.js";
+export { Restarting } from "./restarts.js";
 export { Branch, type Call, Claim, countByName };
 
 export class Runtime {
