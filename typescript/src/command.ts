@@ -129,7 +129,7 @@ function complain(error: unknown): void {
 // What the program prints must not get into the result, and however else it ends the process, nothing was checked.
 const print = process.stdout.write.bind(process.stdout);
 process.stdout.write = process.stderr.write.bind(process.stderr);
-globalThis.console = new Console(process.stderr); // that of Bun and Deno does not write through process.stdout
+Object.assign(console, new Console(process.stderr)); // that of Bun and Deno does not write through process.stdout
 let status = 2;
 process.on("exit", () => {
   process.exitCode = status;

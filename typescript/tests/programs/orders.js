@@ -2,6 +2,7 @@
 import { Worker, workflow } from "hive-orchestration";
 
 console.log("the program prints this");
+new console.Console(process.stdout).log("and this, with the whole console API");
 
 const order = workflow("order", async (_, ctx) => {
   await ctx.step(process.env.FIRST_STEP, () => process.exit(7));
