@@ -28,7 +28,9 @@ const schemaOf = (node) => (node.is_typed ? integer : undefined);
 
 function shown(value) {
   if (value instanceof Error) return [value.constructor.name, value.message, value.errorType, value.code];
-  return Array.isArray(value) ? value.map(shown) : (value?.approved ?? value ?? null);
+  if (value === undefined) return "undefined";
+  if (Array.isArray(value)) return value.map(shown);
+  return value?.approved === undefined ? value : [value.approved, value.timedOut];
 }
 
 class Run {

@@ -38,7 +38,7 @@ def shown(value):
         return [type(value).__name__, str(value), getattr(value, "error_type", None), getattr(value, "code", None)]
     if isinstance(value, list):
         return [shown(one) for one in value]
-    return bool(value) if isinstance(value, Approval) else value
+    return [bool(value), value.timed_out] if isinstance(value, Approval) else value
 
 
 def seconds(milliseconds):

@@ -9,9 +9,13 @@ _JOURNAL_FIELDS = ("generation", "untaken_signals", "needed")
 
 
 def _text(value):
-    def stable(fields):
-        return {name: one for name, one in fields.items() if name not in _UNSTABLE_FIELDS and (one or name == "value")}
+    """Empty fields of a task or an entry are left out, but not those of the user's values."""
 
+    def stable(fields):
+        return {name: one for name, one in fields.items() if name not in _UNSTABLE_FIELDS}
+
+    if isinstance(value, dict):
+        value = {name: one for name, one in value.items() if one or name in ("value", "result")}
     return json.dumps(json.loads(json.dumps(value), object_hook=stable), sort_keys=True)
 
 

@@ -119,6 +119,9 @@ class _Run:
             for entry in one.entries:
                 if entry["key"]["name"] == "fan":
                     entry.pop("number", None)
+                if entry["key"]["kind"] != "step" and entry.get("due_at") and not entry.get("outcome"):
+                    opened_at, due_at = (datetime.fromisoformat(entry[name]) for name in ("opened_at", "due_at"))
+                    entry["duration"] = str(due_at - opened_at)
             path = self._folder / one.id
             notes = path.read_text().splitlines() if path.exists() else []
             effects = [note for note in notes if note.startswith("effect")]
