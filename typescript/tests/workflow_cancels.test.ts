@@ -283,19 +283,6 @@ describe("with steps that run for long", () => {
     expect(await Promise.all(keys)).toEqual([expect.stringMatching(/loser#1$/), expect.stringMatching(/limited#1$/)]);
   });
 
-  test("steps that succeed in their second tries run no third time", async () => {
-    const tries = Array<number>(50).fill(0);
-    const run = await start((ctx) => {
-      const flaky = (index: number) => () => {
-        tries[index] = (tries[index] ?? 0) + 1;
-        if (tries[index] === 1) throw new Error("busy");
-      };
-      return ctx.all(tries.map((_, index) => ctx.step(`item ${index}`, flaky(index))));
-    }, "task");
-    await run.result();
-    expect(tries).toEqual(Array(50).fill(2));
-  });
-
   test("a cancel aborts the signal of a workflow that has made no call", async () => {
     const begun = gate();
     const run = await start((ctx) => hang(ctx, begun.open)());

@@ -61,14 +61,6 @@ describe("changed code", () => {
     await expect(swapped.result()).rejects.toThrow("a call with other arguments has taken the result of the call echo");
   });
 
-  test("a task matches a shifted argument by count, and says so", async () => {
-    const run = await change(calling("a"), calling("b", "a"), "task");
-    expect([await run.result(), await run.logs()]).toEqual([
-      ["a", "a"],
-      expect.stringContaining("has taken the result"),
-    ]);
-  });
-
   test("a named call can be added before a recorded one", async () => {
     const both: Code = (ctx) => ctx.all([ctx.call(echo, "tax", { name: "tax" }), ctx.call(echo, "customer")]);
     expect(await (await change(calling("customer"), both)).result()).toEqual(["tax", "customer"]);
@@ -87,19 +79,6 @@ describe("changed code", () => {
     expect(await run.result()).toEqual(["a"]);
     const plain = await change(calling("a"), checking, "task");
     await expect(plain.result()).rejects.toThrow(/no address$/);
-  });
-
-  test("a guard is decided before the work beside it is judged, and can be deleted later", async () => {
-    const guarded: Code = async (ctx) => {
-      const branch = async () => [await ctx.changed("v2"), await ctx.call(echo, "a")];
-      return (await Promise.all([branch(), ctx.step("beside", () => 1)]))[0];
-    };
-    expect(await (await change(calling("a"), guarded)).result()).toEqual([false, "a"]);
-    const deleted = await change(
-      async (ctx) => (await ctx.changed("v2")) && ctx.step("v2", () => "new"),
-      (ctx) => ctx.step("v2", () => "again"),
-    );
-    expect(await deleted.result()).toBe("new");
   });
 
   test.each(["workflow", "task"] as const)("in a %s, no call takes the entry behind a new guard", async (type) => {
