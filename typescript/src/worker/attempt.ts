@@ -180,7 +180,7 @@ export class Attempt implements Link {
 
   /** Whether the task has no retry left. */
   get isLast(): boolean {
-    if (this.#attemptsLeft && !this.#machine?.willResetFailures) return this.#attemptsLeft === 1;
+    if (this.#attemptsLeft && !this.#machine?.work.willResetFailures) return this.#attemptsLeft === 1;
     const most = this.spec.retry?.max_attempts || 1;
     return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
   }

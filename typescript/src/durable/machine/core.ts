@@ -61,9 +61,9 @@ export class Machine {
   readonly progress: Progress;
   readonly signals: Signals;
   readonly waits: Waits;
+  readonly work: Work;
   readonly published = new Published();
   readonly #records: Records;
-  readonly #work: Work;
   readonly #refusals = new Refusals(this, () => this.#endInPlace({ fate: "final", report: { canceled: {} } }));
 
   #phase = Phase.RUNNING;
@@ -89,7 +89,7 @@ export class Machine {
     this.signals = new Signals(this.ledger.closed);
     this.waits = new Waits(policy, this.ledger.closed, this.signals, this.progress);
     this.#records = new Records(this.ledger, this.signals, this.actions);
-    this.#work = new Work(policy, this.ledger, this.changes, this.#records, this.actions);
+    this.work = new Work(policy, this.ledger, this.changes, this.#records, this.actions);
     this.#page = page;
     this.#horizon = policy.replaysAlways ? this.ledger.knownNumber : Number.POSITIVE_INFINITY;
     this.#activeAt = now;
@@ -103,9 +103,9 @@ export class Machine {
     if (!this.#refusals.admit(call, shield, branches)) return;
     call.place(shield, this.progress.origin);
     for (const branch of branches) branch.add(call);
-    if (call.spec.child) this.#work.need(call.spec.child);
+    if (call.spec.child) this.work.need(call.spec.child);
     this.matcher.match(call);
-    if (!call.isDeferred) this.#work.add(call);
+    if (!call.isDeferred) this.work.add(call);
     this.actions.push(WAKE);
   }
 
@@ -150,9 +150,9 @@ export class Machine {
    */
   tookRequest({ expectsReply, call }: { expectsReply?: boolean; call?: Call } = {}): void {
     if (this.#served !== "requests") this.#served = expectsReply ? "requests" : "signals";
-    if (expectsReply) this.#work.openAllSteps();
-    if (!call || !(this.#work.isBusy(call) || this.ledger.has(call.key))) return;
-    this.#work.withdraw(call, this.progress.origin);
+    if (expectsReply) this.work.openAllSteps();
+    if (!call || !(this.work.isBusyWith(call) || this.ledger.has(call.key))) return;
+    this.work.withdraw(call, this.progress.origin);
     this.actions.push(WAKE);
   }
 
@@ -214,11 +214,11 @@ export class Machine {
   stepEnded(call: Call, end: StepEnd, now: number): void {
     const isWithdrawn = call.isWithdrawn && end.outcome === "canceled";
     if (end.outcome === "completed" || !(this.ending || isWithdrawn)) {
-      this.#work.recordTry(call, end, now);
+      this.work.recordTry(call, end, now);
       return;
     }
-    const withdrawal = this.#work.dropTry(call);
-    if (withdrawal && this.#phase < Phase.PARKING) this.#work.start([withdrawal], now);
+    const withdrawal = this.work.dropTry(call);
+    if (withdrawal && this.#phase < Phase.PARKING) this.work.start([withdrawal], now);
     this.actions.push(WAKE);
   }
 
@@ -231,10 +231,10 @@ export class Machine {
       return;
     }
     this.#heed(this.ledger.addAnswer(answer.journal ?? {}, now, Boolean(send.record.is_quiet)));
-    this.#work.accepted(send);
+    this.work.accepted(send);
     // An opened step need not wait for the next rest, unless a result may come first and make the function cancel it.
     const isAlone = send.record.open && this.#records.unanswered === 0 && !this.#nextNumber();
-    const runsStep = isAlone && this.#phase < Phase.PARKING && this.#work.runOpened(now);
+    const runsStep = isAlone && this.#phase < Phase.PARKING && this.work.runOpened(now);
     // Code that waits beside a step must now watch the node.
     if (!runsStep || this.matcher.hasWaits) this.actions.push(WAKE);
   }
@@ -262,7 +262,7 @@ export class Machine {
   end(ending: Ending): void {
     this.ending ??= ending;
     this.#enter(Phase.ENDED);
-    if (ending === "stopped") this.#work.interrupt({ sparesShields: false });
+    if (ending === "stopped") this.work.interrupt({ sparesShields: false });
     this.actions.push(WAKE);
   }
 
@@ -275,7 +275,7 @@ export class Machine {
     const hasDiverged = report.parked && this.matcher.unaskedWork.size > 0;
     if (!report.returned && !hasDiverged) this.#stagePublished();
     // Any note tells the node that step keys may be in use.
-    return this.#records.lastNote() ?? (this.#work.hasRun && this.policy.hasDigests ? {} : undefined);
+    return this.#records.lastNote() ?? (this.work.hasRun && this.policy.hasDigests ? {} : undefined);
   }
 
   // What happens next
@@ -284,7 +284,7 @@ export class Machine {
   atRest(now: number, host: Host): Verdict {
     const pause = this.closing && this.#followBranches(this.closing, host);
     const verdict = this.#phase < Phase.PARKING ? this.#advance(now, host) : UNTIL_WOKEN;
-    if (this.#phase >= Phase.PARKING) return this.#isBusy ? UNTIL_WOKEN : this.#finish();
+    if (this.#phase >= Phase.PARKING) return this.work.isBusy ? UNTIL_WOKEN : this.#finish();
     return pause && verdict.type === "idle" ? pause : verdict;
   }
 
@@ -294,8 +294,8 @@ export class Machine {
     if (this.closing && this.#phase >= Phase.CLOSING) return this.#close(this.closing, now, host);
     const pause = this.#startWork(now, host);
     if (pause) return pause;
-    if (this.#isBusy || this.waits.roots.size === 0) return this.#waitInPlace(now);
-    const retries = this.#work.retries().map(({ call }) => call.key);
+    if (this.work.isBusy || this.waits.roots.size === 0) return this.#waitInPlace(now);
+    const retries = this.work.retries().map(({ call }) => call.key);
     return this.#lingerOrSuspend(Suspension.of(this.waits, this.ledger, [...this.waits.roots], retries), now, host);
   }
 
@@ -314,18 +314,7 @@ export class Machine {
 
   /** Whether a call is awaited, queued or running. */
   get isInCall(): boolean {
-    return this.waits.roots.size > 0 || this.#work.queue.size > 0 || this.#work.isRunning;
-  }
-
-  /** Whether work is under way whose record resets the task's count of failures. */
-  get willResetFailures(): boolean {
-    const work = this.#work;
-    if (this.ledger.hasCancel) return false;
-    return (this.#isBusy && work.hasStarted) || [...work.queue].some((job) => !work.isObsolete(job));
-  }
-
-  get #isBusy(): boolean {
-    return this.#records.unanswered > 0 || this.#work.isRunning;
+    return this.waits.roots.size > 0 || this.work.queue.size > 0 || this.work.isRunning;
   }
 
   // Delivering. These methods return a verdict to end this rest, and undefined to go on.
@@ -338,13 +327,13 @@ export class Machine {
 
   /** Records and delivers the markers of false guards. */
   #passGuards(now: number, host: Host): Verdict | undefined {
-    const markers = this.#work.falseMarkers();
+    const markers = this.work.falseMarkers();
     if (markers.length > 0) {
-      const unsent = markers.filter((marker) => this.#work.queue.has(marker));
+      const unsent = markers.filter((marker) => this.work.queue.has(marker));
       const pause = unsent.length > 0 && this.#putOff("guard", host);
       if (pause) return pause;
-      this.#work.start(unsent, now);
-      if (this.#isBusy) return UNTIL_WOKEN;
+      this.work.start(unsent, now);
+      if (this.work.isBusy) return UNTIL_WOKEN;
     }
     return this.#nextNumber() && this.waits.isGuardNext ? this.#deliver(now) : undefined;
   }
@@ -355,8 +344,8 @@ export class Machine {
     if (earlier) return earlier;
     for (const [call, interimKey] of this.matcher.decide()) {
       this.waits.review(interimKey.id);
-      this.#work.add(call);
-      if (call.withdrawnAt) this.#work.withdraw(call, call.withdrawnAt);
+      this.work.add(call);
+      if (call.withdrawnAt) this.work.withdraw(call, call.withdrawnAt);
     }
     return this.ending && UNTIL_WOKEN;
   }
@@ -364,7 +353,7 @@ export class Machine {
   /** Delivers results until one reaches the function. The members of a group do not. */
   #deliver(now: number): Deliver | undefined {
     // A running step prevents a suspension, and the function may need a new result to cancel that step.
-    const horizon = this.policy.ownsWork && this.#work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
+    const horizon = this.policy.ownsWork && this.work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
     for (let number = this.#nextNumber(); number; number = this.#nextNumber()) {
       if (number > horizon && !this.waits.isGuardNext) {
         this.#isWithholding = true;
@@ -402,23 +391,23 @@ export class Machine {
     const pause = hasEntriesAhead && this.#putOff(markers.length > 0 ? "guard" : "judge", host);
     if (pause) return pause;
     // The code behind a marker, or behind a result that is still to come, may yet ask for the entries.
-    const mayStillAsk = hasEntriesAhead && (markers.length > 0 || this.#isBusy || this.#isWithholding);
+    const mayStillAsk = hasEntriesAhead && (markers.length > 0 || this.work.isBusy || this.#isWithholding);
     if (mayStillAsk || markers.length === due.length) {
-      this.#work.start(markers, now);
+      this.work.start(markers, now);
       return undefined;
     }
     this.#judge(host);
     if (!this.policy.startsWork) this.#suspend(new Suspension(due.map(({ call }) => call.key)));
     if (this.ending) return UNTIL_WOKEN;
     this.#stagePublished();
-    this.#work.start(due, now);
+    this.work.start(due, now);
     this.#records.sendStaged();
     return undefined;
   }
 
   /** A worker that wants to stop leaves new steps to the next attempt. */
   #dueJobs(now: number, host: Host): Job[] {
-    const due = this.#work.due(now);
+    const due = this.work.due(now);
     const mustFinish = this.#phase >= Phase.CLOSING || this.ledger.isCancelPending;
     if (due.length === 0 || mustFinish || !host.isDraining()) return due;
     const brief = due.filter((job) => !job.runsCode);
@@ -455,8 +444,8 @@ export class Machine {
 
   /** Work is under way, or the function waits for something other than its journal. */
   #waitInPlace(now: number): Idle {
-    const waitsBesideStep = this.#work.isRunning && this.matcher.hasWaits && this.#phase < Phase.CLOSING;
-    const ms = this.#isWithholding ? Number.POSITIVE_INFINITY : this.#work.nextRetryAt - now;
+    const waitsBesideStep = this.work.isRunning && this.matcher.hasWaits && this.#phase < Phase.CLOSING;
+    const ms = this.#isWithholding ? Number.POSITIVE_INFINITY : this.work.nextRetryAt - now;
     return this.#idle(ms, waitsBesideStep && [...this.waits.roots].some(needsNews));
   }
 
@@ -464,7 +453,7 @@ export class Machine {
   #lingerOrSuspend(awaited: Suspension, now: number, host: Host): Verdict {
     const suspension = this.#isWithholding ? new Suspension() : awaited;
     const suspendsAt = this.#activeAt + this.#patienceMs(suspension, host);
-    if (suspendsAt > now) return this.#idle(Math.min(suspendsAt, this.#work.nextRetryAt) - now, true);
+    if (suspendsAt > now) return this.#idle(Math.min(suspendsAt, this.work.nextRetryAt) - now, true);
     const pause = this.#phase < Phase.CLOSING && this.#putOff("suspend", host);
     if (pause) return this.#idle(pause.ms, !this.#isWithholding);
     const mistake = this.policy.ownsWork && !this.closing && host.reportBranchErrors();
@@ -475,7 +464,7 @@ export class Machine {
       this.#suspend(suspension);
     } else {
       this.#sendPublished();
-      if (!this.#isBusy) return { type: "stuck", keys: suspension.keys };
+      if (!this.work.isBusy) return { type: "stuck", keys: suspension.keys };
     }
     return UNTIL_WOKEN;
   }
@@ -500,13 +489,13 @@ export class Machine {
 
   /** The ledger has changed, and the entries with these ids have closed. */
   #heed(closed: readonly string[]): void {
-    if (this.ledger.takeCancel()) this.#work.interrupt({ sparesShields: true });
+    if (this.ledger.takeCancel()) this.work.interrupt({ sparesShields: true });
     for (const id of closed) this.waits.review(id);
     if (this.#phase < Phase.CLOSING || (this.#phase < Phase.PARKING && this.#hasDuties)) this.#records.catchUp();
   }
 
   #heedRefusal(send: Send, { status, advice }: Answer, now: number): void {
-    if (advice?.action === "fail_step" && this.#work.refused(send, advice.message ?? "", now)) return;
+    if (advice?.action === "fail_step" && this.work.refused(send, advice.message ?? "", now)) return;
     const what = send.call ? `the ${send.call.key.kind} ${send.call.key}` : "the journal";
     const failure = finalFailure(`the node refused ${what}: ${status?.message}`);
     if (advice?.action === "stop_attempt") this.end("stopped");
@@ -519,7 +508,7 @@ export class Machine {
     call.withdraw(origin);
     const claim = call.isSignal && this.signals.claimOf(call);
     if (claim) this.waits.giveBack(claim);
-    if (!call.isDeferred) this.#work.withdraw(call, origin);
+    if (!call.isDeferred) this.work.withdraw(call, origin);
     this.actions.push(WAKE);
   }
 
@@ -565,7 +554,7 @@ export class Machine {
     if (hasDuties) this.#records.catchUp();
     const pause = this.#startWork(now, host);
     if (pause) return pause;
-    if (this.#isBusy) {
+    if (this.work.isBusy) {
       // The steps of a function that is retried cannot change its end.
       const isSettled = !hasDuties && this.#phase === Phase.CLOSING && closing.exit.fate === "retried";
       return isSettled ? { type: "settled" } : this.#waitInPlace(now);

@@ -41,9 +41,9 @@ export class Job {
 
 /** The jobs of one attempt. The machine decides when they start. */
 export class Work {
-  hasStarted = false;
   /** Whether a step's body has run, and so may have used its key. */
   hasRun = false;
+  #hasStarted = false;
   #opensSteps: boolean;
   readonly #queue = new Set<Job>();
   readonly #running = new Map<Call, Job>();
@@ -75,6 +75,17 @@ export class Work {
 
   get isRunning(): boolean {
     return this.#running.size > 0;
+  }
+
+  /** Whether a step is running, or a record is unanswered. */
+  get isBusy(): boolean {
+    return this.records.unanswered > 0 || this.isRunning;
+  }
+
+  /** Whether work is under way whose record resets the task's count of failures. */
+  get willResetFailures(): boolean {
+    if (this.ledger.hasCancel) return false;
+    return (this.isBusy && this.#hasStarted) || [...this.#queue].some((job) => !this.isObsolete(job));
   }
 
   /** Queues the job of a call that has its key, unless the entry needs none. */
@@ -126,7 +137,7 @@ export class Work {
     return this.ledger.hasClosed(call.key) || Boolean(this.ledger.open.get(call.key.id)?.is_withdrawing);
   }
 
-  isBusy(call: Call): boolean {
+  isBusyWith(call: Call): boolean {
     return this.#busy.has(call);
   }
 
@@ -147,7 +158,7 @@ export class Work {
 
   /** Whether the work that must come first is done. */
   #isReady({ call, body }: Job): boolean {
-    if (body === WITHDRAW) return !this.isBusy(call) && !this.#needsJob(call);
+    if (body === WITHDRAW) return !this.isBusyWith(call) && !this.#needsJob(call);
     return !call.spec.child || this.ledger.has(call.spec.child.key);
   }
 
@@ -181,7 +192,7 @@ export class Work {
     const { call, body } = job;
     this.#queue.delete(job);
     this.#busy.add(call);
-    this.hasStarted = true;
+    this.#hasStarted = true;
     job.isInserted ??= this.changes.isInserted(job.origin.position, job.isMarker);
     if (job.runsCode) this.#beginTry(job, now);
     else if (job.isMarker) this.#send(job, { step: { outcome: "completed", value: !job.isInserted } });
