@@ -6228,6 +6228,11 @@ export interface components {
             snapshot_bytes_sent: number;
             /** @description True if another member has reported that its storage is full. */
             is_storage_full: boolean;
+            /**
+             * Format: date-time
+             * @description When another member's certificate or its CA expires, if it has reported that.
+             */
+            certificate_expiry_at?: string;
         };
         /** @description The state of the cluster, as the responding node sees it. */
         ClusterStatusResponse: {
