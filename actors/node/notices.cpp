@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/duration.hpp"
+#include "base/ids.hpp"
 #include "core/expr/shell/shell_context.hpp"
 
 namespace hive {
@@ -115,9 +116,9 @@ class notice_list {
     const std::uint64_t percent =
         work.bytes * 100 / std::max({status_.storage_used_bytes(), work.bytes, std::uint64_t{1}});
     if (percent < large_work_percent) return;
-    const std::string id = std::to_string(work.task_id);
+    const std::string id = to_string(task_id{work.task_id});
     add("room", urgent,
-        "Task " + id + " takes about " + std::to_string(percent) +
+        id + " takes about " + std::to_string(percent) +
             "% of the database, and its steps or items cannot be purged before it ends. " + more_room() +
             ", or cancel and purge it.",
         "hivectl task get " + id);

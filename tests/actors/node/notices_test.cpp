@@ -145,12 +145,13 @@ TEST_CASE_METHOD(notices_fixture, "a member whose certificate was not renewed wi
 }
 
 TEST_CASE_METHOD(notices_fixture, "unfinished work that fills the room is named") {
-  core::unfinished_work work{17, 48 * one_gib};
+  core::unfinished_work work{7, 48 * one_gib};
   facts.find_largest_work = [&work] { return work; };
   CHECK(shown().empty());
   status.set_storage_used_bytes(96 * one_gib);
-  CHECK(shown() == lines{"room! hivectl task list", "room! hivectl task get 17"});
-  CHECK_THAT(operator_notices(status, cluster, facts).at(1).text(), Catch::StartsWith("Task 17 takes about 50%"));
+  CHECK(shown() == lines{"room! hivectl task list", "room! hivectl task get task-0000000000007"});
+  CHECK_THAT(operator_notices(status, cluster, facts).at(1).text(),
+             Catch::StartsWith("task-0000000000007 takes about 50%"));
   work.bytes = one_gib;
   CHECK(shown() == lines{"room! hivectl task list"});
 }
