@@ -2,6 +2,7 @@
 
 import asyncio
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import anyio
 import pytest
@@ -385,6 +386,15 @@ async def gather_calls(ctx, _):
     return await asyncio.gather(ctx.signal("paid"), ctx.signal("paid"), return_exceptions=True)
 
 
+async def gather_thread(ctx, _, start=asyncio.to_thread):
+    job = start(lambda: [ctx.signal("paid"), ctx.signal("paid")])
+    return (await asyncio.gather(job, return_exceptions=True))[0]
+
+
+async def gather_job(ctx, branch):
+    return await gather_thread(ctx, branch, lambda job: asyncio.get_running_loop().run_in_executor(None, job))
+
+
 async def gather_branches(_, branch):
     return await asyncio.gather(branch(), branch(), return_exceptions=True)
 
@@ -451,10 +461,9 @@ JOINS = [
 
 
 @pytest.mark.parametrize("join", JOINS)
-@pytest.mark.parametrize("structured", [True, False])
 @pytest.mark.sampled
-def test_the_restart_of_a_branch_is_never_a_value(scene, join, structured):
-    @scene.workflow(structured=structured)
+def test_a_restart_that_ends_the_attempt_at_once_is_never_a_value(scene, join):
+    @scene.task
     async def function(ctx, is_restarted=False):
         async def branch():
             await ctx.step("work", int)
@@ -464,6 +473,62 @@ def test_the_restart_of_a_branch_is_never_a_value(scene, join, structured):
 
     scene.work()
     assert (scene.ended(function.submit()).state, scene.notes()) == ("completed", ["restarted"])
+
+
+@pytest.mark.parametrize(
+    "join", [lambda task: asyncio.gather(task, return_exceptions=True), lambda task: asyncio.wait([task])]
+)
+def test_the_cleanup_after_a_join_runs_when_a_branch_has_restarted(scene, join):
+    @scene.workflow
+    async def function(ctx, is_restarted=False):
+        async def branch():
+            await ctx.step("work", int)
+            ctx.restart(is_restarted=True)
+
+        if not is_restarted:
+            await join(asyncio.create_task(branch()))
+            with ctx.shield():
+                await ctx.step("flush", scene.note, "flushed")
+            await ctx.step("more", scene.note, "went on")
+
+    scene.work()
+    assert (scene.ended(function.submit()).state, scene.notes()) == ("completed", ["flushed"])
+
+
+def test_a_done_callback_runs_at_a_suspension_but_creates_no_task_for_it(scene, caplog):
+    @scene.workflow
+    async def function(ctx):
+        def release(task):
+            if not task.cancelled():
+                task.exception()
+            scene.note("released")
+
+        def reverse(task):
+            if task.exception():
+                scene.client.create_task("reverse", idempotency_key="once")
+                scene.note("reversed")
+
+        payment = asyncio.create_task(ctx.signal("paid"))
+        payment.add_done_callback(release)
+        payment.add_done_callback(reverse)
+        await payment
+
+    scene.work()
+    scene.wait_suspended(function.submit())
+    assert (scene.notes(), list(scene.client.list_tasks(task_type="reverse"))) == (["released"], [])
+
+
+def test_a_task_that_is_created_for_the_suspension_of_a_thread_gives_a_warning(scene):
+    @scene.workflow
+    def function(ctx):
+        with ThreadPoolExecutor(1) as pool:
+            if pool.submit(ctx.signal, "paid").exception():
+                scene.client.create_task("reverse", idempotency_key="once")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    assert "creates the task reverse after its suspension" in scene.log(handle)
 
 
 @pytest.mark.parametrize("in_group", [asyncio.gather, in_anyio_group])
@@ -491,7 +556,7 @@ def test_cleanup_that_gathers_suspended_branches_is_not_cut_short(scene, in_grou
     assert scene.notes() == ["closed"]
 
 
-@pytest.mark.parametrize("join", [gather_calls, *JOINS])
+@pytest.mark.parametrize("join", [gather_calls, gather_thread, gather_job, *JOINS])
 def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join):
     resources = []
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import functools
 import threading
 import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Callable, NoReturn
 
 from ..base.running_loop import running_loop
@@ -49,6 +51,7 @@ class Caller:
         self._reads: dict[Call, Read] = {}
         self._late_calls: Counter[object] = Counter()
         self._skipped_calls = 0
+        journal.before_unwinding(self._prepare_unwinding)
 
     def driver(self) -> LoopDriver | None:
         """The driver of the running event loop; None where no loop runs. Every journal call begins here."""
@@ -62,6 +65,17 @@ class Caller:
             with self.journal.lock:
                 driver = self.drivers[loop] = LoopDriver(self.journal, main, is_direct=not self._watches_loops)
         return driver
+
+    def tell_main_driver(self, action: Callable[[LoopDriver], None]) -> None:
+        """Calls ``action`` soon on the loop of an async function, unless that has finished. For any thread."""
+
+        def tell() -> None:
+            if self.main is not None and (driver := self.driver()) is not None:
+                action(driver)
+
+        if (main := self.main) is not None and not main.done():
+            with suppress(RuntimeError):  # the loop is closed
+                main.get_loop().call_soon_threadsafe(tell, context=contextvars.Context())
 
     def fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
         """Identifies a call's arguments; empty if the journal has no digests."""
@@ -194,6 +208,13 @@ class Caller:
             self.main, self._watches_loops = None, False
             while self.drivers:
                 self.drivers.popitem()[1].close()
+
+    def _prepare_unwinding(self) -> None:
+        loop = running_loop()
+        if loop is not None and loop in self.drivers:
+            self.drivers[loop].unwinding.prepare()
+        if self.main is not None and self.main.get_loop() is not loop:  # the function may await this thread's job
+            self.tell_main_driver(lambda driver: driver.unwinding.prepare())
 
     def _begin_restart(self, payload: Any, shield: Shield | None, driver: LoopDriver | None) -> None:
         journal, restart = self.journal, self.journal.restart

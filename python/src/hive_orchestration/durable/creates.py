@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
+import sys
 from typing import Any
 
 from ..context import Context
 from ..context.creates import create_check
+from .journal import Journal
 from .machine.findings import USAGE, Finding
+from .places import has_read_suspension
+
+_UNWINDING_ADVICE = "which it may have taken for a failure; move the call into ctx.step"
 
 
 class FunctionCode:
     """Encloses the call of a task's function. A create or send outside steps is then a bug in a workflow. A plain
     task that has a journal only gets a warning, because release 1.1.0 allows such calls."""
 
-    __slots__ = ("_context", "_is_workflow", "_outer")
+    __slots__ = ("_context", "_has_warned", "_is_workflow", "_outer")
 
     def __init__(self, context: Context, is_workflow: bool) -> None:
         self._context = context
         self._is_workflow = is_workflow
+        self._has_warned = False
 
     def __enter__(self) -> None:
         self._outer = create_check.get()
@@ -26,18 +32,32 @@ class FunctionCode:
     def __exit__(self, *_: object) -> None:
         create_check.set(self._outer)  # a token would fail if the garbage collector closes a coroutine
 
-    def _check(self, mistake: str) -> None:
-        if not self._is_workflow and self._context._durable is None:
+    def _check(self, act: str, repeat: str) -> None:
+        is_bug = self._is_workflow and bool(repeat)
+        if not is_bug and self._context._durable is None:
             return
         front: Any = self._context._front()
         if front.is_in_step():
             return
-        journal = front.journal
-        if self._is_workflow:
+        journal, mistake = front.journal, f"{act} outside a step, so each replay would {repeat}"
+        if is_bug:
             journal.note(USAGE, f"the workflow {mistake}")
+        if is_bug or has_read_suspension.get():
             journal.raise_if_over()
-        warning = Finding(f"the function {mistake}", is_bug=False, kind=USAGE)
-        with journal as machine:
-            if warning not in machine.findings:
-                machine.found(warning)
-        journal.log_warnings()
+        if _has_passed_unwinding(journal) and not self._has_warned and not self._context._is_forked():
+            self._has_warned = True
+            journal.warn(f"the function {act} after its suspension or restart, {_UNWINDING_ADVICE}")
+            journal.log_warnings()
+        if repeat:
+            warning = Finding(f"the function {mistake}", is_bug=False, kind=USAGE)
+            with journal as machine:
+                if warning not in machine.findings:
+                    machine.found(warning)
+            journal.log_warnings()
+
+
+def _has_passed_unwinding(journal: Journal) -> bool:
+    """Whether the calling code goes on as usual, although the function is being unwound. Stopping that code could
+    leave the run waiting for ever, because another thread's wait may depend on it."""
+    is_unwinding = journal.machine.ending is not None or journal.restart is not None
+    return is_unwinding and not journal.is_stopped and sys.exc_info()[1] is None

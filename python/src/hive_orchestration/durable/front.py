@@ -6,7 +6,6 @@ import asyncio
 import functools
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from datetime import datetime
 from typing import Any, Callable, NoReturn
 
@@ -262,12 +261,6 @@ class Front:
             return function()
         return (self._direct.call_async if workflow.is_async else self._direct.call)(workflow, function)
 
-    def wake_main(self) -> None:
-        """Unwinds an async function whose attempt has ended, even if it has made no call. For any thread."""
-        if (main := self.caller.main) is not None and not main.done():
-            with suppress(RuntimeError):  # the loop is closed
-                main.get_loop().call_soon_threadsafe(self._wake_driver)
-
     def cause_of_stall(self) -> str:
         """Why an async function may be stuck, or an empty text. For any thread."""
         with self.journal.lock:
@@ -275,10 +268,6 @@ class Front:
         if causes and self.journal.machine.progress.has_met_cancel:
             causes.append("the task was canceled, and the function may wait for a branch that the cancel has ended")
         return next(filter(None, causes), "")
-
-    def _wake_driver(self) -> None:
-        if (driver := self.caller.driver()) is not None:
-            driver.wake()
 
     def _restart_body(self, payload: Any, arguments: Mapping[str, Any]) -> Mapping[str, Any]:
         if arguments and payload is not None:

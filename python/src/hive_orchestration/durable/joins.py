@@ -1,8 +1,12 @@
-"""Keeps a suspension or a restart from reaching a function as a value.
+"""Keeps a suspension from reaching a function as a value.
 
 ``asyncio.wait``, ``gather`` with ``return_exceptions``, and a task's ``exception()`` hand over errors without raising
 them. They raise a suspension instead, but only when they would have returned, so that their members can clean up.
 Code that is already being unwound is exempt, because its cleanup must not be cut short.
+
+The event loop cannot do this. It hears nothing when a task reads or awaits a future that is already done, and does not
+see whether a task is in its cleanup. A task factory chooses the class of its tasks. So this module replaces methods of
+single futures, and only once the attempt has ended.
 """
 
 from __future__ import annotations
@@ -17,14 +21,13 @@ from ..base.awaiters import awaiters_of, children_of, woken_by
 from ..base.interpreter import override, unhandled_error_of, waiter_of
 from .outcomes import Suspended
 from .pending import Pending
-from .places import branch_here
+from .places import branch_here, has_read_suspension
 
 
 class Joins:
-    """For one unwinding on one event loop. Make it there, before the first exception of this ``kind`` is raised."""
+    """For one attempt on one event loop. Make it there, before its ending is first raised."""
 
-    def __init__(self, kind: type[Suspended], tasks: Iterable[asyncio.Task[Any]]) -> None:
-        self.kind = kind
+    def __init__(self, tasks: Iterable[asyncio.Task[Any]]) -> None:
         self._first_waiters: dict[object, Any] = {task: waiter_of(task) for task in tasks}
         self._unwound: set[object] = set()
         self._members: dict[asyncio.Future[Any], list[asyncio.Future[Any]]] = {}
@@ -75,7 +78,7 @@ class Joins:
         """Leaves other errors unretrieved."""
         ended = (one for one in futures if _is_done(one) and not one.cancelled())
         errors = (unhandled_error_of(one) or type(one).exception(one) for one in ended)
-        return next((error for error in errors if type(error) is self.kind), None)
+        return next((error for error in errors if isinstance(error, Suspended)), None)
 
     def _raise_suspension_of(self, futures: Iterable[asyncio.Future[Any]]) -> None:
         if (suspension := self._suspension_of(futures)) is not None and not self._is_caller_exempt():
@@ -124,7 +127,10 @@ class Joins:
         return _is_done(future)
 
     def _exception(self, future: asyncio.Future[Any]) -> BaseException | None:
+        """A done callback must run to its end, because it may release a lock or pass the suspension on."""
         error = type(future).exception(future)
+        if isinstance(error, Suspended) and branch_here() is None:
+            has_read_suspension.set(True)
         self._raise_suspension_of([future])
         return error
 

@@ -72,7 +72,8 @@ class Journal:
         """An exception that has ended the attempt, although the function has not raised it."""
         self.is_stopped = False
         """The attempt is over, so the node may refuse the results of running steps."""
-        self._wakers: dict[Callable[[], None], Callable[[BaseException], None] | None] = {}
+        self._wakers: dict[Callable[[], None], None] = {}
+        self._prepare: Callable[[], None] | None = None
         self._steps: dict[Call, Callable[[int], Try]] = {}
         self._children: dict[Call, object] = {}
         self._is_performing = self._is_polling = self._was_interrupted = False
@@ -126,8 +127,8 @@ class Journal:
     def unwind(self, failure: BaseException) -> NoReturn:
         """Raises ``failure`` in the function's code, after the drivers have prepared for it."""
         with self.lock:
-            for prepare in filter(None, self._wakers.values()):
-                prepare(failure)
+            if self._prepare is not None and self.machine.ending is not None:
+                self._prepare()
             self._wake()
         raise failure
 
@@ -163,10 +164,13 @@ class Journal:
         """A step has emitted a value."""
         self.stream_bytes += size
 
-    def subscribe(self, wake: Callable[[], None], prepare: Callable[[BaseException], None] | None = None) -> None:
-        """``wake`` is called under the lock, on any thread, whenever a driver should ask the machine again.
-        ``prepare`` is for :meth:`unwind`."""
-        self._wakers[wake] = prepare
+    def before_unwinding(self, prepare: Callable[[], None]) -> None:
+        """``prepare`` is called under the lock, on each thread where :meth:`unwind` raises the attempt's ending."""
+        self._prepare = prepare
+
+    def subscribe(self, wake: Callable[[], None]) -> None:
+        """``wake`` is called under the lock, on any thread, whenever a driver should ask the machine again."""
+        self._wakers[wake] = None
 
     def unsubscribe(self, wake: Callable[[], None]) -> None:
         """Ends :meth:`subscribe`."""

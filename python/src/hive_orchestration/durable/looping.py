@@ -36,7 +36,7 @@ class LoopDriver:
         self._journal = journal
         self._machine = journal.machine
         self._outside = None if is_direct else OutsideWork(self.listeners, self._activity)
-        self._unwinding = Unwinding(self.listeners, self._activity, self.turns)
+        self.unwinding = Unwinding(self.listeners, self._activity, self.turns)
         self._reviews: list[Callable[[], bool]] = []
         self._is_scheduled = False
         self._rounds = 0
@@ -47,7 +47,7 @@ class LoopDriver:
         self._leftovers: Leftovers | None = None
         self._dropped_errors: list[BaseException] = []
         self._finished = loop.create_future()
-        journal.subscribe(self.wake, self._unwinding.prepare)
+        journal.subscribe(self.wake)
 
     def wake(self) -> None:
         """Has the driver ask the machine again, once the code is at rest."""
@@ -76,7 +76,7 @@ class LoopDriver:
             with self._journal as machine:
                 machine.conclude(has_failed=True)  # in case the attempt has ended first, or this task is canceled
             self._look_again_after(None)
-            self._unwinding.close()
+            self.unwinding.close()
             self.branches.cancel_callers()
         if holds_cancel and self._outside is None:  # it was meant for the caller of a direct call
             raise asyncio.CancelledError
@@ -126,7 +126,7 @@ class LoopDriver:
         if journal.warnings:
             journal.log_warnings()
         if machine.ending is not None:
-            self._unwinding.for_ending()
+            self.unwinding.for_ending()
 
     def _moves_branches(self) -> bool:
         """Does what asyncio's tasks need before the next result. If this returns True, the driver is woken again."""
@@ -135,7 +135,7 @@ class LoopDriver:
         if not has_duties or machine.phase > Phase.CLOSING or machine.is_passing_guard(self.agenda):
             return False
         ends_listeners = self._end is None or self._awaits_cleanup  # otherwise the function's end cancels them
-        if held_cancels.deliver() or (restart and self._unwinding.for_restart(restart, ends_listeners=ends_listeners)):
+        if held_cancels.deliver() or (restart and self.unwinding.for_restart(restart, ends_listeners=ends_listeners)):
             self.wake()
             return True
         if self._outside is not None and machine.matcher.unasked:
@@ -157,7 +157,7 @@ class LoopDriver:
             self._conclude(self._end)
         elif type(verdict) is End and self._end is not None and not self._finished.done():
             if self._machine.ending is not None:  # the branches must get it before they are canceled
-                self._unwinding.for_ending()
+                self.unwinding.for_ending()
             self._finished.set_result(None)
 
     def _look_again_after(self, seconds: float | None) -> None:

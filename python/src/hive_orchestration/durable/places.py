@@ -16,6 +16,9 @@ in_step: contextvars.ContextVar[object] = contextvars.ContextVar("hive_step", de
 in_hook: contextvars.ContextVar[bool] = contextvars.ContextVar("hive_hook", default=False)
 """True for what an ``around_task`` hook starts."""
 
+has_read_suspension: contextvars.ContextVar[bool] = contextvars.ContextVar("hive_suspension", default=False)
+"""True in a done callback that has got a suspension from ``exception()``, and in the tasks that it then starts."""
+
 in_scope: contextvars.ContextVar[Scope | None] = contextvars.ContextVar("hive_scope", default=None)
 
 

@@ -89,7 +89,7 @@ class Stalls:
                 machine.found(Finding(message, is_bug, OUTSIDE))
             in_background("hive-stalls", front.journal.log_warnings)
             if is_bug:
-                front.wake_main()
+                front.caller.tell_main_driver(lambda driver: driver.wake())  # even if it has made no call
 
 
 stalls = Stalls()

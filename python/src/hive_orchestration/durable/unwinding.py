@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 
-from ..base.running_loop import running_loop
+from ..base.awaiters import awaited_by
+from ..base.interpreter import is_thread_job
 from .activity import Activity
 from .joins import Joins
-from .outcomes import Restarted, Suspended
-from .pending import Listeners, Pending
+from .outcomes import Restarted
+from .pending import Listeners
 from .places import branch_here
 from .restarts import Restart, StructuredRestart
 from .turns import Turns
@@ -29,16 +30,16 @@ class Unwinding:
         self._activity = activity
         self._joins: Joins | None = None
 
-    def prepare(self, failure: BaseException) -> None:
-        """Call on any thread before ``failure`` is raised there to unwind the function."""
-        if not isinstance(failure, Suspended) or running_loop() is not self._turns.loop:
-            return
-        if self._joins is None or self._joins.kind is not type(failure):  # the cleanup of a restart can suspend
+    def prepare(self) -> None:
+        """Call anywhere on the loop, before the attempt's ending reaches the function as a suspension."""
+        if self._joins is None:
             if self._branches.main is None and not self._activity.is_told:
                 return  # the tasks may be those of a direct call's caller
-            self._joins = Joins(type(failure), self._branches.unfinished())
+            tasks = self._branches.unfinished()
+            self._joins = Joins(tasks)
             self._activity.report_tasks(self._joins.follow_new)
-            for future in (*self._branches.others(), *self._listeners.awaited.values()):
+            jobs = [future for task in tasks for future in awaited_by(task) if is_thread_job(future)]
+            for future in (*self._branches.others(), *self._listeners.awaited.values(), *jobs):
                 self._joins.follow(future)
         if isinstance(task := branch_here(), asyncio.Task):
             self._joins.exempt_caller()
@@ -48,11 +49,16 @@ class Unwinding:
     def for_ending(self) -> None:
         """Raises the attempt's ending wherever the function awaits a journal call."""
         for pending in list(self._listeners.awaited.values()):
-            self._reject(pending, self._journal.unwinding())
+            self.prepare()
+            if self._joins is not None:
+                self._joins.follow_call(pending)
+            pending.reject(self._journal.unwinding())
         self._cancel_main_soon()
 
     def for_restart(self, restart: Restart, *, ends_listeners: bool) -> bool:
-        """Unwinds all code but that in other shields. Returns whether there was any."""
+        """Unwinds all code but that in other shields. Returns whether there was any.
+
+        A join may still return the restart, because the steps of the cleanup that follows it must run."""
         awaited = self._listeners.awaited.values()
         if not isinstance(restart, StructuredRestart):
             unwound = [pending for pending in awaited if restart.stops_caller(pending.shield)]
@@ -67,7 +73,7 @@ class Unwinding:
             reached = restart.reach({pending.listener for pending in self._listeners.unshielded()})
             unwound = [pending for pending in self._listeners.unshielded() if pending.listener in reached]
         for pending in unwound:
-            self._reject(pending, Restarted(restart.payload))
+            pending.reject(Restarted(restart.payload))
         if not unwound and ends_listeners and isinstance(restart, StructuredRestart):
             return self._end_listeners(restart)
         return bool(unwound)
@@ -78,12 +84,6 @@ class Unwinding:
             self._joins.exempt_caller()
         if self._timer is not None:
             self._timer.cancel()
-
-    def _reject(self, pending: Pending, failure: BaseException) -> None:
-        self.prepare(failure)
-        if self._joins is not None:
-            self._joins.follow_call(pending)
-        pending.reject(failure)
 
     def _end_listeners(self, restart: StructuredRestart) -> bool:
         """Cancels the unshielded waits for signals. Returns whether there were any.
