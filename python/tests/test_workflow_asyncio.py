@@ -315,13 +315,13 @@ def test_the_error_of_a_branch_that_makes_no_call_counts_too(scene, makes_call):
     @scene.task
     async def plain():
         loop = asyncio.get_running_loop()
-        return hasattr(loop, "_hive_base"), id(loop.get_task_factory())
+        return id(type(loop)), id(loop.get_task_factory())
 
     scene.work()
-    _, factory = plain.submit().result(SECONDS)
+    before = plain.submit().result(SECONDS)
     ended = scene.ended(function.submit())
     assert (ended.state, ended.message) == ("failed", "forgotten")
-    assert plain.submit().result(SECONDS) == [False, factory]
+    assert plain.submit().result(SECONDS) == before
 
 
 @groups
@@ -516,6 +516,7 @@ def test_a_done_callback_runs_at_a_suspension_but_creates_no_task_for_it(scene, 
     scene.work()
     scene.wait_suspended(function.submit())
     assert (scene.notes(), list(scene.client.list_tasks(task_type="reverse"))) == (["released"], [])
+    assert [record for record in caplog.records if record.name == "asyncio"] == []
 
 
 def test_a_task_that_is_created_for_the_suspension_of_a_thread_gives_a_warning(scene):

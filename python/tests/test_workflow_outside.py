@@ -16,10 +16,12 @@ import pytest
 from durable_scene import in_all_modes, only_async, only_plain, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Worker
+from hive_orchestration import Worker, current_context
 from hive_orchestration.base.interpreter import handles_of, waiter_of
-from hive_orchestration.durable import activity, outside, stalls, turns
+from hive_orchestration.durable import activity, outside, rules, stalls, turns
+from hive_orchestration.durable.machine.policy import policy_of
 from hive_orchestration.durable.outside_waits import OutsideWait, OutsideWaits
+from hive_orchestration.worker import run
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -418,7 +420,6 @@ def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_
     def function(ctx):
         async def main():
             loop, is_due = asyncio.get_running_loop(), asyncio.Event()
-            loops.append(loop)
             loop.call_later(PAUSE, is_due.set)
 
             async def ask():
@@ -430,13 +431,12 @@ def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_
         with contextlib.closing(Loop()) as own_loop:
             own_loop.run_until_complete(main())
 
-    loops = []
     monkeypatch.setattr(outside.OutsideWork, "hold", noting_hold)
     scene.work()
     scene.wait_suspended(function.submit())
     assert scene.notes() == ["asked"]
     assert objections[0].seconds > 0
-    eventually(lambda: list(map(type, loops)) == [Loop], "the loop has its own class again")
+    eventually(lambda: not any(isinstance(loop, Loop) for loop, _ in list(activity._activities)), "the watch has ended")
 
 
 def test_a_watch_leaves_no_timer_of_its_own_on_the_loop():
@@ -472,6 +472,39 @@ def test_timeouts_only_give_warnings_on_another_loop_than_asyncios(scene, monkey
     assert (handle.result(SECONDS), scene.notes()) == ("yes", ["asked"])
     assert "uses an asyncio timeout" in scene.log(handle)
     assert "has a timer outside steps" in scene.log(handle)
+
+
+@only_async
+def test_a_policy_can_give_every_loop_the_rules_of_asyncios(scene, monkeypatch):
+    monkeypatch.setattr(outside, "is_standard_loop", lambda: False)
+    monkeypatch.setattr(rules, "policy_of", lambda *traits: policy_of(*traits)._replace(spares_other_loops=False))
+
+    @scene.workflow
+    async def function(ctx):
+        await ctx.step("first", int)
+        await asyncio.wait_for(ctx.signal("reply"), HOUR)
+
+    scene.work()
+    assert "uses an asyncio timeout" in scene.wait_parked(function.submit())
+
+
+@only_async
+def test_another_loop_tells_of_a_timeout_that_precedes_the_first_call_of_a_task_type(scene, monkeypatch):
+    for module in (outside, run):
+        monkeypatch.setattr(module, "is_standard_loop", lambda: False)
+    monkeypatch.setattr(activity, "handles_of", lambda *_, **__: None)
+
+    async def ask():
+        await current_context().step("ask", int)
+
+    @scene.task
+    async def function():
+        await asyncio.wait_for(ask(), HOUR)
+
+    scene.work()
+    handle = function.submit()
+    handle.result(SECONDS)
+    assert "uses an asyncio timeout" in scene.log(handle)
 
 
 @only_async
@@ -546,7 +579,7 @@ def test_a_patch_of_the_loops_class_outlasts_the_watch():
 
     with contextlib.closing(Loop()) as loop:
         loop.run_until_complete(patch())
-    assert (type(loop), loop.is_patched, hasattr(loop, "is_undone")) == (Loop, True, False)
+    assert (loop.is_patched, hasattr(loop, "is_undone")) == (True, False)
 
 
 @only_async

@@ -111,7 +111,6 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.no_retry_on = self._own_options.get("no_retry_on", ())
         self.has_used_journal = False
         """Whether a worker in this process has seen the function make a journal call."""
-        self._has_returned = False
         self.may_use_journal = self.durable.is_workflow
         """The same, but true for a workflow from the start."""
         self.call_name = ""
@@ -232,9 +231,6 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def _note_journal_use(self) -> None:
         self.has_used_journal = self.may_use_journal = True
-
-    def _note_return(self) -> None:
-        self._has_returned = True
 
     def _refuse_call_name(self) -> None:
         if self.call_name:

@@ -1,7 +1,7 @@
 """Has an event loop tell which callbacks, timers and tasks a function starts.
 
-While durable functions run on a loop, it is an instance of a subclass of its own class, which overrides five public
-methods. So this works with any installed loop and task factory, and costs nothing at other times.
+The loop is an instance of a subclass of whichever class is installed, which overrides a few public methods. So this
+works with any loop and task factory.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from ..base.awaiters import variables_of
 from ..base.forks import lock_of_module
 from ..base.interpreter import bound_to, handles_of, unhandled_error_of
 from ..context import current
+from .outcomes import Suspended
 from .places import in_hook, in_step, note_task
 
 _KEPT_MIN = 64
@@ -27,7 +28,7 @@ next_ticket = itertools.count().__next__
 """Orders the callbacks that are scheduled on any loop."""
 
 _lock = lock_of_module()
-_activities: dict[Any, dict[int, Activity]] = {}  # by loop, and by the id of the task's context
+_activities: dict[tuple[object, int], Activity] = {}  # by loop, and by the id of the task's context
 
 
 class Timer:
@@ -104,10 +105,7 @@ class Activity:
             if self._users or not self.is_told:
                 return
             self.is_told = False
-            del _activities[loop][id(self._owner)]
-            if not _activities[loop]:
-                del _activities[loop]
-                loop.__class__ = vars(type(loop)).get("_hive_base", type(loop))
+            del _activities[loop, id(self._owner)]
         with suppress(RuntimeError):  # the loop is closed
             while self._markers:
                 loop.call_soon_threadsafe(self._markers.pop().cancel, context=unowned_variables())
@@ -149,21 +147,29 @@ class Activity:
                 self._markers.append(marker)
 
 
+def take_over(loop: asyncio.AbstractEventLoop) -> bool:
+    """Has the loop tell of its work from now on. Returns False if its class is written in C, and cannot be replaced.
+
+    The installed policy makes and configures a loop, so the subclass can only be set afterwards."""
+    if not hasattr(loop, "_tells_hive"):
+        try:
+            loop.__class__ = _telling_class(type(loop))  # type: ignore[arg-type]
+        except TypeError:
+            return False
+    return True
+
+
 def watch(owner: object, *, has_begun: bool = False) -> Activity:
     """The activity of the task context ``owner`` on the running loop. Call :meth:`Activity.release` at its end.
 
     ``has_begun``: the function may have started things already."""
     loop = asyncio.get_running_loop()
+    is_told = take_over(loop)  # a plain function can run a loop of its own
     with _lock:
-        if loop not in _activities:
-            with suppress(TypeError):  # a class that is written in C cannot be replaced
-                loop.__class__ = _telling_class(type(loop))  # type: ignore[arg-type]
-                _activities[loop] = {}
-        activities = _activities.get(loop, {})
-        if is_new := id(owner) not in activities:
-            activities[id(owner)] = Activity(loop, owner)
-        activity = activities[id(owner)]
-        activity.is_told = loop in _activities
+        is_new = (loop, id(owner)) not in _activities
+        activity = Activity(loop, owner) if is_new else _activities[loop, id(owner)]
+        if is_told:
+            _activities[loop, id(owner)], activity.is_told = activity, True
         activity._users += 1
     if is_new and has_begun:
         activity._catch_up()
@@ -184,12 +190,14 @@ def unowned_variables() -> contextvars.Context:
 
 def _activity_of(loop: object, variables: contextvars.Context) -> Activity | None:
     owner = variables.get(current)
-    activity = _activities.get(loop, {}).get(id(owner))
+    activity = _activities.get((loop, id(owner)))
     return activity if activity is not None and variables.get(in_step) is activity._outer_step else None
 
 
 def _telling_soon(base: type, method: str) -> Callable[..., Any]:
     def schedule(loop: Any, callback: Any, *args: Any, context: Any = None) -> Any:
+        if not _activities:
+            return getattr(base, method)(loop, callback, *args, context=context)
         variables = contextvars.copy_context() if context is None else context
         handle = getattr(base, method)(loop, callback, *args, context=variables)
         if activity := _activity_of(loop, variables):
@@ -213,20 +221,9 @@ def _set_timer(loop: Any, schedule: Callable[..., Any], when: float, callback: A
 
 @functools.cache
 def _telling_class(base: Any) -> Any:
-    class PassesPatchesOn(type(base)):  # type: ignore[misc]
-        """A library that patches the class of the running loop means the one that the loop will have again."""
-
-        def __setattr__(self, name: str, value: object) -> None:
-            if "_hive_base" in vars(self) and name not in vars(self):
-                setattr(base, name, value)
-            else:
-                super().__setattr__(name, value)
-
-        def __delattr__(self, name: str) -> None:
-            type.__delattr__(self if name in vars(self) else base, name)
-
-    class Telling(base, metaclass=PassesPatchesOn):  # type: ignore[misc]
+    class Telling(base):  # type: ignore[misc]
         __slots__ = ()
+        _tells_hive = True
 
         call_soon = _telling_soon(base, "call_soon")
         call_soon_threadsafe = _telling_soon(base, "call_soon_threadsafe")
@@ -250,6 +247,9 @@ def _telling_class(base: Any) -> Any:
             note_task(task, current.get(None))
             return task
 
+        def call_exception_handler(self, context: dict[str, Any]) -> None:
+            if not isinstance(context.get("exception"), Suspended):  # a callback may let it pass, as a task does
+                base.call_exception_handler(self, context)
+
     Telling.__name__, Telling.__qualname__, Telling.__module__ = base.__name__, base.__qualname__, base.__module__
-    Telling._hive_base = base
     return Telling

@@ -1,9 +1,6 @@
 """Outside work: the timers, thread jobs and I/O that an async function starts outside its steps.
 
 Such work can still lead to journal calls, so the machine's decisions wait for it, up to a time limit.
-
-Release 1.2.0 saw no timers on other loops than asyncio's, except a sleep that held up such a decision. Programs rely on
-that, so those timers only get a short wait and a warning.
 """
 
 from __future__ import annotations
@@ -68,7 +65,7 @@ class OutsideWork:
         self._activity = activity
         self._known, self._unknown = _Patience("ctx.sleep"), _Patience("an asyncio.Event between branches")
         self._tolerated_timers = _Patience("ctx.sleep")
-        self._is_standard_loop = is_standard_loop()
+        self._enforces_timers = is_standard_loop() or not self._machine.policy.spares_other_loops
         self._has_told_of_timer = False
         self._call_count = 0
         self._matches_to_skip = self._races_to_skip = 0
@@ -122,7 +119,7 @@ class OutsideWork:
         if not timers:
             return None
         ends_in = max(min(timer.when for timer in timers) - asyncio.get_running_loop().time(), 0.0)
-        if self._is_standard_loop:
+        if self._enforces_timers:
             return self._known.objection("a timer", limit, ends_in=ends_in, is_bug=is_strict)
         if any(_sleeper_of(timer) and not is_timeout(timer.callback) for timer in timers):
             return self._known.objection("a timer", limit, is_bug=is_strict)
@@ -132,7 +129,7 @@ class OutsideWork:
     def watch_races(self) -> None:
         """Call before each recorded result. A timer for which the code no longer waits has lost against the last one.
         That only matters where a divergence is otherwise just a warning."""
-        matters = self._is_standard_loop and UNASKED not in self._machine.policy.bugs
+        matters = self._enforces_timers and UNASKED not in self._machine.policy.bugs
         if not matters or not (self._racers or self._activity.timers):
             return
         now = asyncio.get_running_loop().time()
@@ -162,7 +159,7 @@ class OutsideWork:
         else:
             return None
         self._has_told_of_timer = True
-        return Objection(0.0, [finding if self._is_standard_loop else Finding(finding.message, False, OUTSIDE)])
+        return Objection(0.0, [finding if self._enforces_timers else Finding(finding.message, False, OUTSIDE)])
 
     def _timers(self) -> list[Timer]:
         return [timer for timer in self._activity.pending_timers() if not timer.is_hooks and not _is_weak(timer)]

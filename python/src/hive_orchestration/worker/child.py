@@ -24,6 +24,7 @@ from ..base.forks import renew_in_children
 from ..base.loop_thread import LoopThread
 from ..context import current
 from ..durable import relay
+from ..durable.activity import take_over
 from ..durable.link import Link
 from ..reports.encoding import Report
 from ..reports.failures import sendable, traceback_of
@@ -265,5 +266,6 @@ class Child:
     def _loop(self) -> asyncio.AbstractEventLoop:
         if self._loop_thread is None:
             self._loop_thread = LoopThread("hive-async")
+            take_over(self._loop_thread.loop)
             self._loop_thread.loop.set_default_executor(self._thread_jobs)
         return self._loop_thread.loop

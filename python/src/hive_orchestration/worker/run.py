@@ -192,7 +192,6 @@ class Run(Context):
             else:
                 with self._function_code():
                     value = await self._begin()
-            self.function._note_return()
             report = await self._finish_async(value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:
             report = await self._finish_async(None, failure)
@@ -368,14 +367,9 @@ class Run(Context):
                 self._front()
         if function.may_use_journal:
             self._watch_for_stalls()
-        if function.is_async and (function.may_use_journal or self._may_turn_out_durable()):
+        if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable
             self._activity = watch(self)
         return function.function(**function.signature.call_arguments(self, self.payload, self._results_of_needs()))
-
-    def _may_turn_out_durable(self) -> bool:
-        """Whether to watch a plain task from its start, because its loop could not show its timers later. One that has
-        returned without a journal is taken not to be durable."""
-        return not self.function._has_returned and self.function.signature.has_context and not is_standard_loop()
 
     def _lacks_inputs(self) -> bool:
         """Whether the results of earlier steps were too large to come with the assignment."""

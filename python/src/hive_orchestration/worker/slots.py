@@ -21,6 +21,7 @@ from typing import Callable, Deque, Iterable, List, Optional, Set
 from ..base.loop_thread import LoopThread
 from ..base.running_loop import separate_loop
 from ..context import current
+from ..durable.activity import take_over
 from ..reports.encoding import Report
 from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
 from .processes import Processes
@@ -262,6 +263,7 @@ class Slots:
         with self._lock:
             if self._loop_thread is None:
                 self._loop_thread = LoopThread("hive-async")
+                take_over(self._loop_thread.loop)
                 self._loop_thread.loop.set_default_executor(self._thread_jobs)
             return self._loop_thread.loop
 

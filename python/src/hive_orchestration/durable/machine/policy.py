@@ -54,6 +54,9 @@ class Policy(NamedTuple):
 
     allows_deadlines: bool = True
     """A timer outside steps may be a deadline, so new calls do not wait for it."""
+    spares_other_loops: bool = True
+    """On a loop other than asyncio's own, a timer outside steps only gets a short wait and a warning. Release 1.2.0 saw
+    no timers there, except a sleep that held up a decision, so its programs can have them."""
     checks_signals: bool = False
     """A signal must fit its ``result_type``."""
     needs_step_for_key: bool = False
