@@ -14,7 +14,7 @@ from pathlib import Path
 import anyio
 import pytest
 
-from hive_orchestration.base import awaiters, interpreter
+from hive_orchestration.base import awaiters, compatibility, interpreter
 
 HOUR = 3600
 variable = contextvars.ContextVar("variable")
@@ -73,7 +73,7 @@ async def test_wait_and_shield_only_observe():
 async def test_a_task_group_shows_its_host():
     for new_group in filter(None, (anyio.create_task_group, getattr(asyncio, "TaskGroup", None))):
         async with new_group() as group:
-            assert interpreter.host_of(group) is asyncio.current_task()
+            assert compatibility.host_of(group) is asyncio.current_task()
 
 
 @on_standard_loop
@@ -134,7 +134,7 @@ async def test_a_thread_job_differs_from_other_futures():
 @on_standard_loop
 async def test_a_frame_shows_a_call_on_one_of_anyios_threads():
     task = await waiting(anyio.to_thread.run_sync(int))
-    assert any(map(interpreter.is_in_thread_call, interpreter.frames_of(task)))
+    assert any(map(compatibility.is_in_thread_call, interpreter.frames_of(task)))
     await task
 
 
@@ -185,7 +185,7 @@ async def test_frames_tell_locks_and_queues_from_io():
         *_, frame = interpreter.frames_of(task)
         task.cancel()
         await asyncio.wait([task])
-        return interpreter.is_in_synchronization(frame), interpreter.is_in_asyncio_io(frame)
+        return compatibility.is_in_synchronization(frame), interpreter.is_in_asyncio_io(frame)
 
     for wait in (asyncio.Event().wait, asyncio.Queue().get, anyio.Semaphore(0).acquire):
         assert await kind_of(wait()) == (True, False)
@@ -197,7 +197,7 @@ async def test_frames_tell_locks_and_queues_from_io():
 
 
 @on_standard_loop
-async def test_a_waiting_frame_shows_its_file_its_object_and_what_that_holds():
+async def test_a_waiting_frame_shows_its_method_and_an_object_what_it_holds():
     class Client:
         async def ask(self):
             self.answer = asyncio.Future()
@@ -205,8 +205,7 @@ async def test_a_waiting_frame_shows_its_file_its_object_and_what_that_holds():
 
     client = Client()
     *_, frame = interpreter.frames_of(await waiting(client.ask()))
-    assert interpreter.file_of(frame).endswith("test_interpreter.py")
-    assert interpreter.locals_of(frame)["self"] is client
+    assert interpreter.method_of(frame) == "Client.ask"
     assert client.answer in interpreter.attributes_of(client)
     assert [interpreter.is_built_in(kind) for kind in (OSError, Client)] == [True, False]
 
@@ -232,19 +231,33 @@ def test_no_other_file_of_the_runtime_reads_frames_or_asyncios_private_state():
         r"|__flags__|_fut_waiter|_callbacks|_scheduled|_log_traceback)\b|\basyncio(\.\w+)*\._[a-z]"
     )
     package = Path(interpreter.__file__).parents[1]
-    patterns = ("durable/**/*.py", "context/*.py", "base/awaiters.py", "base/running_loop.py", "base/interpreter.py")
+    patterns = (
+        "durable/**/*.py",
+        "context/*.py",
+        "base/awaiters.py",
+        "base/compatibility.py",
+        "base/running_loop.py",
+        "base/interpreter.py",
+    )
     files = [path for pattern in patterns for path in package.glob(pattern)]
     assert [path.name for path in files if internals.search(path.read_text("utf-8"))] == ["interpreter.py"]
+
+
+def test_the_runtime_names_no_library():
+    names = re.compile(r"aiohttp|anyio|attrs|gevent|greenlet|httpx|langgraph|msgspec|pydantic|sqlalchemy|uvloop")
+    package = Path(interpreter.__file__).parents[1]
+    files = [*package.glob("durable/**/*.py"), *package.glob("context/*.py"), Path(interpreter.__file__)]
+    assert [path.name for path in files if names.search(path.read_text("utf-8").lower())] == []
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent does not support it yet")
 def test_a_gevent_timeout_shows_whether_its_block_has_ended():
     program = """
 import gevent
-from hive_orchestration.base.interpreter import is_outer_gevent_timeout
+from hive_orchestration.base.compatibility import is_outer_timeout
 with gevent.Timeout(3600) as timeout:
-    print(is_outer_gevent_timeout(timeout))
-print(is_outer_gevent_timeout(timeout))
+    print(is_outer_timeout(timeout))
+print(is_outer_timeout(timeout))
 """
     output = subprocess.check_output(
         [sys.executable, "-c", program], cwd=Path(interpreter.__file__).parents[2], text=True

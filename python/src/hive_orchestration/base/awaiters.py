@@ -7,17 +7,8 @@ import contextvars
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from .interpreter import (
-    bound_to,
-    callbacks_of,
-    gathered_by,
-    held_by,
-    host_of,
-    is_join_callback,
-    is_observer,
-    waited_by,
-    waiter_of,
-)
+from .compatibility import host_of, is_join_callback
+from .interpreter import bound_to, callbacks_of, gathered_by, held_by, is_observer, waited_by, waiter_of
 
 
 class Join:

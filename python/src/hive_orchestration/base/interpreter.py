@@ -1,4 +1,4 @@
-"""All that the workflow runtime reads or changes of the internals of CPython, asyncio, anyio and gevent.
+"""All that the workflow runtime reads or changes of the internals of CPython and asyncio.
 
 ``tests/test_interpreter.py`` fails when one of them disappears. An object without the attribute counts as having none.
 """
@@ -11,7 +11,7 @@ import functools
 import gc
 import inspect
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from types import FrameType
 from typing import Any, Callable
@@ -21,7 +21,6 @@ thread_loop, set_thread_loop = asyncio._get_running_loop, asyncio._set_running_l
 swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None) if sys.version_info >= (3, 14) else None
 
 _TIMEOUT_CALLBACKS = ("_release_waiter", "_on_timeout", "_handle_timeout")
-_SYNCHRONIZATION = ("asyncio.locks", "asyncio.queues")
 _BLOCKING = "_asyncio_future_blocking"
 _RUN_CALLBACK = asyncio.Handle._run.__code__
 _AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
@@ -53,9 +52,9 @@ def allow_dropping(task: Any) -> None:
     task._log_destroy_pending = False
 
 
-def host_of(group: object) -> Any:
-    """The task that has entered a task group."""
-    return getattr(group, "_parent_task", None) or getattr(getattr(group, "cancel_scope", None), "_host_task", None)
+def parent_task_of(group: object) -> Any:
+    """The task that has entered an ``asyncio.TaskGroup``."""
+    return getattr(group, "_parent_task", None)
 
 
 def handles_of(loop: object, *, are_timers: bool) -> list[tuple[Any, Any, Any, contextvars.Context]] | None:
@@ -89,12 +88,6 @@ def attributes_of(owner: object) -> Iterator[object]:
 def is_built_in(kind: type) -> bool:
     """Whether the class is compiled into the interpreter or an extension, and not made at run time."""
     return not kind.__flags__ & _HEAP_TYPE
-
-
-def is_join_callback(callback: Any) -> bool:
-    """Whether a done callback belongs to gather, wait, a task group or the like, and so holds whoever waits."""
-    function = callback.func if isinstance(callback, functools.partial) else callback
-    return (getattr(function, "__module__", None) or "").startswith(("asyncio.", "anyio."))
 
 
 def asyncio_name_of(callback: object) -> str:
@@ -142,14 +135,9 @@ def module_of(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__", ""))
 
 
-def file_of(frame: FrameType) -> str:
-    """The path of that module."""
-    return frame.f_code.co_filename
-
-
-def locals_of(frame: FrameType) -> Mapping[str, Any]:
-    """The local variables of a frame."""
-    return frame.f_locals
+def method_of(frame: FrameType) -> str:
+    """The class of the frame's ``self`` and the name of its function, as in ``Lock.acquire``."""
+    return f"{type(frame.f_locals.get('self')).__name__}.{frame.f_code.co_name}"
 
 
 def is_called_by_asyncio() -> bool:
@@ -166,17 +154,6 @@ def is_loop_on_stack() -> bool:
             return True
         frame = frame.f_back
     return False
-
-
-def is_in_thread_call(frame: FrameType) -> bool:
-    """Whether the frame waits for one of anyio's worker threads."""
-    return frame.f_code.co_name == "run_sync_in_worker_thread"
-
-
-def is_in_synchronization(frame: FrameType) -> bool:
-    """Whether the frame waits for an event, queue, lock or semaphore. Only the last two of anyio are not asyncio's."""
-    module = module_of(frame)
-    return module in _SYNCHRONIZATION or (module.startswith("anyio.") and frame.f_code.co_name == "acquire")
 
 
 def is_in_asyncio_io(frame: FrameType) -> bool:
@@ -218,14 +195,3 @@ def override(future: asyncio.Future[Any], **methods: Callable[..., Any] | None) 
             delattr(future, name)
         else:
             setattr(future, name, method)
-
-
-def has_gevent_timeouts() -> bool:
-    """Whether the program can use ``gevent.Timeout``."""
-    return "gevent.timeout" in sys.modules
-
-
-def is_outer_gevent_timeout(failure: BaseException) -> bool:
-    """Whether this is a ``gevent.Timeout`` whose ``with`` block has not been left yet."""
-    module: Any = sys.modules.get("gevent.timeout")
-    return module is not None and isinstance(failure, module.Timeout) and failure.timer is not module._FakeTimer

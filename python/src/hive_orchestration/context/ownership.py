@@ -7,16 +7,8 @@ from typing import Any
 from weakref import WeakSet
 
 from ..base.awaiters import chain_of
-from ..base.interpreter import frames_of, is_loop_main, module_of
-
-# These modules start tasks for one call, such as that of a tool or a node, but watch them only part of the time.
-# Nothing else tells such a task from a shared one, and programs of release 1.2.0 emit from them.
-_PER_CALL_MODULES = (
-    "hive_orchestration.pydantic_ai.",
-    "langgraph.pregel.",
-    "pydantic_ai._agent_graph",
-    "pydantic_ai._tool_execution",
-)
+from ..base.compatibility import serves_one_call
+from ..base.interpreter import frames_of, is_loop_main
 
 _shared: WeakSet[Any] = WeakSet()  # tasks that a step and somebody else have watched together
 
@@ -46,4 +38,4 @@ def _is_stranger(task: asyncio.Task[Any], owner: asyncio.Future[Any] | None) -> 
     if _stands_for(task, owner) or any(isinstance(one, asyncio.Task) for one in chain_of(task)[1:]):
         return False
     frame = next(frames_of(task), None)
-    return frame is None or not module_of(frame).startswith(_PER_CALL_MODULES)
+    return frame is None or not serves_one_call(frame)

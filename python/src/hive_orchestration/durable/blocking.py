@@ -6,15 +6,14 @@ import threading
 import time
 from typing import Any, NoReturn
 
-from ..base.interpreter import has_gevent_timeouts, is_outer_gevent_timeout
+from ..base.compatibility import is_outer_timeout
 from ..context import TaskStoppedError
-from .bugs import GEVENT_TIMEOUT_TEXT
 from .function_end import FunctionEnd
 from .handles import Handle, Read
 from .journal import Chore, Journal
 from .link import in_background
 from .machine.calls import Call, CancelReached, Wait
-from .machine.findings import OUTSIDE, USAGE
+from .machine.findings import USAGE
 from .machine.protocol import Deliver, End, Idle, Phase, Settled
 from .machine.waits import Agenda
 from .places import branch_here
@@ -64,8 +63,8 @@ class ThreadDriver:
             if not wait.number:
                 self._drive(wait, own)
         except BaseException as failure:
-            if is_outer_gevent_timeout(failure):
-                self._refuse_timeout()
+            if is_outer_timeout(failure) and self._journal.refuse_timeout():
+                self._journal.raise_if_over()
             raise
         try:
             return read()
@@ -133,9 +132,9 @@ class ThreadDriver:
         if chore is None and type(verdict) is not Deliver and not journal.warnings:
             try:
                 self._sleep(verdict.seconds if type(verdict) is Idle else None)
-            except Exception:  # a gevent timeout can raise any class
-                if has_gevent_timeouts():
-                    self._refuse_timeout()
+            except Exception:  # a timeout can raise any class
+                if journal.refuse_timeout():
+                    journal.raise_if_over()
                 raise
         return chore
 
@@ -169,11 +168,6 @@ class ThreadDriver:
                 journal.perform()
                 self._sleep(min(machine.work.seconds_to_retries(now), default=None))
             journal.unsubscribe(self._wake)
-
-    def _refuse_timeout(self) -> None:
-        if OUTSIDE in self._journal.policy.bugs:
-            self._journal.note(USAGE, GEVENT_TIMEOUT_TEXT)
-            self._journal.raise_if_over()
 
     def _end_barred_wait(self, restart: StructuredRestart) -> NoReturn:
         if restart.is_cleanup_here():

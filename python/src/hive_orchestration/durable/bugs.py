@@ -17,7 +17,6 @@ TIMEOUT_ADVICE = (
     "and a replay cannot repeat it: move it into the step, pass timeout= to the signal or approval, or use"
     " ctx.first(call, ctx.sleep(name, seconds))"
 )
-GEVENT_TIMEOUT_TEXT = f"a gevent timeout has interrupted a journal call, {TIMEOUT_ADVICE}"
 
 _MISTAKES = (
     NameError,

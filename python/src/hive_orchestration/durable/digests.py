@@ -22,7 +22,7 @@ from types import MemberDescriptorType
 from typing import Any, Callable
 from uuid import UUID
 
-from ..values.value_types import is_model, is_struct
+from ..values.class_fields import EXTRA_FIELDS, class_attribute, defaults_of, loads_lazily
 
 LIST_ITEMS_MAX = 100
 """A list counts by its length and by this many of its last items."""
@@ -33,7 +33,6 @@ _PASSES = ((DEPTH_MAX, VALUES_MAX), (4, VALUES_MAX), (1, math.inf))
 """Depths and budgets. An argument that exceeds a budget is encoded again with the next depth."""
 _SHORT_TEXT_MAX = 256
 _OPAQUE = "?"
-_PURE_FACTORIES = (list, dict, set, frozenset, tuple, deque, str, bytes, int, float, bool)
 
 
 def fingerprint(args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
@@ -150,7 +149,7 @@ class _Encoder:
                 item = stored[field.name] if field.slot is None else field.slot.__get__(value)
             except (KeyError, AttributeError):  # not set, or computed by a property
                 continue
-            if field.name == "__pydantic_extra__":
+            if field.name == EXTRA_FIELDS:
                 yield from (self.encode(name) + self.encode(extra) for name, extra in (item or {}).items())
             elif (text := self.encode(item)) != field.default:
                 yield self.text(field.name) + text
@@ -241,15 +240,14 @@ def _encoding_of(kind: type) -> Encoding:
 
 @functools.lru_cache(maxsize=1024)
 def _find_encoding(kind: Any) -> Encoding:
-    # Which fields a row of SQLAlchemy has loaded depends on its session, and so on the steps that have run.
-    if _class_attribute(kind, "_sa_class_manager") is not None:
+    if loads_lazily(kind):  # its fields depend on the steps that have run
         return _opaque
-    defaults = None if issubclass(kind, enum.Enum) else _defaults_of(kind)
+    defaults = None if issubclass(kind, enum.Enum) else defaults_of(kind)
     if defaults is None:
         return next((encoding for base, encoding in _ENCODINGS.items() if issubclass(kind, base)), _opaque)
     fields = []
     for name, default in defaults.items():
-        slot = _class_attribute(kind, name)
+        slot = class_attribute(kind, name)
         fields.append(_Field(name, _argument(default), slot if type(slot) is MemberDescriptorType else None))
     return lambda encoder, value: encoder.instance(value, fields)
 
@@ -260,40 +258,3 @@ class _Field:
     default: str
     """The encoded default. Without one it is that of an opaque object, so such objects are left out too."""
     slot: MemberDescriptorType | None
-
-
-def _class_attribute(kind: type, name: str) -> Any:
-    return next((vars(base)[name] for base in kind.__mro__ if name in vars(base)), None)
-
-
-def _defaults_of(kind: Any) -> dict[str, Any] | None:
-    """The default of each field of a dataclass, model, attrs class or struct; None for any other class."""
-    if is_model(kind):
-        infos = kind.model_fields if hasattr(kind, "model_dump") else kind.__fields__
-        return {**{name: _default_of(info) for name, info in infos.items()}, "__pydantic_extra__": None}
-    if _class_attribute(kind, "__dataclass_fields__") is not None:
-        infos = _class_attribute(kind, "__pydantic_fields__") or {}
-        return {one.name: _default_of(infos.get(one.name, one)) for one in dataclasses.fields(kind)}
-    if (attributes := _class_attribute(kind, "__attrs_attrs__")) is not None:
-        return {one.name: _unless_factory(one.default) for one in attributes}
-    if is_struct(kind):
-        names, last = kind.__struct_fields__, [_unless_factory(default) for default in kind.__struct_defaults__]
-        return dict(zip(names, [dataclasses.MISSING] * (len(names) - len(last)) + last))
-    return None
-
-
-def _default_of(info: Any) -> Any:
-    has_factory = info.default_factory not in (None, dataclasses.MISSING)
-    return _made_by(info.default_factory) if has_factory else info.default
-
-
-def _unless_factory(default: Any) -> Any:
-    name = type(default).__name__
-    if name == "_Nothing":  # attrs marks a missing default with an enum
-        return dataclasses.MISSING
-    return _made_by(default.factory) if name == "Factory" else default
-
-
-def _made_by(factory: Any) -> Any:
-    """Other factories are not called, because they may count, read the clock or connect."""
-    return factory() if any(factory is pure for pure in _PURE_FACTORIES) else dataclasses.MISSING

@@ -8,7 +8,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any, Callable, NoReturn, Protocol, Union
 
-from ..base.interpreter import has_gevent_timeouts
+from ..base.compatibility import BLOCKING_TIMEOUT, has_blocking_timeouts
 from ..context import Context, TaskError
 from ..errors import FailedPreconditionError, HiveError
 from ..messages.entries import CALL, Key
@@ -16,7 +16,7 @@ from ..reports.advice import STOP_ATTEMPT
 from ..reports.encoding import encode_record, name_of, to_json
 from ..reports.failures import type_name
 from .asked import Item
-from .bugs import GEVENT_TIMEOUT_TEXT
+from .bugs import TIMEOUT_ADVICE
 from .link import Link, answer_of, in_background, refusal_of
 from .machine.calls import Call
 from .machine.core import Machine
@@ -264,7 +264,7 @@ class Journal:
             self._note_interruption(call, failure)
 
     def _note_interruption(self, call: Call | None, failure: BaseException) -> None:
-        """Ends the attempt after an exception, such as that of a gevent timeout, has interrupted a start or a record.
+        """Ends the attempt after an exception, such as that of a timeout, has interrupted a start or a record.
         Nobody knows then what the node has got, or whether it will answer."""
         with self as machine:
             self._was_interrupted = True
@@ -272,8 +272,7 @@ class Journal:
                 self.remove_try(call)
             if not self.policy.has_node:
                 raise failure
-            if OUTSIDE in self.policy.bugs and has_gevent_timeouts():
-                self.note(USAGE, GEVENT_TIMEOUT_TEXT)
+            self.refuse_timeout()
             message = f"{type_name(type(failure))} has interrupted a journal call"
             machine.end("failed", {"message": message, "is_retryable": True})
             self._wake()
@@ -347,6 +346,12 @@ class Journal:
         """Reports a finding. The policy says whether it ends the attempt; ``USAGE`` always does."""
         with self as machine:
             machine.found(self.policy.finding(kind, message))
+
+    def refuse_timeout(self) -> bool:
+        """An exception has interrupted a blocking call. Returns whether that counts as a timeout, and is a bug."""
+        if is_bug := OUTSIDE in self.policy.bugs and has_blocking_timeouts():
+            self.note(USAGE, f"{BLOCKING_TIMEOUT} has interrupted a journal call, {TIMEOUT_ADVICE}")
+        return is_bug
 
     def warn(self, message: str) -> None:
         """Keeps a line for :meth:`log_warnings`. Logging can block, so it must not happen under the lock."""

@@ -6,14 +6,12 @@ a step returns a service's JSON for a narrower type. Such a result is recorded w
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ..messages.entries import Entry
-from ..values.class_fields import fields_of
+from ..values.class_fields import given_fields, is_root_model, names_by_key
 from ..values.codec import Codec
-from ..values.value_types import is_model
 from .journal import Journal
 from .machine.findings import RESULT, described
 from .values import step_outcome
@@ -56,9 +54,9 @@ def _losses(data: Any, value: Any) -> Iterator[_Loss]:
     if data is value or not isinstance(data, (dict, list, tuple)):
         return
     kind: Any = type(value)
-    if getattr(kind, "__pydantic_root_model__", False):
+    if is_root_model(kind):
         yield from _losses(data, value.root)
-    elif isinstance(data, dict) and (keys := _keys_of(kind)):
+    elif isinstance(data, dict) and (keys := names_by_key(kind)):
         yield from _losses_of_instance(data, value, keys)
     elif isinstance(data, dict) and isinstance(value, Mapping):
         for key, part in zip(data, value.values()):  # keys that are not strings keep their order
@@ -69,21 +67,8 @@ def _losses(data: Any, value: Any) -> Iterator[_Loss]:
 
 
 def _losses_of_instance(data: dict[str, Any], value: Any, keys: Mapping[str, str]) -> Iterator[_Loss]:
-    kind = type(value)
-    read = {name for key, name in keys.items() if key in data}
-    if is_model(kind):  # an alias or a validator may have read the old name
-        read = value.model_fields_set if hasattr(kind, "model_dump") else value.__fields_set__
+    read = given_fields(value, data)
     if len(data) > len(read) and (ignored := [key for key in data if key not in keys]):
-        yield _Loss(kind, ignored, [name for name in keys.values() if name not in read])
+        yield _Loss(type(value), ignored, [name for name in keys.values() if name not in read])
     for key, name in keys.items():
         yield from _losses(data.get(key), getattr(value, name, None))
-
-
-@functools.lru_cache(maxsize=1024)
-def _keys_of(kind: Any) -> dict[str, str]:
-    """The names of a class's fields, by their keys in JSON."""
-    names = [name for name, field in (fields_of(kind) or {}).items() if not (field.is_private and is_model(kind))]
-    if not is_model(kind):
-        return dict(zip(getattr(kind, "__struct_encode_fields__", names), names))
-    infos = kind.model_fields if hasattr(kind, "model_dump") else kind.__fields__
-    return {getattr(infos[name], "serialization_alias", None) or infos[name].alias or name: name for name in names}

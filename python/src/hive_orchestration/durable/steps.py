@@ -15,8 +15,8 @@ from types import FunctionType
 from typing import Any, Callable
 
 from ..base import framework
+from ..base.compatibility import is_outer_timeout
 from ..base.framework import await_in_scope, call_in_scope
-from ..base.interpreter import is_outer_gevent_timeout
 from ..base.running_loop import running_loop
 from ..context import Context, TaskError, TaskStoppedError, current, looked_up_in
 from ..context.ownership import is_owned_by
@@ -26,13 +26,12 @@ from ..messages.entries import CANCELED, COMPLETED, FAILED
 from ..reports.encoding import to_json
 from ..reports.failures import failure_report, sendable, traceback_of, type_name
 from ..values.codec import Codec, MissingAnnotationError
-from .bugs import GEVENT_TIMEOUT_TEXT
 from .changed_arguments import Argument, ChangedArguments, states_of
 from .digests import fingerprint
 from .journal import Chore, Journal
 from .link import in_background
 from .machine.calls import Call
-from .machine.findings import MODIFIED, OUTSIDE, USAGE
+from .machine.findings import MODIFIED, USAGE
 from .places import in_step
 from .renames import remark_on
 from .streaming import TryOutput
@@ -313,8 +312,8 @@ class Step:
 
     def _end_by(self, failure: BaseException) -> Mapping[str, Any]:
         journal, context = self.journal, self.journal.context
-        if OUTSIDE in journal.policy.bugs and not self._is_asked_to_stop and is_outer_gevent_timeout(failure):
-            journal.note(USAGE, GEVENT_TIMEOUT_TEXT)
+        if not self._is_asked_to_stop and is_outer_timeout(failure):
+            journal.refuse_timeout()
         if self._is_asked_to_stop or journal.machine.ending is not None:
             return _STOPPED
         if isinstance(failure, KeyboardInterrupt) and not journal.policy.has_node:

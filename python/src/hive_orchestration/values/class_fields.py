@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-from collections.abc import Callable, Iterable
+from collections import deque
+from collections.abc import Callable, Collection, Container, Iterable
 from typing import Any, NamedTuple, Optional, get_type_hints
 
 from .value_types import is_model, is_struct
@@ -24,7 +25,7 @@ class ClassField(NamedTuple):
 def _read_fields(kind: Any) -> Optional[dict[str, ClassField]]:
     """The fields of a class by name; None if it is not a class with fields."""
     if is_model(kind):
-        infos = kind.model_fields if hasattr(kind, "model_dump") else kind.__fields__
+        infos = _model_fields(kind)
         fields = {
             name: _field(kind, name, info.annotation, [getattr(info, "field_info", info)])
             for name, info in infos.items()
@@ -58,3 +59,86 @@ def _field(owner: type, name: str, hint: Any, settings: Iterable[Any]) -> ClassF
     is_private = name.startswith("_") or any(info.exclude for info in infos)
     exclude_if = next(filter(None, (getattr(info, "exclude_if", None) for info in infos)), None)
     return ClassField(owner, name, hint, is_private, exclude_if)
+
+
+@functools.lru_cache(maxsize=1024)
+def names_by_key(kind: Any) -> dict[str, str]:
+    """The names of a class's fields, by their keys in JSON."""
+    names = [name for name, field in (fields_of(kind) or {}).items() if not (field.is_private and is_model(kind))]
+    if not is_model(kind):
+        return dict(zip(getattr(kind, "__struct_encode_fields__", names), names))
+    infos = _model_fields(kind)
+    return {getattr(infos[name], "serialization_alias", None) or infos[name].alias or name: name for name in names}
+
+
+def is_root_model(kind: Any) -> bool:
+    """Whether the JSON form of an instance is that of its field ``root``."""
+    return bool(getattr(kind, "__pydantic_root_model__", False))
+
+
+def given_fields(value: Any, data: Container[str]) -> Collection[str]:
+    """The fields that got no default when ``value`` was made from a JSON object with these keys."""
+    kind: Any = type(value)
+    if not is_model(kind):
+        return {name for key, name in names_by_key(kind).items() if key in data}
+    # An alias or a validator may have read another key.
+    return set(value.model_fields_set if hasattr(kind, "model_dump") else value.__fields_set__)
+
+
+def declaration_of(kind: Any, name: str) -> Any:
+    """The object with a field's ``default`` and ``default_factory``, in a model or a dataclass; otherwise None."""
+    return (getattr(kind, "model_fields", None) or getattr(kind, "__dataclass_fields__", {})).get(name)
+
+
+def _model_fields(kind: Any) -> Any:
+    return kind.model_fields if hasattr(kind, "model_dump") else kind.__fields__
+
+
+# ---- The digests in stored journals depend on the answers below, so these must never change.
+
+EXTRA_FIELDS = "__pydantic_extra__"
+"""The attribute with a dict of the fields that the class does not declare."""
+_PURE_FACTORIES = (list, dict, set, frozenset, tuple, deque, str, bytes, int, float, bool)
+
+
+def loads_lazily(kind: type) -> bool:
+    """Whether it is a row of SQLAlchemy, whose session decides which fields it has loaded."""
+    return class_attribute(kind, "_sa_class_manager") is not None
+
+
+def class_attribute(kind: type, name: str) -> Any:
+    """An attribute of a class or its bases, or None. This runs no code of theirs."""
+    return next((vars(base)[name] for base in kind.__mro__ if name in vars(base)), None)
+
+
+def defaults_of(kind: Any) -> dict[str, Any] | None:
+    """The default of each field of a dataclass, model, attrs class or struct; None for any other class."""
+    if is_model(kind):
+        infos = _model_fields(kind)
+        return {**{name: _default_of(info) for name, info in infos.items()}, EXTRA_FIELDS: None}
+    if class_attribute(kind, "__dataclass_fields__") is not None:
+        infos = class_attribute(kind, "__pydantic_fields__") or {}
+        return {one.name: _default_of(infos.get(one.name, one)) for one in dataclasses.fields(kind)}
+    if (attributes := class_attribute(kind, "__attrs_attrs__")) is not None:
+        return {one.name: _unless_factory(one.default) for one in attributes}
+    if is_struct(kind):
+        names, last = kind.__struct_fields__, [_unless_factory(default) for default in kind.__struct_defaults__]
+        return dict(zip(names, [dataclasses.MISSING] * (len(names) - len(last)) + last))
+    return None
+
+
+def _default_of(info: Any) -> Any:
+    has_factory = info.default_factory not in (None, dataclasses.MISSING)
+    return _made_by(info.default_factory) if has_factory else info.default
+
+
+def _unless_factory(default: Any) -> Any:
+    name = type(default).__name__
+    if name == "_Nothing":  # attrs marks a missing default with an enum
+        return dataclasses.MISSING
+    return _made_by(default.factory) if name == "Factory" else default
+
+
+def _made_by(factory: Any) -> Any:
+    """Other factories are not called, because they may count, read the clock or connect."""
+    return factory() if any(factory is pure for pure in _PURE_FACTORIES) else dataclasses.MISSING

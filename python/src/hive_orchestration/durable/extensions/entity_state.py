@@ -18,7 +18,7 @@ from uuid import UUID
 
 from ...errors import InvalidArgumentError
 from ...reports.encoding import to_json
-from ...values.class_fields import fields_of
+from ...values.class_fields import declaration_of, fields_of
 from ...values.references import Referable
 from ..values import json_of, slots_of
 
@@ -257,7 +257,7 @@ def _bounded_field(owner: Any, name: str) -> Any:
     value, kind = getattr(owner, name, None), type(owner)
     if not isinstance(value, deque) or value.maxlen is not None:
         return value
-    field = (getattr(kind, "model_fields", None) or getattr(kind, "__dataclass_fields__", {})).get(name)
+    field = declaration_of(kind, name)
     default = getattr(field, "default", None)
     with suppress(TypeError):  # it has no factory, or one that needs the other fields
         default = getattr(field, "default_factory", None)()  # type: ignore[misc]
