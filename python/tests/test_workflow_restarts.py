@@ -121,3 +121,17 @@ def test_the_restart_of_a_branch_unwinds_that_branch_first_and_then_the_others(s
     scene.work(replay_always=True)
     assert function.submit().result(SECONDS) == "restarted"
     assert (scene.notes()[0], sorted(scene.notes()[1:])) == ("inner", ["other", "outer"])
+
+
+def test_a_plain_task_that_has_taken_a_request_runs_the_step_that_it_starts_before_its_restart(scene):
+    @scene.task
+    def function(ctx, is_restarted=False):
+        if not is_restarted:
+            yield ctx.request("go")
+            ctx.start(ctx.step, "mail", scene.note, "mailed")
+            ctx.restart(is_restarted=True)
+
+    handle = function.submit()
+    handle.signal("go")
+    scene.work()
+    assert (scene.ended(handle).state, scene.notes()) == ("completed", ["mailed"])

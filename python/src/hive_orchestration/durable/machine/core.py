@@ -244,7 +244,8 @@ class Machine:
         if update is not None:
             self.published.confirm(update)
         self._heed(self.ledger.add_answer(item.get("journal", {}), now, is_quiet=is_quiet))
-        has_opened_step = self.work.accepted(send.id, now, may_run=self.phase < Phase.PARKING)
+        has_restarted = self.ending is not None and self.ending.kind == "restarted"  # no replay would run the step
+        has_opened_step = self.work.accepted(send.id, now, may_run=self.phase < Phase.PARKING or has_restarted)
         if not has_opened_step or self.matcher.has_waits:  # code that waits beside a step must now watch the node
             self.actions.append(WAKE)
 
