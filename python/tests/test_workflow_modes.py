@@ -281,3 +281,45 @@ def test_threads_with_names_of_their_own_replay_under_strict(scene):
     scene.wait_suspended(handle)
     handle.signal("go")
     assert (handle.result(SECONDS), len(scene.notes())) == ([["a0", "a1"], ["b0", "b1"]], 4)
+
+
+def in_thread(function, *args):
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(function, *args).result()
+
+
+@only_plain
+@pytest.mark.parametrize(("replayed", "warnings"), [("ab", 0), ("ba", 1)])
+def test_threads_that_replay_in_another_order_give_a_warning(scene, replayed, warnings):
+    @scene.workflow
+    def function(ctx):
+        calls = {"a": lambda: in_thread(ctx.step, "a", int), "b": lambda: ctx.step("b", int)}
+        for name in "ab" if ctx.attempt == 1 else replayed:
+            calls[name]()
+        ctx.signal("go")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("go")
+    assert (scene.ended(handle).state, scene.log(handle).count("in another order")) == ("completed", warnings)
+
+
+@only_plain
+@pytest.mark.parametrize("wait", [lambda ctx: ctx.signal("late"), lambda ctx: ctx.sleep("late", HOUR)])
+def test_a_job_that_the_replay_of_a_cancel_never_starts_gives_a_warning(scene, wait):
+    @scene.workflow
+    def function(ctx):
+        awaited = ctx._front().journal.machine.waits.roots
+        ctx.start(ctx.step, "stay", lambda: eventually(lambda: len(awaited) == 2, "both jobs wait"))
+        with ThreadPoolExecutor(1) as pool:
+            if ctx.attempt == 1:  # Executor.map cancels the jobs that have not begun when an earlier one raises
+                pool.submit(wait, ctx)
+            in_thread(ctx.signal, "early")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"
+    assert "no thread has asked again for late" in scene.log(handle)

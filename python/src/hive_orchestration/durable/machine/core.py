@@ -37,6 +37,7 @@ from .published import Published, Update
 from .records import Records
 from .signals import Signals
 from .suspension import LINGER_SECONDS, SIGNAL_LINGER_SECONDS, Suspension
+from .threads import ThreadOrder
 from .waits import Agenda, Waits
 from .work import Job, Work
 
@@ -77,6 +78,7 @@ class Machine:
         self.waits = Waits(self.ledger.closed, self.signals, self.progress, self.actions)
         self.published = Published()
         self._records = Records(self.ledger, self.signals, self.actions)
+        self._threads = ThreadOrder(self.ledger.known_number, self.actions)
         self.work = Work(policy, self.ledger, self.changes, self._records, self.actions)
 
         self.shield_count = 0
@@ -195,6 +197,8 @@ class Machine:
             self.restart_report = None
             self._enter(Phase.PARKING)
             return
+        if self.matcher.is_threaded and fate is not Fate.RETRIED:
+            self._threads.note_end([*self.changes.passed_by(), *self.signals.unasked_names()])
         if failed_number and self.policy.checks_end:
             self.matcher.excuse_branches(min(failed_number, self.progress.position))
         self._enter(Phase.CLOSING)
@@ -363,6 +367,8 @@ class Machine:
             # A running step prevents a suspension, and the function may need this result to cancel that step.
             if number <= self._horizon or (self.work.running and self.policy.owns_work):
                 self.active_at = now
+                if matcher.is_threaded and isinstance(call := agenda.ready[0][2], Call) and not call.number:
+                    self._threads.note_result(matcher.thread_of(call), number, self.progress.seen_number)
                 return waits.deliver(agenda)
             self.is_withholding = True
         return self._put_off_work(host)

@@ -95,6 +95,10 @@ class Matcher:
             self.has_waits |= key.kind != STEP
         return name.thread == thread
 
+    def thread_of(self, call: Call) -> int:
+        """The thread that has made the call."""
+        return self._names[call.key[:2]].thread or 0
+
     def match(self, call: Call) -> None:
         """Counts the call, and gives it its key or defers it. Call :meth:`claim_name` first."""
         self.call_count += 1

@@ -52,6 +52,10 @@ class Signals:
         self._interrupted[name] = call
         return True
 
+    def unasked_names(self) -> list[str]:
+        """The names that a recorded cancel has found awaited, and for which this attempt has not waited."""
+        return [name for name, call in self._interrupted.items() if call is None]
+
     def next(self, name: str) -> Key:
         """The signal that the next wait for this name takes. It may not have arrived."""
         signal = Key(SIGNAL, name, self.taken.get(name, 0) + 1)
