@@ -605,3 +605,53 @@ def test_a_caught_gather_drops_the_failure_that_its_other_group_still_holds(scen
     scene.wait_suspended(handle)
     handle.signal("first")
     assert handle.result(SECONDS) == "caught"
+
+
+@groups
+def test_a_fixed_run_is_told_of_a_call_that_its_bug_has_canceled(scene, in_group):
+    @scene.workflow
+    async def function(ctx):
+        async def buggy():
+            await ctx.step("first", int)
+            assert "fixed" in scene.notes()
+
+        await in_group(ctx.sleep("nap", HOUR), buggy())
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_parked(handle)
+    assert "an earlier attempt" not in scene.log(handle)
+    scene.note("fixed")
+    eventually(lambda: "an earlier attempt has canceled the sleep nap" in scene.log(handle), "the run is warned")
+
+
+def test_a_stopped_step_tells_of_its_unfinished_thread_job(scene):
+    async def charge():
+        await asyncio.to_thread(lambda: scene.note("charging") and scene.wait_note("ended"))
+
+    @scene.workflow
+    async def function(ctx):
+        await ctx.first(ctx.step("charge", charge), ctx.step("wait", until_noted, scene, "charging"))
+
+    scene.work()
+    handle = function.submit()
+    handle.result(SECONDS)
+    scene.note("ended")
+    assert "the step charge was stopped, but its thread job runs on" in scene.log(handle)
+
+
+def test_a_shield_that_a_generator_leaves_open_gives_a_warning(scene):
+    @scene.workflow
+    async def function(ctx):
+        async def pages():
+            with ctx.shield():
+                yield 1
+
+        async for _ in pages():
+            break
+        await ctx.step("after", int)
+
+    scene.work()
+    handle = function.submit()
+    handle.result(SECONDS)
+    assert "its own task stays shielded" in scene.log(handle)

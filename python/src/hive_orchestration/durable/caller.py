@@ -161,7 +161,7 @@ class Caller:
         """See :meth:`Context.shield`."""
         driver = self.driver()
         with self.journal as machine:
-            return Shield(machine, None if driver is None else driver.branches.held_cancels)
+            return Shield(machine, None if driver is None else driver.branches.held_cancels, self.journal.warn)
 
     def restart(self, report: Mapping[str, Any], payload: Any, *, can_close: bool) -> NoReturn:
         """See :meth:`Machine.restart`."""

@@ -13,6 +13,9 @@ from .machine.calls import Call
 in_step: contextvars.ContextVar[object] = contextvars.ContextVar("hive_step", default=None)
 """The try of the step whose body runs here. The SDK's own callbacks set some other object."""
 
+step_jobs: contextvars.ContextVar[set[object] | None] = contextvars.ContextVar("hive_step_jobs", default=None)
+"""In a step on an event loop: its unfinished jobs in the worker's default executor."""
+
 in_hook: contextvars.ContextVar[bool] = contextvars.ContextVar("hive_hook", default=False)
 """True for what an ``around_task`` hook starts."""
 

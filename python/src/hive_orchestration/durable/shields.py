@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
-from contextlib import suppress
 from typing import Any, Callable
 
 from ..base.interpreter import override
@@ -31,13 +30,14 @@ def shields_here(machine: Machine) -> list[int]:
 class Shield:
     """One ``with ctx.shield():`` block."""
 
-    def __init__(self, machine: Machine, cancels: HeldCancels | None) -> None:
+    def __init__(self, machine: Machine, cancels: HeldCancels | None, warn: Callable[[str], None]) -> None:
         self.machine = machine
         self.id = machine.new_shield()
         self.outer: Shield | None = None
         self.is_cut = False
         """The block has called ``ctx.restart``, or began after that call, so it must make no more calls."""
         self._cancels = cancels
+        self._warn = warn
         self._hold: _Hold | None = None
 
     def __enter__(self) -> None:
@@ -50,8 +50,10 @@ class Shield:
     def __exit__(self, *_: object) -> None:
         if self._hold is not None:
             self._hold.leave(self)
-        with suppress(ValueError):  # the garbage collector closes a coroutine in any context
+        try:
             _in_shield.reset(self._token)
+        except ValueError:  # the garbage collector closes a coroutine or a generator in any context
+            self._warn("ctx.shield() has ended in another task, so its own task stays shielded; do not yield inside it")
 
     def cut(self) -> None:
         """Sets ``is_cut``, also for the blocks around this one."""

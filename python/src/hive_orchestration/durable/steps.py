@@ -32,7 +32,7 @@ from .journal import Chore, Journal
 from .link import in_background
 from .machine.calls import Call
 from .machine.findings import MODIFIED, USAGE
-from .places import in_step
+from .places import in_step, step_jobs
 from .renames import remark_on
 from .streaming import TryOutput
 from .turns import Turns
@@ -432,12 +432,15 @@ class LoopStep(Step):
 
     async def _run(self) -> None:
         function = self._step.function
+        jobs: set[object] = set()
+        step_jobs.set(jobs)
         try:
             value = function() if _is_async(function) else await self._on_thread()
             if inspect.isawaitable(value):
                 value = await await_in_scope(self._interruptible(value))
         except BaseException as failure:
-            self._end(self._failed(failure), blocks=False)
+            warning = f"the step {self.key} was stopped, but its thread job runs on, and may still have its effect"
+            self._end(self._failed(failure), blocks=False, warning=warning if jobs and self._is_asked_to_stop else "")
         else:
             self._end(self._completed(value), blocks=False)
             if (task := asyncio.current_task(self._loop)) is not None:  # saves the loop a callback, or a whole round

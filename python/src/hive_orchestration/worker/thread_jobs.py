@@ -8,6 +8,7 @@ from typing import Any, Callable, TypeVar
 from ..base.framework import call_in_scope
 from ..base.running_loop import separate_loop
 from ..context import Context, current
+from ..durable.places import step_jobs
 
 _Result = TypeVar("_Result")
 
@@ -23,6 +24,9 @@ class ThreadJobs(ThreadPoolExecutor):
         job = super().submit(call_in_scope, function, *args, **kwargs)
         self._owners[job] = current.get(None)
         job.add_done_callback(self._owners.pop)
+        if (jobs := step_jobs.get()) is not None:
+            jobs.add(job)
+            job.add_done_callback(jobs.discard)
         return job
 
     def call_after(self, task: Context, callback: Callable[[], None]) -> None:
