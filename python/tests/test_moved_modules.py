@@ -45,6 +45,11 @@ def test_a_patch_by_the_old_path_reaches_the_moved_module():
         assert retries._WARN_AFTER == 123
 
 
+def test_the_client_keeps_the_paths_of_its_merged_and_moved_parts():
+    assert importlib.import_module("hive_orchestration.client.keyed").KeyedHandle is hive_orchestration.KeyedHandle
+    assert importlib.import_module("hive_orchestration.client").is_loop_running() is False
+
+
 def test_a_module_that_never_existed_is_not_found():
     with pytest.raises(ModuleNotFoundError, match="worker_nothing"):
         importlib.import_module("hive_orchestration.worker_nothing")

@@ -89,8 +89,9 @@ _MOVES = {
     "worker_signals": "worker.signals",
     "worker_slots": "worker.slots",
 }
-_NEW_PATHS = {f"{PACKAGE}.{old}": f"{PACKAGE}.{new}" for old, new in _MOVES.items()}
-_OLD_PATHS = {new: old for old, new in _NEW_PATHS.items()}
+_MERGES = {"client.keyed": "client"}  # into modules that have a released path of their own
+_NEW_PATHS = {f"{PACKAGE}.{old}": f"{PACKAGE}.{new}" for old, new in {**_MOVES, **_MERGES}.items()}
+_OLD_PATHS = {f"{PACKAGE}.{new}": f"{PACKAGE}.{old}" for old, new in _MOVES.items()}
 
 
 def released_path(module: str) -> str:

@@ -13,6 +13,7 @@ from ..messages.records import Record
 from ..messages.specs import Spec
 from ..transport.settings import DEFAULT_TIMEOUT, read_settings
 from .api import ApiClient
+from .core import is_loop_running as is_loop_running  # noqa: PLC0414
 from .messaging import Messaging, check_start_options
 from .platform_calls import OrchestrationClient as OrchestrationClient  # noqa: PLC0414
 from .platform_calls import PlatformCalls
