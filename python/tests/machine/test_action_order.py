@@ -14,7 +14,7 @@ from hive_orchestration.durable.rules import Rules
 def test_a_cancel_in_an_immediate_answer_stops_the_step_that_starts_with_the_record():
     answer, events = Answer(), []
     answer.set_result({"journal": {"is_cancel_pending": True}})
-    link = SimpleNamespace(ask_soon=lambda _: answer, is_draining=lambda: False)
+    link = SimpleNamespace(ask_soon=lambda _: answer, is_draining=lambda: False, is_full=lambda: False)
     step = SimpleNamespace(launch=lambda: events.append("launch"), stop=lambda **_: events.append("stop"))
     journal = Journal(Context(), link, {}, Rules(policy_of(), "", ()))
     nap, work = Call("sleep", "nap"), Call("step", "work")

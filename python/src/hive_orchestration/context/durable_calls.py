@@ -22,7 +22,7 @@ class _ShouldRestart:
     """Not a property, for the same reason."""
 
     def __get__(self, context: DurableCalls | None, owner: object = None) -> bool:
-        return context is not None and context._front().messaging.should_restart()
+        return context is not None and context._front().should_restart()
 
 
 class DurableCalls:
@@ -73,12 +73,12 @@ class DurableCalls:
     def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None) -> Any:
         """Takes the next request or signal of this name. Returns a :class:`Request`, or None after ``timeout``
         seconds."""
-        return self._front().messaging.request(name, timeout=timeout, result_type=result_type, waits=True)
+        return self._front().request(name, timeout=timeout, result_type=result_type, waits=True)
 
     def publish(self, name: str, value: Any) -> None:
         """Shows clients a copy of ``value``, from when the function next waits, starts work or ends. None removes the
         name. A task has at most 32 names, with 1 MiB in all. It is not awaited, and raises inside a step."""
-        self._front().messaging.publish(name, value)
+        self._front().publish(name, value)
 
     def emit(self, value: Any) -> None:
         """Inside a step: appends a value of at most 64 KiB to the task's stream. If the try ends without a result,
@@ -87,7 +87,7 @@ class DurableCalls:
         Raises TaskStoppedError once the try has timed out, and FailedPreconditionError beyond 64 MiB since the last
         restart. It also raises that after ``current_context()`` in an asyncio task that the step does not await,
         and in a forked process."""
-        self._front().messaging.emit(value)
+        self._front().emit(value)
 
     def batch(
         self,

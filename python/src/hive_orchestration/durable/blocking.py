@@ -83,7 +83,7 @@ class ThreadDriver:
                 journal.log_warnings()
                 with journal.lock:
                     self._is_woken = False
-                    verdict = journal.at_rest(agenda, journal)
+                    verdict = journal.at_rest(agenda, journal.host)
                     journal.perform()
                     if type(verdict) is End:
                         return
@@ -127,7 +127,7 @@ class ThreadDriver:
         if len(machine.work.queue) > 1:
             self._start_stand_in()
         self._is_woken = False
-        verdict = journal.at_rest(self.agenda, journal)
+        verdict = journal.at_rest(self.agenda, journal.host)
         chore = journal.perform(own) if machine.actions else None
         if chore is None and type(verdict) is not Deliver and not journal.warnings:
             try:
@@ -164,7 +164,7 @@ class ThreadDriver:
             journal.subscribe(self._wake)
             while busy.watched:
                 self._is_woken, now = False, time.monotonic()
-                machine.start_early(now, journal)
+                machine.start_early(now, journal.host)
                 journal.perform()
                 self._sleep(min(machine.work.seconds_to_retries(now), default=None))
             journal.unsubscribe(self._wake)

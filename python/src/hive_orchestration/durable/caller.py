@@ -157,12 +157,6 @@ class Caller:
         read = functools.partial(outcome, members, group)
         return ThreadDriver(self.journal).result_of(group, read) if driver is None else _pending(driver, group, read)
 
-    def shield(self) -> Shield:
-        """See :meth:`Context.shield`."""
-        driver = self.driver()
-        with self.journal as machine:
-            return Shield(machine, None if driver is None else driver.branches.held_cancels, self.journal.warn)
-
     def restart(self, report: Mapping[str, Any], payload: Any, *, can_close: bool) -> NoReturn:
         """See :meth:`Machine.restart`."""
         journal, driver = self.journal, self.driver()
@@ -172,7 +166,7 @@ class Caller:
             with journal as machine:
                 self._check_call("restart")
                 machine.restart(
-                    report, shield.id if shield else 0, agenda, time.monotonic(), journal, can_close=can_close
+                    report, shield.id if shield else 0, agenda, time.monotonic(), journal.host, can_close=can_close
                 )
                 self._begin_restart(payload, shield, driver)
         except CancelReached:

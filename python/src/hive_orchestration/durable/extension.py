@@ -13,7 +13,7 @@ from typing import Any, Callable
 
 from ..base.running_loop import running_loop
 from ..context import current_context
-from ..messages.entries import APPROVAL, COMPLETED, STEP, Entry, Key
+from ..messages.entries import COMPLETED, STEP, Entry, Key
 from .blocking import Started
 from .bugs import Foreseen
 from .caller import Caller
@@ -34,7 +34,7 @@ class Runtime:
 
     def __init__(self, caller: Caller) -> None:
         self.context = caller.journal.context
-        self.generation = caller.journal.machine.generation
+        self.generation = caller.journal.machine.ledger.generation
         self._caller = caller
         self._journal = caller.journal
         self._machine = caller.journal.machine
@@ -67,7 +67,7 @@ class Runtime:
     def allow_unasked_copies(self) -> None:
         """The entries that a rerun has copied may stay unasked, as they may after a new approval."""
         with self._journal as machine:
-            machine.changes.note_repeatable(Key(APPROVAL, "", 0))
+            machine.changes.note_repeatable()
 
     @property
     def known_number(self) -> int:

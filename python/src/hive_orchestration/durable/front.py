@@ -10,13 +10,27 @@ from datetime import datetime
 from typing import Any, Callable, NoReturn
 
 from ..authoring.signatures import Signature
+from ..base.running_loop import running_loop
 from ..context import Context
 from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..files.renewal import renew_for_journal
 from ..messages.durations import Duration
-from ..messages.entries import APPROVAL, CALL, SLEEP, STEP, check_name, derived_name
+from ..messages.entries import (
+    APPROVAL,
+    CALL,
+    SIGNAL,
+    SLEEP,
+    STEP,
+    TIMEOUT,
+    Entry,
+    Key,
+    check_name,
+    derived_name,
+    reply_name,
+)
 from ..messages.exchange import encode, milliseconds
 from ..messages.specs import _names, _put_payload, _retry, _time_text
+from ..reports.failures import sendable
 from . import groups, values
 from .caller import Caller
 from .changed_arguments import Argument, ChangedArguments
@@ -29,15 +43,18 @@ from .extensions.entities import serve
 from .handles import all_values, winner_of
 from .journal import Journal
 from .machine.calls import Call
+from .machine.findings import USAGE, described
 from .machine.work import MARK, RUN
-from .messaging import Messaging
 from .pending import Pending
 from .renames import checked_outcome
+from .requests import Request
 from .shields import Shield
 from .step_options import StepOptions
 from .steps import Body, Step, step_here
 from .typed_errors import typed_outcome
+from .values import Outcome
 
+_MESSAGE_MAX = 4096
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
 
 
@@ -55,12 +72,12 @@ class Front:
         """Only a context for direct calls has no ``signature``. :class:`Caller` describes the other arguments."""
         self.journal = journal
         self.caller = Caller(journal, main, thread, is_direct=signature is None)
-        self.messaging = Messaging(self.caller)
         self.runtime = Runtime(self.caller)
         self._signature = signature
         self._direct = DirectCalls(self.caller)
         self._options = StepOptions(journal)
         self._changed_arguments = ChangedArguments()
+        self._answered: set[Key] = set()
         self._has_served = False
 
     def is_in_step(self) -> bool:
@@ -77,7 +94,7 @@ class Front:
             )
         if step is None:
             return ""
-        prefix = journal.key_prefix or f"{journal.context.task_id or 'local'}/{journal.machine.generation}"
+        prefix = journal.key_prefix or f"{journal.context.task_id or 'local'}/{journal.machine.ledger.generation}"
         return f"{prefix}/{step.key.name}#{step.key.ordinal}"
 
     def stop_flag(self) -> Context | None:
@@ -157,7 +174,69 @@ class Front:
         self, name: str, *, timeout: Duration | None = None, default: Any = None, result_type: Any = None, waits: bool
     ) -> Any:
         """See :meth:`Context.signal`."""
-        return self.messaging.signal(name, timeout, default, result_type, waits=waits)
+        call, outcome = Call(TIMEOUT, name, is_endless=timeout is None), self._reader(result_type, default)
+        return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)
+
+    def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None, waits: bool) -> Any:
+        """See :meth:`Context.request`."""
+        self.journal.require_level("ctx.request()")
+        call = Call(TIMEOUT, name, is_endless=timeout is None)
+        outcome = functools.partial(self._receive, call, self._reader(result_type, None))
+        return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)
+
+    def answer(self, request: Key, expects_reply: bool, value: Any, rejection: str | None) -> Any:
+        """Replies with ``value``, unless there is a ``rejection``."""
+        caller, journal = self.caller, self.journal
+        journal.refuse_in_fork()
+        journal.check_call("answer of a request")
+        body: dict[str, Any] = {"request": request.json()}
+        if rejection is not None:
+            body.update(is_rejected=True, message=sendable(rejection[:_MESSAGE_MAX]))
+        # A replay encodes it too, because the function may have caught the error of a bad value.
+        text = values.reply_json(value) if expects_reply and value is not None else b""
+        if request in self._answered:
+            journal.note(USAGE, f"the function answers {described(request)} twice; call reply or reject only once")
+            journal.raise_if_over()
+        if not expects_reply:
+            self._answered.add(request)
+            return _nothing()
+        arguments = caller.fingerprint((request.name, request.ordinal, rejection is not None), {})
+        call, driver = Call(STEP, reply_name(request), arguments, mismatch=values.OTHER_ANSWER), caller.driver()
+        if caller.begin(driver, call) and text:
+            renew_for_journal(journal.context, text)
+            body["value"] = json.loads(text)
+        self._answered.add(request)
+        return caller.give(driver, call, {"reply": body}, values.plain_outcome, waits=True)
+
+    def publish(self, name: str, value: Any) -> None:
+        """See :meth:`Context.publish`."""
+        journal = self.journal
+        journal.require_level("ctx.publish()")
+        if step_here(self.journal) is not None:
+            raise FailedPreconditionError(
+                "ctx.publish was called inside a step, where a replay would not repeat it",
+                next_step="publish the step's result after it has returned, or use ctx.emit",
+            )
+        check_name(name)
+        text = values.json_of(value)
+        with journal as machine:
+            machine.publish(name, text)
+
+    def emit(self, value: Any) -> None:
+        """See :meth:`Context.emit`."""
+        self.journal.require_level("ctx.emit()")
+        if (step := step_here(self.journal)) is None:
+            raise FailedPreconditionError(
+                "ctx.emit was called outside a step, where each replay would repeat it",
+                next_step="call it in a step's function; a thread of that step needs contextvars.copy_context().run",
+            )
+        step.emit(values.json_of(value))
+
+    def should_restart(self) -> bool:
+        """See :attr:`Context.should_restart`."""
+        self.journal.refuse_in_fork()
+        with self.journal as machine:
+            return machine.progress.should_restart()
 
     def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any:
         """See :meth:`Context.call`."""
@@ -201,7 +280,7 @@ class Front:
         if method not in ("sleep", "signal", "request", "approval"):
             others = "ctx.sleep, ctx.signal, ctx.request, ctx.approval, or ctx.step with a name and a function"
             raise InvalidArgumentError(f"must be a child, {others}", field="child")
-        return getattr(self.messaging if method == "request" else self, method)(*args, **kwargs, waits=False)
+        return getattr(self, method)(*args, **kwargs, waits=False)
 
     def changed(self, name: str) -> Any:
         """See :meth:`Context.changed`."""
@@ -213,7 +292,9 @@ class Front:
     def shield(self) -> Shield:
         """See :meth:`Context.shield`."""
         self.journal.require_level("ctx.shield()")
-        return self.caller.shield()
+        driver = self.caller.driver()
+        with self.journal as machine:
+            return Shield(machine, None if driver is None else driver.branches.held_cancels, self.journal.warn)
 
     def all(self, handles: Sequence[Any], *, return_exceptions: bool) -> Any:
         """See :meth:`Context.all`."""
@@ -269,6 +350,21 @@ class Front:
             causes.append("the task was canceled, and the function may wait for a branch that the cancel has ended")
         return next(filter(None, causes), "")
 
+    def _reader(self, result_type: Any, default: Any) -> Outcome:
+        def note_misfit(signal: Key) -> None:
+            with self.journal as machine:
+                machine.signals.note_misfit(signal)
+
+        return values.signal_reader(result_type, default, note_misfit, is_strict=self.journal.policy.checks_signals)
+
+    def _receive(self, call: Call, decode: Outcome, entry: Entry) -> Request | None:
+        if entry.key.kind != SIGNAL:
+            return None
+        request = Request(self.answer, entry, decode(entry))
+        with self.journal as machine:
+            machine.took_request(call)
+        return request
+
     def _restart_body(self, payload: Any, arguments: Mapping[str, Any]) -> Mapping[str, Any]:
         if arguments and payload is not None:
             raise InvalidArgumentError("cannot be combined with keyword arguments", field="payload")
@@ -296,6 +392,19 @@ class Front:
 
 def _milliseconds(duration: Duration, field: str) -> int:
     return max(milliseconds(duration, field), 0)
+
+
+def _timeout_of(timeout: Duration | None) -> Mapping[str, Any] | None:
+    return None if timeout is None else {"duration_ms": _milliseconds(timeout, "timeout")}
+
+
+def _nothing() -> Any:
+    """None, in the form that the calling function expects of a journal call."""
+    if (loop := running_loop()) is None:
+        return None
+    done = loop.create_future()
+    done.set_result(None)
+    return done
 
 
 def _snapshot(body: Mapping[str, Any], journal: Journal | None = None) -> dict[str, Any]:

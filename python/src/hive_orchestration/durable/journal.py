@@ -21,7 +21,7 @@ from .link import Link, answer_of, in_background, refusal_of
 from .machine.calls import Call
 from .machine.core import Machine
 from .machine.findings import OUTSIDE, USAGE, named
-from .machine.protocol import WAKE, Decision, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
+from .machine.protocol import WAKE, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
 from .machine.waits import Agenda
 from .outcomes import Restarted, Suspended
 from .places import in_step
@@ -60,6 +60,7 @@ class Journal:
     def __init__(self, context: Context, link: Link, page: Mapping[str, Any], rules: Rules) -> None:
         self.context = context
         self.link = link
+        self.host = Host(link.is_draining, link.is_full, objection=lambda _: None)  # a thread has no outside work
         self.policy, self.key_prefix, self.foreseen = rules
         self.lock = threading.RLock()
         self.machine = Machine(page, rules.policy, time.monotonic())
@@ -178,17 +179,6 @@ class Journal:
 
     # ---- driving the machine
 
-    def is_draining(self) -> bool:
-        """Part of :class:`Host`."""
-        return self.link.is_draining()
-
-    def is_full(self) -> bool:
-        """Part of :class:`Host`."""
-        return self.link.is_full()
-
-    def objection(self, decision: Decision) -> None:
-        """Part of :class:`Host`. A blocked thread has no outside work."""
-
     def at_rest(self, agenda: Agenda, host: Host) -> Verdict:
         """Asks the machine, and deals with what concerns the node. Needs the lock, and :meth:`perform` must follow."""
         verdict = self.machine.at_rest(agenda, time.monotonic(), host)
@@ -206,7 +196,7 @@ class Journal:
     def start_early(self) -> None:
         """A plain function goes on beside its new work."""
         with self as machine:
-            machine.start_early(time.monotonic(), self)
+            machine.start_early(time.monotonic(), self.host)
         self.log_warnings()
 
     def perform(self, own: Call | None = None) -> Chore:

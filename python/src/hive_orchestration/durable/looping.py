@@ -35,6 +35,7 @@ class LoopDriver:
         self.agenda = self.listeners.agenda
         self._journal = journal
         self._machine = journal.machine
+        self._host = journal.host._replace(objection=self._objection)
         self._outside = None if is_direct else OutsideWork(self.listeners, self._activity)
         self.unwinding = Unwinding(self.listeners, self._activity, self.turns)
         self._reviews: list[Callable[[], bool]] = []
@@ -87,15 +88,7 @@ class LoopDriver:
         if not self.listeners.awaited or self._outside is None:
             self._journal.unsubscribe(self.wake)
 
-    # ---- the machine's host
-
-    def is_draining(self) -> bool:
-        return self._journal.link.is_draining()
-
-    def is_full(self) -> bool:
-        return self._journal.link.is_full()
-
-    def objection(self, decision: Decision) -> Objection | None:
+    def _objection(self, decision: Decision) -> Objection | None:
         if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
             return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
         objection = None if self._outside is None else self._outside.objection(decision)
@@ -122,7 +115,7 @@ class LoopDriver:
             if self.branches.main is not None and journal.policy.owns_work:
                 self.branches.review_errors()
             if not self._moves_branches():
-                self._follow(journal.at_rest(self.agenda, self))
+                self._follow(journal.at_rest(self.agenda, self._host))
         if journal.warnings:
             journal.log_warnings()
         if machine.ending is not None:
@@ -215,7 +208,7 @@ class LoopDriver:
         if errors := [*self.branches.take_errors(), *(leftovers.errors() if leftovers else ())]:
             end.add_branch_errors(errors, self._dropped_errors)
         end.conclude()
-        self._follow(self._journal.at_rest(self.agenda, self))
+        self._follow(self._journal.at_rest(self.agenda, self._host))
 
     def _waits_for_outside_work(self) -> bool:
         """Also true if that work has ended the attempt."""

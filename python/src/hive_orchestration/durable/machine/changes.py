@@ -65,10 +65,10 @@ class Changes:
             ahead.pop()
         return ahead[-1].position if ahead else -1
 
-    def note_repeatable(self, key: Key) -> None:
+    def note_repeatable(self, key: Key | None = None) -> None:
         """The function asks for an approval, or for a step about a child. A rerun may have left that entry out, and
         kept later ones. The code reaches those only after new work, if at all, so they are no divergence."""
-        entry = self._ledger.closed.get(key)
+        entry = None if key is None else self._ledger.closed.get(key)
         if self._policy.has_digests and (entry is None or not entry.fields.get("is_copied")):
             self._ignores_copies = True
 

@@ -67,7 +67,6 @@ class Machine:
         """Set exactly in ENDED."""
         self.actions: deque[Action] = deque()
         self.findings: list[Finding] = []
-        self.generation: int = page.get("generation", 0)
         self.active_at = now
 
         self.ledger = Ledger(page, now)
@@ -303,7 +302,7 @@ class Machine:
         if gets_results and (verdict := self._before_work(agenda, now, host)) is not None:
             return verdict
         self._start_work(agenda, now, host)
-        if self._is_busy:
+        if self.work.is_busy:
             return self._wait_in_place(now)
         if self.phase > Phase.CLOSING:
             return self._finish()
@@ -323,21 +322,6 @@ class Machine:
             self.waits.review(interim_key)
             self.work.note_matched(call)
             self.actions.append(WAKE)
-
-    # ---- questions
-
-    @property
-    def _is_busy(self) -> bool:
-        """Whether a step is running, or a record is unanswered."""
-        return bool(self._records.unanswered or self.work.running)
-
-    @property
-    def will_reset_failures(self) -> bool:
-        """Whether work is under way whose record resets the task's count of failures."""
-        if not self.policy.has_node or self.ledger.has_cancel:
-            return False
-        work = self.work
-        return (self._is_busy and work.has_started) or not all(map(work.is_obsolete, work.queue.values()))
 
     def is_passing_guard(self, agenda: Agenda) -> bool:
         """Whether a false guard holds up a branch. The code that wrote the journal was not at rest here."""
@@ -576,7 +560,7 @@ class Machine:
         if self.ledger.canceled_number:
             self.actions.append(Warn(_MISSED_CANCEL))
         elif not has_failed and self.restart_report is None:
-            dropped = self.signals.dropped(has_restarted=self.generation > 0)
+            dropped = self.signals.dropped(has_restarted=self.ledger.generation > 0)
             if names := ", ".join(f"{name} ({count})" for name, count in sorted(dropped.items())):
                 message = f"the function has returned, so its untaken signals are dropped: {names:.1000}"
                 self.actions.append(Warn(message))

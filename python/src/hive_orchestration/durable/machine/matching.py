@@ -20,7 +20,7 @@ _RENAME_ADVICE = "give the new call another name, or guard it with ctx.changed"
 _STRICT_ADVICE = 'with on_change="strict", the default of @workflow, the run would stop here'
 
 
-class _Name:
+class _Namesakes:
     """The calls and entries of one kind and name."""
 
     __slots__ = ("calls", "deferred", "digests", "equal", "free", "markers", "thread", "unasked", "used")
@@ -65,7 +65,7 @@ class Matcher:
         """A call was not a step."""
         self._policy = policy
         self._note = note
-        self._names: dict[tuple[str, str], _Name] = {}
+        self._names: dict[tuple[str, str], _Namesakes] = {}
         self._mismatched: set[Key] = set()
         self._told: set[tuple[str, str, str]] = set()
         for key, entry in sorted([*ledger.closed.items(), *ledger.open.items()], key=lambda item: item[0].ordinal):
@@ -74,7 +74,7 @@ class Matcher:
 
     def _add(self, key: Key, entry: Entry) -> None:
         self.unasked[key] = entry
-        name = self._names.get(key[:2]) or self._names.setdefault(key[:2], _Name())
+        name = self._names.get(key[:2]) or self._names.setdefault(key[:2], _Namesakes())
         name.used.add(key.ordinal)
         if entry.is_marker and self._policy.has_digests:
             name.markers.append(key.ordinal)
@@ -88,7 +88,7 @@ class Matcher:
         name = self._names.get(key[:2]) if type(key.name) is str else None
         if name is None:
             check_name(key.name)
-            name = self._names.setdefault(key[:2], _Name())
+            name = self._names.setdefault(key[:2], _Namesakes())
         if name.thread is None:
             name.thread = thread
             self.is_threaded |= thread != 0
@@ -138,14 +138,14 @@ class Matcher:
             if entry.position < position or self.is_threaded:
                 del self.unasked[key]
 
-    def _give(self, call: Call, name: _Name, count: int, text: str) -> None:
+    def _give(self, call: Call, name: _Namesakes, count: int, text: str) -> None:
         call.match(count, text)
         name.used.add(count)
         if self.unasked:
             self.unasked.pop(call.key, None)
             name.unasked.pop(count, None)
 
-    def _by_digest(self, asked: Key, text: str, name: _Name) -> int:
+    def _by_digest(self, asked: Key, text: str, name: _Namesakes) -> int:
         counts = name.digests.get(text, ())
         for count in counts:
             if count in name.unasked:
@@ -156,7 +156,7 @@ class Matcher:
                 self._find(key, SWAPPED, f"the code has changed: {problem}; {_RENAME_ADVICE}")
         return 0
 
-    def _by_count(self, own: Key, name: _Name, call: Call) -> int:
+    def _by_count(self, own: Key, name: _Namesakes, call: Call) -> int:
         if own.ordinal in name.unasked:
             if name.unasked[own.ordinal].fields.get("digest"):
                 self._mismatched.add(own)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple, Protocol, Union
+from typing import Any, Callable, NamedTuple, Union
 
 from ...messages.entries import Key
 from .calls import Call, Wait
@@ -148,14 +148,12 @@ class Objection(NamedTuple):
     findings: Sequence[Finding] = ()
 
 
-class Host(Protocol):
-    """What only a driver knows. Its methods must not change the machine."""
+class Host(NamedTuple):
+    """What only a driver knows. These functions must not change the machine."""
 
-    def is_draining(self) -> bool:
-        """Whether the worker wants to stop."""
-
-    def is_full(self) -> bool:
-        """Whether the worker has no free slot."""
-
-    def objection(self, decision: Decision) -> Objection | None:
-        """What speaks against making this decision now."""
+    is_draining: Callable[[], bool]
+    """Whether the worker wants to stop."""
+    is_full: Callable[[], bool]
+    """Whether the worker has no free slot."""
+    objection: Callable[[Decision], Objection | None]
+    """What speaks against making this decision now."""

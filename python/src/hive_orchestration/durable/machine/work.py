@@ -54,7 +54,7 @@ class Work:
         self.running: dict[Call, Job] = {}
         self.new_markers: list[Job] = []
         """The queued or unanswered markers that may be false."""
-        self.has_started = False
+        self._has_started = False
         self._policy = policy
         self._ledger = ledger
         self._changes = changes
@@ -63,6 +63,18 @@ class Work:
         self._opens_steps = policy.opens_steps
         self._deferred: dict[Call, Job] = {}
         self._recording: dict[int, Job] = {}  # by the id of the Send
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether a step is running, or a record is unanswered."""
+        return bool(self._records.unanswered or self.running)
+
+    @property
+    def will_reset_failures(self) -> bool:
+        """Whether work is under way whose record resets the task's count of failures."""
+        if not self._policy.has_node or self._ledger.has_cancel:
+            return False
+        return (self.is_busy and self._has_started) or not all(map(self._is_obsolete, self.queue.values()))
 
     # ---- the queue
 
@@ -98,7 +110,7 @@ class Work:
         ledger, due = self._ledger, []
         for key, job in list(self.queue.items()):
             call = job.call
-            if self.is_obsolete(job):
+            if self._is_obsolete(job):
                 del self.queue[key]
             elif job.agenda in (None, agenda) and (
                 ledger.due.get(key, now) <= now or call.is_withdrawn or (ledger.is_cancel_pending and not call.shield)
@@ -106,7 +118,7 @@ class Work:
                 due.append(job)
         return due
 
-    def is_obsolete(self, job: Job) -> bool:
+    def _is_obsolete(self, job: Job) -> bool:
         """Whether the call has ended without the job, as when a signal makes its timeout needless."""
         return job.call.number > 0 or self._ledger.has_closed(job.call.key)
 
@@ -154,7 +166,7 @@ class Work:
         """Takes a job off the queue. ``update`` goes with its first record."""
         call, body = job.call, job.body
         del self.queue[call.key]
-        self.has_started = True
+        self._has_started = True
         job.is_inserted = self._changes.is_inserted(call.position, is_marker=call.is_marker)
         if body is RUN:
             self._begin_try(job, now, update)
