@@ -597,3 +597,24 @@ def test_an_unknown_wait_holds_up_neither_a_replay_nor_a_cancel(scene, monkeypat
     scene.wait_note("waiting")
     handle.cancel()
     assert scene.ended(handle).state == "canceled"
+
+
+@only_async
+@pytest.mark.parametrize(("replayed_timeout", "verdict", "warnings"), [(0, "late", 0), (HOUR, "on time", 1)])
+def test_a_due_timeout_goes_before_a_result_and_one_that_loses_in_a_replay_is_told(
+    scene, replayed_timeout, verdict, warnings
+):
+    @scene.workflow
+    async def function(ctx):
+        payment = asyncio.ensure_future(ctx.step("pay", scene.wait_note, "late"))
+        done, _ = await asyncio.wait([payment], timeout=0 if ctx.attempt == 1 else replayed_timeout)
+        scene.note("on time" if done else "late")
+        await payment
+        await ctx.signal("go")
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.signal("go")
+    assert (scene.ended(handle).state, scene.notes()) == ("completed", ["late", verdict])
+    assert scene.log(handle).count("uses an asyncio timeout") == warnings

@@ -10,6 +10,7 @@ import asyncio
 import contextvars
 import functools
 import itertools
+import math
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any, Callable
@@ -17,7 +18,7 @@ from weakref import WeakSet
 
 from ..base.awaiters import variables_of
 from ..base.forks import lock_of_module
-from ..base.interpreter import bound_to, handles_of, unhandled_error_of
+from ..base.interpreter import bound_to, handles_of, is_timeout, unhandled_error_of
 from ..context import current
 from .outcomes import Suspended
 from .places import in_hook, in_step, note_task
@@ -61,12 +62,14 @@ class Activity:
         """Some may be over."""
         self.woken_ticket = next_ticket()
         """That of its latest callback."""
+        self.has_set_timeout = False
         self.is_told = False
         """The loop reports to it."""
         self._loop = loop
         self._owner = owner
         self._outer_step = in_step.get()  # an eager child can run inside its parent's step
         self._users = 0
+        self._first_due = math.inf  # no pending timer is due earlier
         self._started: WeakSet[asyncio.Task[Any]] = WeakSet()  # also without create_task
         self._markers: list[asyncio.TimerHandle] = []  # they tell when the timers from before the watch have fired
         self._on_task: Callable[[asyncio.Task[Any]], None] | None = None
@@ -86,6 +89,13 @@ class Activity:
         """The timers that are still to fire."""
         self.timers = [timer for timer in self.timers if not (timer.has_fired or timer.handle.cancelled())]
         return self.timers
+
+    def has_due_timer(self) -> bool:
+        """Whether the loop is about to run one of the timers."""
+        now = self._loop.time()
+        if self._first_due <= now:
+            self._first_due = min((timer.when for timer in self.pending_timers()), default=math.inf)
+        return self._first_due <= now
 
     def find_missed_tasks(self) -> None:
         """Call at rest. Finds the tasks that were running or ready when the watch began, and did not show."""
@@ -125,6 +135,8 @@ class Activity:
         if len(self.timers) >= self._timers_max:
             self._timers_max = max(2 * len(self.pending_timers()), _KEPT_MIN)
         timer.handle = handle
+        self._first_due = min(self._first_due, timer.when)
+        self.has_set_timeout |= is_timeout(timer.callback)
         self.timers.append(timer)
 
     def _find_tasks(self, starting: dict[int, contextvars.Context]) -> None:

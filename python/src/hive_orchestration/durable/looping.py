@@ -139,6 +139,8 @@ class LoopDriver:
         if self._machine.actions:
             self._journal.perform()
         if type(verdict) is Deliver:
+            if self._activity.timers and self._outside is not None and self.listeners.awaited:
+                self._outside.note_result()
             self.listeners.deliver(verdict.waits)
             self.wake()
         elif type(verdict) is Idle:

@@ -6,6 +6,7 @@ Such work can still lead to journal calls, so the machine's decisions wait for i
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 import weakref
 from typing import Any
@@ -66,7 +67,7 @@ class OutsideWork:
         self._known, self._unknown = _Patience("ctx.sleep"), _Patience("an asyncio.Event between branches")
         self._tolerated_timers = _Patience("ctx.sleep")
         self._enforces_timers = is_standard_loop() or not self._machine.policy.spares_other_loops
-        self._has_told_of_timer = False
+        self._has_told_of_timer = self._has_warned_of_race = False
         self._call_count = 0
         self._matches_to_skip = self._races_to_skip = 0
         self._racers: list[tuple[Timer, Any]] = []
@@ -144,22 +145,33 @@ class OutsideWork:
         self._racers = [(timer, task) for timer, task in sleepers if task is None or callbacks_of(task)]
         self._races_to_skip = len(sleepers) // _READ_PER_RESULT
 
+    def note_result(self) -> None:
+        """Call before the function gets a result. A timer that is still pending may have won in another attempt. Only
+        this sees a timer that was already due in the first attempt, or whose bug a replay has passed."""
+        if not self._has_warned_of_race and (finding := self._forbidden_timer(due_after=-math.inf)):
+            self._has_warned_of_race = True
+            self._listeners.journal.warn(finding.message)
+
     def _check_timers(self) -> Objection | None:
-        """Finds the timers that a function must not have while it awaits a journal call. One that is due is as good as
-        over."""
-        policy, now = self._machine.policy, asyncio.get_running_loop().time()
-        is_strict = OUTSIDE in policy.bugs
-        if self._has_told_of_timer or (policy.is_local and not is_strict):
-            return None
-        if any(timer.when > now and is_timeout(timer.callback) for timer in self._activity.pending_timers()):
-            finding = policy.finding(USAGE, f"the function uses an asyncio timeout outside a step, {TIMEOUT_ADVICE}")
-        elif is_strict and any(timer.when > now for timer in self._timers()):
-            problem = "a timer, such as asyncio.sleep, is pending outside steps during a journal call"
-            finding = policy.finding(OUTSIDE, f"{problem}, {TIMEOUT_ADVICE}")
-        else:
+        """A timer that is due is as good as over."""
+        if (finding := self._forbidden_timer(due_after=asyncio.get_running_loop().time())) is None:
             return None
         self._has_told_of_timer = True
         return Objection(0.0, [finding if self._enforces_timers else Finding(finding.message, False, OUTSIDE)])
+
+    def _forbidden_timer(self, due_after: float) -> Finding | None:
+        """Finds a timer that a function must not have while it awaits a journal call."""
+        policy = self._machine.policy
+        is_strict = OUTSIDE in policy.bugs
+        if self._has_told_of_timer or (policy.is_local and not is_strict):
+            return None
+        timeouts = self._activity.pending_timers() if self._activity.has_set_timeout else ()
+        if any(timer.when > due_after and is_timeout(timer.callback) for timer in timeouts):
+            return policy.finding(USAGE, f"the function uses an asyncio timeout outside a step, {TIMEOUT_ADVICE}")
+        if is_strict and any(timer.when > due_after for timer in self._timers()):
+            problem = "a timer, such as asyncio.sleep, is pending outside steps during a journal call"
+            return policy.finding(OUTSIDE, f"{problem}, {TIMEOUT_ADVICE}")
+        return None
 
     def _timers(self) -> list[Timer]:
         return [timer for timer in self._activity.pending_timers() if not timer.is_hooks and not _is_weak(timer)]

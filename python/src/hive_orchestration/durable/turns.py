@@ -14,6 +14,7 @@ from .activity import Activity, next_ticket, unowned_variables
 
 _ROUNDS_MAX = 1000  # code that spins on sleep(0) never comes to rest
 _BLIND_ROUNDS = 50
+_DUE_ROUNDS_MAX = 10  # on a busy loop, a fast ticker is always due
 
 
 class Turns:
@@ -52,6 +53,8 @@ class Turns:
         if not activity.is_told:  # a direct call leaves its caller's loop as it is
             ready = handles_of(self.loop, are_timers=False)
             return rounds >= _BLIND_ROUNDS if ready is None else not any(activity.owns(one[-1]) for one in ready)
+        if activity.timers and rounds < _DUE_ROUNDS_MAX and activity.has_due_timer():
+            return False
         return activity.woken_ticket < self._ticket
 
     def _schedule(self) -> None:
