@@ -189,6 +189,24 @@ def test_as_completed_gives_each_branch_its_own_child_and_step(scene):
     assert function.submit().result(SECONDS) == "aAbBcCdDeEfF"
 
 
+@pytest.mark.parametrize(("are_tasks", "keys", "warnings"), [(False, "aaa", 1), (False, "abc", 0), (True, "aaa", 0)])
+def test_equal_calls_in_the_coroutines_of_as_completed_give_a_warning(scene, are_tasks, keys, warnings):
+    @scene.workflow
+    async def function(ctx):
+        async def branch(key):
+            await ctx.step("upper", str.upper, key)
+
+        for one in asyncio.as_completed(
+            [asyncio.create_task(branch(key)) if are_tasks else branch(key) for key in keys]
+        ):
+            await one
+
+    scene.work()
+    handle = function.submit()
+    handle.result(SECONDS)
+    assert scene.log(handle).count("may swap the results of the step 'upper'") == warnings
+
+
 def test_wait_takes_ensured_calls_and_leaves_a_losing_signal(scene):
     @scene.task
     async def function(ctx):

@@ -145,6 +145,16 @@ def is_called_by_asyncio() -> bool:
     return module_of(sys._getframe(2)).startswith("asyncio.")
 
 
+def is_called_by_as_completed() -> bool:
+    """Whether ``asyncio.as_completed`` has called the function that asks. It starts coroutines in a set's order."""
+    frame: FrameType | None = sys._getframe(2)
+    while frame is not None and module_of(frame) == "asyncio.tasks":
+        if frame.f_code.co_name == "as_completed":
+            return True
+        frame = frame.f_back
+    return False
+
+
 def is_loop_on_stack() -> bool:
     """Whether the calling code runs inside a coroutine, or a callback of asyncio's own loop."""
     frame: FrameType | None = sys._getframe(1)

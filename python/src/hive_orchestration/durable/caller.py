@@ -27,7 +27,7 @@ from .machine.core import WARNINGS_MAX
 from .machine.findings import USAGE, named
 from .outcomes import Restarted, Suspended
 from .pending import PendingCall
-from .places import branch_here, in_scope, in_step
+from .places import branch_here, in_scope, in_step, in_unordered_branch
 from .restarts import Restart, StructuredRestart
 from .shields import Shield, shield_here
 from .values import Outcome, result_of
@@ -51,6 +51,8 @@ class Caller:
         self._reads: dict[Call, Read] = {}
         self._late_calls: Counter[object] = Counter()
         self._skipped_calls = 0
+        self._first_branches: dict[object, object] = {}  # of the calls in unordered branches
+        self._has_warned_of_order = False
         journal.before_unwinding(self._prepare_unwinding)
 
     def driver(self) -> LoopDriver | None:
@@ -102,6 +104,8 @@ class Caller:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
         journal.raise_if_over()
+        if in_unordered_branch.get() is not None and call.is_own_work and not call.is_marker:
+            self._check_order(call)
         return needs_body
 
     def give(
@@ -231,6 +235,17 @@ class Caller:
             if not self.journal.policy.restart_cleans_up and self._skipped_calls <= WARNINGS_MAX:
                 self.journal.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
             raise
+
+    def _check_order(self, call: Call) -> None:
+        """Equal calls are told apart only by their order."""
+        branch = in_unordered_branch.get()
+        first = self._first_branches.setdefault((call.key.kind, call.key.name, call.fingerprint), branch)
+        if first is not branch and not self._has_warned_of_order:
+            self._has_warned_of_order = True
+            self.journal.warn(
+                f"asyncio.as_completed starts coroutines in no fixed order, so a replay may swap the results of the"
+                f" {named(call.key)}; pass it a list of tasks, or give the calls distinct names or arguments"
+            )
 
     def _note_late_call(self, key: Key) -> None:
         """Unwinds a branch that keeps swallowing the cancel of the function's end."""
