@@ -10,6 +10,7 @@ import subprocess
 import sys
 from concurrent.futures import Future
 from pathlib import Path
+from types import SimpleNamespace
 
 import anyio
 import pytest
@@ -145,6 +146,13 @@ async def test_frames_lead_through_async_generators():
 
     frames = interpreter.frames_of(await waiting(items().__anext__()), enters_generators=True)
     assert list(map(interpreter.module_of, frames)) == [__name__, __name__, "asyncio.queues"]
+
+
+@on_standard_loop
+async def test_a_running_coroutine_is_not_asked_what_it_awaits():
+    own = asyncio.current_task().get_coro()
+    without_link = SimpleNamespace(cr_running=own.cr_running, cr_frame=own.cr_frame)
+    assert list(interpreter.frames_of(SimpleNamespace(get_coro=lambda: without_link))) == [own.cr_frame]
 
 
 @on_standard_loop

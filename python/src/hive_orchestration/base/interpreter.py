@@ -117,8 +117,11 @@ def is_loop_main(task: object) -> bool:
 
 
 def frames_of(task: Any, *, enters_generators: bool = False) -> Iterator[FrameType]:
-    """The frames in which a task waits, from the outermost one."""
+    """The frames in which a task waits, from the outermost one. A running task shows only that one."""
     awaited = task.get_coro()
+    if getattr(awaited, "cr_running", False):  # reading what it awaits can crash Python 3.11
+        yield awaited.cr_frame
+        return
     while awaited is not None and not isinstance(awaited, asyncio.Future):
         for kind, link in (("cr", "cr_await"), ("gi", "gi_yieldfrom"), ("ag", "ag_await")):
             if (frame := getattr(awaited, f"{kind}_frame", None)) is not None:
