@@ -673,3 +673,14 @@ def test_a_shield_that_a_generator_leaves_open_gives_a_warning(scene):
     handle = function.submit()
     handle.result(SECONDS)
     assert "its own task stays shielded" in scene.log(handle)
+
+
+def test_a_workflow_that_returns_before_any_call_tells_of_its_unfinished_branch(scene):
+    @scene.workflow
+    async def function():
+        return asyncio.create_task(asyncio.sleep(0)).done()
+
+    scene.work()
+    handle = function.submit()
+    assert handle.result(SECONDS) is False
+    assert "its unfinished branches can record no calls" in scene.log(handle)

@@ -414,6 +414,8 @@ class Run(Context):
         tasks = self._activity.tasks if has_only_returned and self._activity is not None else ()
         if any(unhandled_error_of(task) is not None for task in tasks):
             self._front()
+        elif not all(task.done() for task in tasks) and self.policy().owns_work:
+            self.log("hive: the function has ended, so its unfinished branches can record no calls; await them", "stderr")
         stalls.forget(self)
         if (front := self._durable) is None:
             return self._completed(value) if failure is None else self.failed(failure)
