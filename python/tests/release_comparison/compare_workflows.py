@@ -13,8 +13,10 @@ from collections import Counter
 from pathlib import Path
 
 from compared_programs import generate
+from observations import have_same_outcome
 from program_recordings import record_programs
 from release_packages import ROOT, Packages, released
+from runner.stage import NOT_RUN, NOT_SUPPORTED
 from scenario_recordings import durable_scenarios, record_scenarios
 
 from hive_orchestration.testing import find_program
@@ -101,8 +103,14 @@ def compare(cases, reference, record, repeats):
     reference.record([case for case in cases if not reference.of(case)])
     found = {case.title: [lines] for case, lines in zip(cases, record(cases))}
 
+    def is_explained(case):
+        """A repeat can excuse another order of events, but never a stall, an effect or a result."""
+        first = found[case.title][0]
+        is_harmless = "> stalled" not in first and any(have_same_outcome(first, one) for one in reference.of(case))
+        return is_harmless and any(reference.allows(case, lines) for lines in found[case.title])
+
     def differing():
-        return [case for case in cases if not any(reference.allows(case, lines) for lines in found[case.title])]
+        return [case for case in cases if not is_explained(case)]
 
     for _ in range(repeats):
         reference.record(differing())
@@ -113,6 +121,8 @@ def compare(cases, reference, record, repeats):
     for case in cases:
         first = found[case.title][0]
         verdict = "equal" if reference.allows(case, first) else "different" if case in different else "unsteady"
+        if verdict == "equal" and {NOT_RUN, NOT_SUPPORTED} & set(first):
+            verdict = "not run"
         yield case, verdict, reference.of(case), first
 
 

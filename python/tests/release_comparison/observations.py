@@ -5,6 +5,7 @@ import re
 
 FINAL_STATES = ("completed", "failed", "canceled")
 _UNSTABLE_FIELDS = {"at", "due_at", "opened_at", "closed_at", "worker_id", "attempt", "by", "traceback", "$file"}
+_END = re.compile(r"(\S+) (completed|failed|canceled) (\{.*)")
 _JOURNAL_FIELDS = ("generation", "untaken_signals", "needed")
 
 
@@ -79,6 +80,18 @@ class Observation:
         if self.status.get("log_bytes"):
             log = self._api.raw("GET", f"/tasks/{self.id}/logs").decode(errors="replace")
             yield from sorted({f"log {line}" for line in log.splitlines() if line.startswith("hive: ")})
+
+
+def have_same_outcome(lines, others):
+    """Whether two recordings have the same effects, and the same ends for the tasks that have ended in both."""
+    (effects, ends), (other_effects, other_ends) = _outcome_of(lines), _outcome_of(others)
+    return effects == other_effects and all(other_ends.get(task, end) == end for task, end in ends.items())
+
+
+def _outcome_of(lines):
+    effects = sorted(line for line in lines if "effect" in line.split()[:2])
+    ends = {end[1]: (end[2], json.loads(end[3])["result"]) for end in map(_END.fullmatch, lines) if end}
+    return effects, ends
 
 
 def anonymous(lines, aliases):

@@ -4,6 +4,7 @@ import shutil
 import subprocess
 
 import pytest
+from observations import have_same_outcome
 from release_packages import ROOT, released
 
 
@@ -18,6 +19,19 @@ def compare(*arguments):
 def test_runs_that_move_between_the_releases_do_what_they_did_before(language):
     ended = compare("--language", language, "--part", "moves", "--count", "8")
     assert ended.returncode == 0, ended.stdout
+
+
+@pytest.mark.parametrize(
+    ("lines", "is_same"),
+    [
+        (["main effect pay key", "main log hive: a warning", 'main completed {"result": 0}'], True),
+        (["main effect pay key", "main effect pay key", 'main completed {"result": 0}'], False),
+        (["main effect pay key", 'main completed {"result": null}'], False),
+        (["main effect pay key", 'main failed {"result": 0}'], False),
+    ],
+)
+def test_effects_and_results_make_an_outcome(lines, is_same):
+    assert have_same_outcome(lines, ["main effect pay key", 'main completed {"result": 0}']) is is_same
 
 
 @pytest.mark.long
