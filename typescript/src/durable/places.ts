@@ -111,6 +111,17 @@ export function adopt(promise: object, error?: unknown): Scope | undefined {
   return scopeOf(promise);
 }
 
+/** Bun emits no `rejectionHandled`. But the language makes `await` and `then` read a promise's constructor. */
+export function watchHandling(promise: object): void {
+  if (isHookWorking) return;
+  const kind = promise.constructor;
+  const get = () => {
+    scopeOf(promise)?.activity.noteHandled(promise);
+    return kind;
+  };
+  Reflect.defineProperty(promise, "constructor", { get, configurable: true });
+}
+
 /** Runs code of the SDK that function code has called. What it starts belongs to no scope. */
 export function unscoped<Value>(run: () => Value): Value {
   return storage.getStore() ? storage.run(undefined, run) : run();

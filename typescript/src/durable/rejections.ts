@@ -3,16 +3,20 @@
 // repeat the crash, and take the other tasks of that worker with it.
 import { consoleLogger } from "../base/logger.js";
 import { failedNumber, isCancel } from "./outcomes.js";
-import { adopt, scopeOf, suspects } from "./places.js";
+import { adopt, scopeOf, suspects, watchHandling } from "./places.js";
 
 let holders = 0;
 
 function onRejection(reason: unknown, promise: object): void {
   if (isCancel(reason)) return;
   const scope = adopt(promise, reason);
+  if (scope && !scope.step && scope.activity.owner.isFunction) {
+    watchHandling(promise);
+    scope.activity.noteRejection(promise, reason);
+    return;
+  }
   const [suspect, another] = scope ? [] : suspects();
-  if (scope && !scope.step && scope.activity.owner.isFunction) scope.activity.noteRejection(promise, reason);
-  else if (another) consoleLogger.error?.("an error of a promise that nobody awaits was not handled", reason);
+  if (another) consoleLogger.error?.("an error of a promise that nobody awaits was not handled", reason);
   else if (suspect) suspect.owner.logBranchError(reason);
   else if (failedNumber(reason, true) === 0) handleAsUsual(reason);
 }
