@@ -162,6 +162,17 @@ test.each([
   expect((await run.logs()).match(/may swap their results/g) ?? []).toHaveLength(count);
 });
 
+test("in a replay, a result does not overtake the outside work that it followed", async () => {
+  const run = await startAlone("overtaken", (ctx) => {
+    const pay = (who: string) => () => ctx.step("pay", () => who);
+    const paused = ctx.step("first", () => 1).then(() => nextTurn());
+    return Promise.all([paused.then(pay("Ann")), ctx.signal("go").then(pay("Bob"))]);
+  });
+  await reaches(run, "suspended");
+  await run.signal("go");
+  expect(await run.result()).toEqual(["Ann", "Bob"]);
+});
+
 test("an unreferenced timer does not put off a suspension", async () => {
   let timer: NodeJS.Timeout | undefined;
   onTestFinished(() => clearTimeout(timer));

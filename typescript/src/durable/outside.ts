@@ -41,6 +41,7 @@ export class OutsideWork {
   readonly #isBug: boolean;
   readonly #known = new Patience();
   readonly #uncertain = new Patience();
+  readonly #order = new Patience();
   readonly #warnedOf = new Set<Subject>();
   readonly #unorderedNames = new Set<string>();
   /** The timers that were pending when the divergence showed. */
@@ -52,6 +53,7 @@ export class OutsideWork {
 
   objection(decision: Decision): Objection | undefined {
     if (decision === "proceed") return this.#checkTimers();
+    if (decision === "deliver") return this.#waitsForOrder() ? { ms: LOOK_MS } : undefined;
     if (decision === "judge") this.#rivals ??= new Set(this.#timers());
     const isBrief = this.link.policy.allowsDeadlines && DELAYING.includes(decision);
     const jobs = this.link.activity.outsideWaits.pending();
@@ -71,6 +73,7 @@ export class OutsideWork {
   noteProgress(): void {
     this.#known.reset();
     this.#uncertain.reset();
+    this.#order.reset();
     this.#rivals = undefined;
   }
 
@@ -108,6 +111,13 @@ export class OutsideWork {
     const beganAt = this.#known.wait(outsideMs);
     if (beganAt === undefined) return false;
     return jobs.some((job) => endsBefore(job, beganAt + (isBrief ? PAUSE_MS_MAX : outsideMs)));
+  }
+
+  /** The work may not lead to the missing call, so the wait is short. Timers are left to the check for lost races. */
+  #waitsForOrder(): boolean {
+    const { activity, policy } = this.link;
+    if (activity.outsideWaits.pending().every((job) => job.dueAt)) return false;
+    return this.#order.wait(policy.allowsDeadlines ? PAUSE_MS_MAX : UNCERTAIN_MS) !== undefined;
   }
 
   #leave({ what }: Job): Finding | undefined {

@@ -28,6 +28,8 @@ export class Changes {
   readonly #byPosition: Entry[];
   /** The same without markers. */
   readonly #workByPosition: Entry[];
+  /** All of those before this index have been asked for. */
+  #firstUnasked = 0;
   readonly #lastWork: Entry | undefined;
   /** The true markers after which an attempt was lost before it had recorded anything else. */
   #lastOfLost: Entry[];
@@ -62,6 +64,18 @@ export class Changes {
     const entries = isMarker ? this.#byPosition : this.#workByPosition;
     while (entries.length > 0 && !this.matcher.unasked.has(entries.at(-1) as Entry)) entries.pop();
     return entries.length > 0 && positionOf(entries.at(-1)) >= position;
+  }
+
+  /** Whether an earlier attempt had made a call that is still unasked when it received this result. */
+  isOvertaking(number: number): boolean {
+    const first = this.hasEntriesAhead ? this.#earliestUnasked() : undefined;
+    return first !== undefined && positionOf(first) < number;
+  }
+
+  #earliestUnasked(): Entry | undefined {
+    let entry = this.#workByPosition[this.#firstUnasked];
+    while (entry && !this.matcher.unasked.has(entry)) entry = this.#workByPosition[++this.#firstUnasked];
+    return entry;
   }
 
   /** The names of the first unasked entries. */
@@ -122,7 +136,7 @@ export class Changes {
    */
   #mayFollowRace(withSignals: boolean): boolean {
     const { unasked } = this.matcher;
-    const first = this.#workByPosition.find((entry) => unasked.has(entry));
+    const first = this.#earliestUnasked();
     if (!first) return false;
     const position = positionOf(first);
     const isRival = (entry: Entry) =>

@@ -322,7 +322,7 @@ export class Machine {
   /** Everything that goes before new work, in order. */
   #beforeWork(now: number, host: Host): Verdict | undefined {
     const pause = this.#phase < Phase.CLOSING && this.isInCall ? this.#putOff("proceed", host) : undefined;
-    return pause ?? this.#passGuards(now, host) ?? this.#matchDeferred(now, host) ?? this.#deliver(now);
+    return pause ?? this.#passGuards(now, host) ?? this.#matchDeferred(now, host) ?? this.#deliver(now, host);
   }
 
   /** Records and delivers the markers of false guards. */
@@ -335,12 +335,12 @@ export class Machine {
       this.work.start(unsent, now);
       if (this.work.isBusy) return UNTIL_WOKEN;
     }
-    return this.#nextNumber() && this.waits.isGuardNext ? this.#deliver(now) : undefined;
+    return this.#nextNumber() && this.waits.isGuardNext ? this.#deliver(now, host) : undefined;
   }
 
   #matchDeferred(now: number, host: Host): Verdict | undefined {
     if (!this.matcher.hasDeferred) return undefined;
-    const earlier = (this.policy.deliversBeforeMatching && this.#deliver(now)) || this.#putOff("match", host);
+    const earlier = (this.policy.deliversBeforeMatching && this.#deliver(now, host)) || this.#putOff("match", host);
     if (earlier) return earlier;
     for (const [call, interimKey] of this.matcher.decide()) {
       this.waits.review(interimKey.id);
@@ -351,7 +351,7 @@ export class Machine {
   }
 
   /** Delivers results until one reaches the function. The members of a group do not. */
-  #deliver(now: number): Deliver | undefined {
+  #deliver(now: number, host: Host): Deliver | Idle | undefined {
     // A running step prevents a suspension, and the function may need a new result to cancel that step.
     const horizon = this.policy.ownsWork && this.work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
     for (let number = this.#nextNumber(); number; number = this.#nextNumber()) {
@@ -359,6 +359,8 @@ export class Machine {
         this.#isWithholding = true;
         break;
       }
+      const pause = !this.waits.isGuardNext && this.changes.isOvertaking(number) && this.#putOff("deliver", host);
+      if (pause) return pause;
       this.#activeAt = now;
       const waits = this.waits.deliver();
       const last = waits.at(-1);

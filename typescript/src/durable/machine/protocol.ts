@@ -124,6 +124,7 @@ export type Verdict = Deliver | Idle | Stuck | Settled | End;
 export type Decision =
   | "proceed" // with a journal call
   | "guard" // answer a new guard while entries lie ahead
+  | "deliver" // a result that an earlier attempt received only after a call that is still unasked
   | "match" // the deferred calls
   | "judge" // start new work although entries are unasked
   | "suspend"
