@@ -147,9 +147,31 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect(await run.logs()).toContain("await it inside the shield");
   });
 
-  test("ctx.first starts a lazy thenable only once", async () => {
-    const run = await start((ctx) => ctx.first([lazy(() => ctx.step("pay", () => 1))]));
-    expect([await run.result(), await outcomes(run)]).toEqual([{ index: 0, value: 1 }, ["pay completed"]]);
+  test("ctx.first starts a lazy thenable without journal calls only once", async () => {
+    let starts = 0;
+    const run = await start((ctx) => ctx.first([lazy(async () => ++starts)]));
+    expect([await run.result(), starts]).toEqual([{ index: 0, value: 1 }, 1]);
+  });
+
+  test("a run resumes that has recorded both starts of a lazy thenable, as release 1.2.0 does", async () => {
+    let payments = 0;
+    const pay = (ctx: Context) => ctx.step("pay", () => ++payments);
+    const run = await start(async (ctx) => [await pay(ctx), await pay(ctx), await ctx.signal("go")]);
+    await run.waitUntilAsked("go");
+    await reaches(run, "suspended");
+    run.deploy(async (ctx) => [await ctx.first([lazy(() => pay(ctx))]), await ctx.signal("go")]);
+    await run.signal("go", "on");
+    expect([await run.result(), payments]).toEqual([[{ index: 0, value: 2 }, "on"], 2]);
+  });
+
+  test.each([
+    ["a bare", 2, (thenable: unknown) => thenable],
+    ["a wrapped", 1, (thenable: unknown) => Promise.resolve(thenable)],
+  ])("ctx.first makes the call of %s lazy thenable %i times, and warns of a repeat", async (_, times, wrap) => {
+    const run = await start((ctx) => ctx.first([wrap(lazy(() => ctx.step("pay", () => 1)))]));
+    await run.result();
+    expect(await outcomes(run)).toHaveLength(times);
+    expect((await run.logs()).includes("repeats its calls")).toBe(times > 1);
   });
 
   test("a function in the list of ctx.all gives a warning", async () => {

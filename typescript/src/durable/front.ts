@@ -316,10 +316,17 @@ export class Front {
     for (const promise of promises) if (promise instanceof Promise) this.#source.activity.watchCleanup(promise);
     // The group is given up when another promise wins. In a journal that release 1.1.0 began, its signals were taken.
     const isGrouped = calls.length > 0 && this.#source.policy.hasDigests;
+    const callsBefore = journal.callCount;
     const ends = promises.flatMap((promise, index) => {
       if (isGrouped && this.#isCall(promise)) return [];
-      const member = Promise.resolve(promise); // a lazy thenable would start again if it were awaited twice
-      const outcome = () => won(index, () => (promise instanceof Pending ? promise : member));
+      const member = Promise.resolve(promise);
+      const isThenable = member !== promise && !(promise instanceof Pending);
+      const outcome = () => {
+        if (!isThenable) return won(index, () => promise);
+        if (journal.callCount === callsBefore) return won(index, () => member);
+        // A lazy thenable starts again here. Stored journals have the calls of both starts, so that must stay.
+        return this.#warnOfRepeat(won(index, () => promise));
+      };
       return [Promise.allSettled([member]).then(() => outcome)];
     });
     const decide = (outcome: () => unknown) => {
@@ -389,6 +396,18 @@ export class Front {
       this.#source.log("ctx.all and ctx.first do not call a function in their list; call it, or pass it to ctx.start");
     }
     return list.map((member) => (member instanceof Started ? member.result() : member));
+  }
+
+  /** Warns if the second wait for a thenable makes journal calls. Returns that wait. */
+  #warnOfRepeat(secondWait: Promise<unknown>): Promise<unknown> {
+    const journal = this.#journal;
+    const callsBefore = journal.callCount;
+    const check = () => {
+      if (journal.callCount === callsBefore || this.#source.isReplaying) return;
+      this.#source.log("ctx.first awaits a thenable twice, so a lazy one repeats its calls; wrap it in Promise.resolve");
+    };
+    secondWait.then(check, check);
+    return secondWait;
   }
 
   /** Whether this is a journal call, and not a promise of the function's own. */

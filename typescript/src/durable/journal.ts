@@ -84,6 +84,10 @@ export class Journal {
     return this.scopeFor(what);
   }
 
+  get callCount(): number {
+    return this.machine.matcher.calls.length;
+  }
+
   call(spec: CallSpec): Call {
     checkName(spec.name);
     const call = new Call(spec);
@@ -143,8 +147,8 @@ export class Journal {
 
   /** The node has said that a cancel is pending. */
   noteCancel(lastNumber: number): void {
-    const { matcher, policy, published } = this.machine;
-    const hasNoCall = matcher.calls.length === 0; // so only its abort signal can tell the function
+    const { policy, published } = this.machine;
+    const hasNoCall = this.callCount === 0; // so only its abort signal can tell the function
     this.heard({ last_number: lastNumber, is_cancel_pending: true });
     if (hasNoCall && (policy.cancelIsFinal || published.isUsed)) this.link.interrupt();
   }

@@ -21,14 +21,14 @@ export function runShielded<Value>(journal: Journal, run: () => Value): Value {
     throw error;
   };
   try {
-    const callsBefore = machine.matcher.calls.length;
+    const callsBefore = journal.callCount;
     const value = shield.run(run);
     if (value instanceof Promise) {
       const noted = shield.run(() => value.catch(rethrow)); // a lazy subclass begins its work here
       journal.tell(() => machine.countShield(1));
       return noted.finally(() => journal.tell(() => machine.countShield(-1))) as Value;
     }
-    const hasActed = machine.matcher.calls.length > callsBefore || machine.restartReport;
+    const hasActed = journal.callCount > callsBefore || machine.restartReport;
     if (value instanceof Pending) value.noteShield();
     else if (!hasActed && !machine.isReplaying && isThenable(value)) link.log(LAZY_WARNING);
     return value;
