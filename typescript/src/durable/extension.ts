@@ -68,8 +68,7 @@ export class Runtime {
 
   /** False in tests and dry runs, whose replays are not worth avoiding. */
   get areReplaysCostly(): boolean {
-    const { hasNode, replaysAlways } = this.#machine.policy;
-    return hasNode && !replaysAlways;
+    return this.#machine.policy.avoidsReplays;
   }
 
   // The function. A replay sees the same.
@@ -188,6 +187,6 @@ export class Runtime {
 
   /** Warns of the run's state, also in a replay. A dry run judges only the code, so it ignores this. */
   warn(message: string): void {
-    if (this.#machine.policy.startsWork) this.#journal.link.warn(message);
+    if (this.#machine.policy.warnsOfState) this.#journal.link.warn(message);
   }
 }

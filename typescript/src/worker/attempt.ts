@@ -216,10 +216,9 @@ export class Attempt implements Link {
       const stall = stallOf(this, idleMs, this.#machine?.progress.cancel !== undefined);
       if (!stall) return;
       this.#hasStalled = true;
-      const isFatal = this.policy.bugs.includes("outside");
-      if (isFatal) this.journal.bug(stall);
+      if (this.policy.bugs.includes("stall")) this.journal.bug(stall);
       else this.warn(stall);
-      if (isFatal || !this.policy.startsWork) this.abandon();
+      if (this.policy.abandonsStalls) this.abandon();
     } else if (now - this.#invokedAt >= PROBE_MS && !this.isFunction) {
       services.functionTypes.notePlain(task.type);
       this.#activity?.unfollow();

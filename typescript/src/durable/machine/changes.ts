@@ -126,8 +126,7 @@ export class Changes {
     const message = `${divergence}; a timer outside steps may have decided this; ${STEP_ADVICE}`;
     const last = this.#lastWork;
     const missesLastWait = last && this.matcher.unasked.has(last) && ["sleep", "approval"].includes(last.key.kind);
-    if (missesLastWait) return { kind: "lost_timer", message, isBug: true };
-    return changeFinding(this.policy, "lost_timer", message);
+    return changeFinding(this.policy, missesLastWait ? "missed_wait" : "lost_timer", message);
   }
 
   /**

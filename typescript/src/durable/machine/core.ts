@@ -462,7 +462,7 @@ export class Machine {
     // A withheld result may still lead to a handler, and a cancel must get to its cleanup.
     if (mistake && !this.#isWithholding && !this.ledger.hasCancel) {
       this.found(misuse(mistake));
-    } else if (this.policy.hasNode || !this.policy.startsWork) {
+    } else if (this.policy.suspends) {
       this.#suspend(suspension);
     } else {
       this.#sendPublished();
@@ -472,8 +472,7 @@ export class Machine {
   }
 
   #patienceMs(suspension: Suspension, host: Host): number {
-    const { hasNode, lingers } = this.policy;
-    if (!(hasNode && lingers) || this.ledger.isCancelPending || host.isFull() || host.isDraining()) return 0;
+    if (!this.policy.lingers || this.ledger.isCancelPending || host.isFull() || host.isDraining()) return 0;
     return suspension.patienceMs(this.ledger, this.#activeAt, this.#served === "requests");
   }
 

@@ -6,7 +6,7 @@ import { CHANGES, type Finding, type FindingKind } from "./findings.js";
 /** The policy of a plain task on a worker. */
 const PLAIN = {
   /** The kinds of finding that end the attempt. The others are warnings. */
-  bugs: ["usage"] as readonly FindingKind[],
+  bugs: ["missed_wait", "usage"] as readonly FindingKind[],
   /** A bug parks the task instead of failing it. */
   parks: false,
 
@@ -34,6 +34,8 @@ const PLAIN = {
   awaitsUncertainWork: true,
   /** How long outside work may take. */
   outsideMs: 10_000,
+  /** The attempt ends without a function that neither makes nor awaits a call for that long. */
+  abandonsStalls: false,
   /** Reading `ctx.stepKey` outside a step is an error. */
   needsStepForKey: false,
   /** Creating a task or sending a signal outside a step is a bug. */
@@ -50,6 +52,12 @@ const PLAIN = {
   replaysAlways: false,
   /** Otherwise new work ends the attempt. */
   startsWork: true,
+  /** Otherwise a function that only waits stays in memory. */
+  suspends: true,
+  /** An entity may restart early to keep its replays short. */
+  avoidsReplays: true,
+  /** Otherwise only the code is judged, and not the state of its run. */
+  warnsOfState: true,
 };
 
 /** How one attempt behaves. */
@@ -69,7 +77,8 @@ const ROWS = {
   warn: {},
   fail: { bugs: CHANGES, allowsDeadlines: false },
   strict: {
-    bugs: [...CHANGES, "arguments", "outside"],
+    bugs: [...CHANGES, "arguments", "outside", "stall"],
+    abandonsStalls: true,
     allowsDeadlines: false,
     checksEnd: true,
     deliversBeforeMatching: true,
@@ -79,11 +88,18 @@ const ROWS = {
   parks: { parks: true },
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },
-  replay_always: { lingers: false, replaysAlways: true },
+  replay_always: { avoidsReplays: false, lingers: false, replaysAlways: true },
   old_journal: { hasDigests: false },
   old_node: { hasLevel: false, opensSteps: false, parks: false },
-  local: { awaitsUncertainWork: false, hasNode: false },
-  dry: { hasNode: false, startsWork: false },
+  local: { avoidsReplays: false, awaitsUncertainWork: false, hasNode: false, lingers: false, suspends: false },
+  dry: {
+    abandonsStalls: true,
+    avoidsReplays: false,
+    hasNode: false,
+    lingers: false,
+    startsWork: false,
+    warnsOfState: false,
+  },
 } satisfies Record<string, Partial<Policy>>;
 
 export type Trait = keyof typeof ROWS;
