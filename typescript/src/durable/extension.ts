@@ -101,7 +101,7 @@ export class Runtime {
 
   /** Whether the function has ended, or has asked for a restart. */
   get isEnding(): boolean {
-    return this.#journal.hasFunctionEnded || this.#machine.restartReport !== undefined;
+    return Boolean(this.#machine.closing ?? this.#journal.restart.report);
   }
 
   /** Rises whenever the function makes a call or begins to wait. */

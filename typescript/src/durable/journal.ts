@@ -8,7 +8,7 @@ import { checkName } from "./entries.js";
 import { FunctionEnd } from "./function_end.js";
 import type { Link } from "./link.js";
 import { type Branch, Call, type CallSpec, type Wait } from "./machine/calls.js";
-import { Machine, restartExit } from "./machine/core.js";
+import { Machine } from "./machine/core.js";
 import { misuse } from "./machine/findings.js";
 import type { Page } from "./machine/ledger.js";
 import type { Action, End, Exit, Host, Idle, Send } from "./machine/protocol.js";
@@ -32,8 +32,6 @@ export class Journal {
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
   readonly #resumers = new Map<Wait, () => void>();
-  /** How the function has ended, until the machine is told at the next rest. */
-  #exit: Exit | undefined;
   #onEnd: (() => void) | undefined;
   #onSuspension: (() => void) | undefined;
   #calledAt = 0;
@@ -124,21 +122,17 @@ export class Journal {
     this.#onSuspension = listener;
   }
 
-  /** Ends the function with a restart, even if it is still running. */
-  restartWith(report: Body): void {
-    this.#noteExit(restartExit(report));
+  /** Ends the function. In a restart, it may still be running. */
+  noteExit(exit: Exit): void {
+    this.tell((machine) => machine.functionEnded(exit, this.#host));
   }
 
   // For the attempt
 
-  get hasFunctionEnded(): boolean {
-    return Boolean(this.#exit ?? this.machine.closing);
-  }
-
   /** Since when the function has neither made nor awaited a call. 0 if it has made none. */
   get idleSince(): number {
-    const { waits, ending } = this.machine;
-    return waits.roots.size > 0 || this.hasFunctionEnded || ending ? Number.POSITIVE_INFINITY : this.#calledAt;
+    const { waits, closing, ending } = this.machine;
+    return waits.roots.size > 0 || closing || ending ? Number.POSITIVE_INFINITY : this.#calledAt;
   }
 
   heard(page: Page): void {
@@ -166,7 +160,7 @@ export class Journal {
     const thrown = this.restart.conclude(ownError);
     const misfit = misfitSignal(thrown?.error);
     if (misfit) this.tell(({ signals }) => signals.noteMisfit(misfit));
-    this.#noteExit(this.functionEnd.noteEnd(thrown));
+    this.noteExit(this.functionEnd.noteEnd(thrown));
     await new Promise<void>((resolve) => {
       this.#onEnd = resolve;
     });
@@ -175,7 +169,7 @@ export class Journal {
 
   /** The function is called again, by a hook that retries it. */
   reopen(): void {
-    this.#exit = this.#onEnd = undefined;
+    this.#onEnd = undefined;
     this.functionEnd.reopen();
     this.tell((machine) => machine.reopen());
   }
@@ -185,12 +179,6 @@ export class Journal {
     const note = this.tell((machine) => machine.lastNote(report));
     this.steps.close();
     return note ? { ...report, journal: { ...report.journal, ...note } } : report;
-  }
-
-  #noteExit(exit: Exit): void {
-    if (this.link.policy.ownsWork) this.#exit ??= exit;
-    else this.tell((machine) => machine.functionEnded(exit, this.#host));
-    this.#wake();
   }
 
   // Actions
@@ -266,9 +254,7 @@ export class Journal {
   #turn(): void {
     this.#isScheduled = false;
     clearTimeout(this.#timer);
-    const exit = this.#exit;
-    this.#exit = undefined;
-    if (exit) this.tell((machine) => machine.functionEnded(exit, this.#host));
+    this.tell((machine) => machine.beginClosing(this.#host));
     if (!this.functionEnd.raiseMisfit()) this.#rest();
   }
 

@@ -1,6 +1,7 @@
 // The way from `ctx.restart` to the end of a structured function, on which its `finally` blocks run.
 import type { Body } from "../reports/reporter.js";
-import type { Machine } from "./machine/core.js";
+import { type Machine, restartExit } from "./machine/core.js";
+import type { Exit } from "./machine/protocol.js";
 import { SIGNAL_ADVICE } from "./machine/refusals.js";
 import { type Thrown, withdrawal } from "./outcomes.js";
 
@@ -8,8 +9,8 @@ import { type Thrown, withdrawal } from "./outcomes.js";
 interface RestartJournal {
   readonly link: { warn(message: string): void };
   readonly machine: Machine;
-  tell<Result>(input: (machine: Machine) => Result): Result;
-  restartWith(report: Body): void;
+  tell(input: (machine: Machine) => void): void;
+  noteExit(exit: Exit): void;
   bug(message: string): void;
 }
 
@@ -20,6 +21,8 @@ export class Restarting extends Error {
 
 /** The restart of one call of a function. */
 export class Restart {
+  /** The report of a restart whose cleanup is running. */
+  report: Body | undefined;
   #isThrown = false;
   /** The names of the signals whose waits the restart has ended, by their errors. */
   readonly #endedWaits = new WeakMap<object, string>();
@@ -39,10 +42,10 @@ export class Restart {
    * undefined if the function ends where it stands, as a loop that catches everything must.
    */
   begin(report: Body): Promise<never> | undefined {
-    const { policy, restartReport } = this.journal.machine;
-    const isRepeated = restartReport !== undefined;
     this.journal.tell((machine) => machine.restart(report));
-    if (!policy.restartCleansUp) return undefined;
+    if (!this.journal.machine.policy.restartCleansUp) return undefined;
+    const isRepeated = this.report !== undefined;
+    this.report = report;
     if (isRepeated) return void this.force("ctx.restart is called again before the function has ended");
     const reject = () => {
       this.#isThrown = true;
@@ -62,7 +65,7 @@ export class Restart {
     const report = this.#take();
     if (!report) return;
     this.journal.link.warn(`${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
-    this.journal.restartWith(report);
+    this.journal.noteExit(restartExit(report));
   }
 
   /** The function has ended. Returns its error, unless that is the restart. Any other error replaces the restart. */
@@ -73,12 +76,14 @@ export class Restart {
     if (signal) return void this.journal.bug(`the function still waits for the signal ${signal}, but ${SIGNAL_ADVICE}`);
     if (thrown && !(report && thrown.error instanceof Restarting)) return thrown;
     if (isCaught) this.journal.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
-    else if (report) this.journal.restartWith(report);
+    else if (report) this.journal.noteExit(restartExit(report));
     return undefined;
   }
 
   #take(): Body | undefined {
+    const { report } = this;
+    this.report = undefined;
     this.#isThrown = false;
-    return this.journal.tell((machine) => machine.takeRestart());
+    return report;
   }
 }

@@ -28,7 +28,7 @@ export function runShielded<Value>(journal: Journal, run: () => Value): Value {
       journal.tell(() => machine.countShield(1));
       return noted.finally(() => journal.tell(() => machine.countShield(-1))) as Value;
     }
-    const hasActed = journal.callCount > callsBefore || machine.restartReport;
+    const hasActed = journal.callCount > callsBefore || journal.restart.report;
     if (value instanceof Pending) value.noteShield();
     else if (!hasActed && !machine.isReplaying && isThenable(value)) link.log(LAZY_WARNING);
     return value;

@@ -3,7 +3,7 @@ import { type Entry, Key, type Kind } from "../../src/durable/entries.js";
 import { Call, Group, MARK, type RecordBody, RUN, type StepEnd, type Wait } from "../../src/durable/machine/calls.js";
 import { Machine, restartExit } from "../../src/durable/machine/core.js";
 import { policyOf } from "../../src/durable/machine/policy.js";
-import type { Action, Ending, Fate, Host, Send } from "../../src/durable/machine/protocol.js";
+import { type Action, type Ending, type Fate, type Host, Phase, type Send } from "../../src/durable/machine/protocol.js";
 import type * as Api from "../../src/generated/api.js";
 import type { Answer } from "../../src/reports/advice.js";
 import { ModelNode } from "./model_node.js";
@@ -142,10 +142,11 @@ export class Conversation {
   }
 
   #endFunction(fate: Fate): void {
-    const report = this.#machine.takeRestart();
+    const report = this.#machine.phase === Phase.RESTARTING && { restarted: {} };
     const hasThrown = fate !== "returned";
     const act = fate === "returned" || fate === "final" ? "ends" : undefined;
     this.#machine.functionEnded(report && !hasThrown ? restartExit(report) : { fate, act, hasThrown }, hostOf());
+    this.#machine.beginClosing(hostOf());
   }
 
   #rest(host: Host): string {

@@ -95,9 +95,9 @@ export class Closing {
   /** Whether the function may still be running, because a report has ended it. */
   readonly isImposed: boolean;
   readonly #returnsUncanceled: boolean;
-  /** It only moves forward: unshielded calls are taken, then skipped, and then the unfinished ones are taken over. */
-  #stage: "taking" | "skipping" | "takenOver" = "taking";
-  /** The calls before this index were searched for shielded work. */
+  /** Whether unshielded calls are still admitted. In a plain task they can be in any phase. */
+  takesCalls = true;
+  /** The calls before this index have been taken over. */
   #searched = 0;
   /** The calls that must close first. Some of them may have closed. */
   readonly #duties: Call[] = [];
@@ -111,17 +111,13 @@ export class Closing {
     this.#returnsUncanceled = !exit.hasThrown && !machine.progress.cancel;
   }
 
-  get takesCalls(): boolean {
-    return this.#stage === "taking";
-  }
-
   /** The error of a branch or a step replaces the function's result, or its restart. */
   fail({ fate, act } = this.exit): void {
     this.exit = { fate, act, hasThrown: true };
   }
 
   skipCalls(): void {
-    if (this.takesCalls) this.#stage = "skipping";
+    this.takesCalls = false;
   }
 
   /** Decides whether the other branches are canceled. Returns whether they still get results. */
@@ -133,21 +129,21 @@ export class Closing {
     // Promise.all passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup.
     if (!unwinds) return isCanceled;
     this.leftovers = new Leftovers(this.machine);
-    this.#takeOverSteps();
+    this.#takeOverSteps(this.machine.matcher.calls);
     return true;
   }
 
   /** The branches have ended. Cancels the calls that must not go on, and notes those that the end must wait for. */
   takeOver(): void {
-    const { policy } = this.machine;
-    const { calls } = this.machine.matcher;
-    if (policy.ownsWork && this.#stage !== "takenOver") {
-      this.#stage = "takenOver";
-      if (!this.leftovers && this.exit.fate !== "retried") this.#takeOverSteps();
-      if (policy.ownsChildren && this.exit.act) this.#takeOverChildren();
+    const { policy, matcher } = this.machine;
+    const calls = matcher.calls.slice(this.#searched);
+    this.#searched = matcher.calls.length;
+    if (policy.ownsWork) {
+      this.skipCalls();
+      if (!this.leftovers && this.exit.fate !== "retried") this.#takeOverSteps(calls);
+      if (policy.ownsChildren && this.exit.act) this.#takeOverChildren(calls);
     }
-    for (const call of calls.slice(this.#searched)) if (call.isShielded && call.isOwnWork) this.#duties.push(call);
-    this.#searched = calls.length;
+    for (const call of calls) if (call.isShielded && call.isOwnWork) this.#duties.push(call);
   }
 
   get hasDuties(): boolean {
@@ -185,10 +181,10 @@ export class Closing {
     }
   }
 
-  #takeOverSteps(): void {
-    const { matcher, ledger, waits } = this.machine;
+  #takeOverSteps(calls: readonly Call[]): void {
+    const { ledger, waits } = this.machine;
     const hasReturned = this.exit.fate === "returned";
-    for (const call of matcher.calls) {
+    for (const call of calls) {
       if (call.key.kind !== "step" || call.isMarker || call.isWithdrawn) continue;
       if (hasReturned && !waits.wasWatched(call)) {
         this.#unawaited.push(call);
@@ -203,8 +199,8 @@ export class Closing {
   }
 
   /** The next run under the same limits must not overlap the children's cleanup. */
-  #takeOverChildren(): void {
-    for (const call of this.machine.matcher.calls) {
+  #takeOverChildren(calls: readonly Call[]): void {
+    for (const call of calls) {
       if (call.key.kind !== "call" || !call.isOwnWork) continue;
       this.machine.cancel(call);
       this.#duties.push(call);

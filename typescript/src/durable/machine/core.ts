@@ -45,11 +45,9 @@ function needsNews(wait: Wait): boolean {
  * `now` is in milliseconds, on any clock that never goes back.
  */
 export class Machine {
-  /** Set from `restart` until `takeRestart`. */
-  restartReport: Body | undefined;
   /** Set once the function has ended. */
   closing: Closing | undefined;
-  /** Set only in ENDED, and then takes the place of the function's result. */
+  /** Set in ENDED, and takes the place of the function's result. */
   ending: Ending | undefined;
   /** How many async functions are running in shields. */
   openShields = 0;
@@ -162,7 +160,6 @@ export class Machine {
       this.#endInPlace(restartExit(report));
       return;
     }
-    this.restartReport = report;
     this.#enter(Phase.RESTARTING);
     // The next payload is fixed, so a signal that these waits took would be lost.
     for (const call of this.matcher.calls) {
@@ -173,20 +170,21 @@ export class Machine {
     }
   }
 
-  /** The function's cleanup for a restart is over. Returns the report for its exit, which an error may replace. */
-  takeRestart(): Body | undefined {
-    const report = this.restartReport;
-    this.restartReport = undefined;
-    return report;
-  }
-
-  /** The first exit counts. If the function owns its work, its other branches must be at rest. */
+  /** The first exit counts. */
   functionEnded(exit: Exit, host: Host): void {
+    this.actions.push(WAKE);
     if (this.closing) return;
     this.closing = new Closing(this, exit);
-    if (this.ending) return;
-    this.#takeBranchError(this.closing, host);
-    if (this.#phase < Phase.PARKING) this.#enter(this.closing.begin() ? Phase.UNWINDING : Phase.CLOSING);
+    this.#enter(Phase.EXITED);
+    if (!this.policy.ownsWork) this.beginClosing(host); // its branches cannot change its end
+  }
+
+  /** The function's other branches are at rest. Does nothing outside EXITED. */
+  beginClosing(host: Host): void {
+    if (this.#phase !== Phase.EXITED) return;
+    const closing = this.closing as Closing;
+    this.#takeBranchError(closing, host);
+    if (this.#phase < Phase.PARKING) this.#enter(closing.begin() ? Phase.UNWINDING : Phase.CLOSING);
   }
 
   /** Ends the closing, after the verdict `settled`. `hasFailed`: an unawaited step's error is now the function's. */
@@ -202,7 +200,7 @@ export class Machine {
   /** The function is called again, by a hook that retries it. */
   reopen(): void {
     this.closing = undefined;
-    if (!this.ending) this.#phase = Phase.RUNNING;
+    if (this.#phase < Phase.ENDED) this.#phase = Phase.RUNNING;
   }
 
   // What the steps, the node and the worker do
@@ -300,6 +298,10 @@ export class Machine {
   }
 
   // Questions
+
+  get phase(): Phase {
+    return this.#phase;
+  }
 
   /** Whether the code that runs now has run before. */
   get isReplaying(): boolean {
@@ -521,7 +523,7 @@ export class Machine {
 
   /** Ends the function where it stands. Work that it has asked for, such as a detached child, still starts. */
   #endInPlace(exit: Exit): void {
-    this.closing ??= new Closing(this, exit);
+    if (!this.closing || this.#phase === Phase.EXITED) this.closing = new Closing(this, exit);
     this.closing.skipCalls();
     this.#enter(Phase.CLOSING);
     this.actions.push(WAKE);
@@ -575,7 +577,7 @@ export class Machine {
       this.conclude(false, host);
     }
     if (closing.exit.report) this.end(closing.exit.report);
-    this.#enter(Phase.ENDED);
+    this.#enter(Phase.FINISHED);
     return UNTIL_WOKEN;
   }
 
@@ -594,7 +596,7 @@ export class Machine {
   }
 
   #finish(): Verdict {
-    this.#enter(Phase.ENDED);
+    this.#enter(Phase.FINISHED);
     const waitsInVain = this.ending !== undefined && this.waits.roots.size > 0;
     return { type: "end", abandonsFunction: waitsInVain || Boolean(this.closing?.isImposed) };
   }

@@ -10,6 +10,8 @@ export enum Phase {
   RUNNING,
   /** The function has asked for a restart, and is running its `finally` blocks. */
   RESTARTING,
+  /** The function has ended, and its other branches have yet to come to rest. */
+  EXITED,
   /** The function has ended, and its other branches still get results, so that they can reach their cleanup. */
   UNWINDING,
   /** Only shielded code gets results. Unfinished work is awaited or canceled. */
@@ -18,7 +20,9 @@ export enum Phase {
   FINISHING,
   /** The function has thrown a bug. Running steps are recorded, and all else stays as it is for the fixed code. */
   PARKING,
-  /** Nothing more starts or is delivered, whatever the function does. */
+  /** No work is left, and the function's own result stands, unless a hook calls the function again. */
+  FINISHED,
+  /** The machine has an `ending`. Nothing more starts or is delivered, whatever the function does. */
   ENDED,
 }
 

@@ -1,11 +1,10 @@
 // Which calls come too late to start anything, and what a function that keeps making them is told.
-import type { Body } from "../../reports/reporter.js";
 import type { Branch, Call, DropCause } from "./calls.js";
 import { type Closing, REFUSALS_MAX } from "./closing.js";
 import { type Finding, misuse } from "./findings.js";
 import type { Policy } from "./policy.js";
 import type { Progress } from "./progress.js";
-import type { Action } from "./protocol.js";
+import { type Action, Phase } from "./protocol.js";
 
 export const SIGNAL_ADVICE = "after ctx.restart, only waits inside ctx.shield take signals";
 
@@ -16,7 +15,7 @@ interface Parts {
   readonly policy: Policy;
   readonly progress: Progress;
   readonly closing: Closing | undefined;
-  readonly restartReport: Body | undefined;
+  readonly phase: Phase;
   readonly isReplaying: boolean;
   readonly actions: { push(action: Action): void };
   found(finding: Finding): void;
@@ -39,14 +38,14 @@ export class Refusals {
 
   /** Returns false after refusing the call. */
   admit(call: Call, shield: number, branches: readonly Branch[]): boolean {
-    const { policy, progress, closing, restartReport } = this.machine;
+    const { policy, progress, closing, phase } = this.machine;
     const isExposed = shield === 0;
     const canceledBranch = branches.find((branch) => branch.refuses(shield));
     if (isExposed && closing && !closing.takesCalls) this.#skip(call, closing);
     else if (isExposed && policy.cancelIsFinal && progress.cancel) this.#drop(call, "cancel");
     else if (isExposed && closing?.leftovers) this.#drop(call, "end");
     else if (canceledBranch) this.#drop(call, "branch", canceledBranch);
-    else if (isExposed && restartReport && call.isSignal) this.#drop(call, "restart");
+    else if (isExposed && phase === Phase.RESTARTING && call.isSignal) this.#drop(call, "restart");
     else return true;
     return false;
   }
