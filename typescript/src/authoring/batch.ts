@@ -65,14 +65,14 @@ class Batch<Value> {
       await this.#collect(options);
       this.#throwIfCanceled();
     } catch (error) {
-      runtime.endBatch(this.#claim, { hasReturned: false });
+      runtime.endBatch(this.#claim, "thrown");
       if (this.#claim.loss) this.ctx.log(`hive: ${this.#claim.loss}`, "stderr");
       throw error;
     } finally {
       this.#isOver = true;
     }
     const isOvertaken = runtime.resultCount > resultCount;
-    runtime.endBatch(this.#claim, { hasReturned: true });
+    runtime.endBatch(this.#claim, "returned");
     if (options.quiet !== undefined) this.#next?.cancel();
     this.#deadline?.cancel();
     if (isOvertaken && !this.#isAwaited && this.#values.length > 0) this.#warnIfIgnored();
@@ -86,7 +86,7 @@ class Batch<Value> {
   cancel(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.runtime.giveBack(this.#claim);
+    this.runtime.endBatch(this.#claim, "canceled");
     this.#next?.cancel();
     this.#deadline?.cancel();
   }

@@ -4,7 +4,7 @@ import { isBug } from "./bugs.js";
 import type { Entry, Key } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { Branch, Call, Group } from "./machine/calls.js";
-import { Claim, countByName } from "./machine/signals.js";
+import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
 import { Pending } from "./pending.js";
 import { Scope, scopeOf } from "./places.js";
 
@@ -155,17 +155,13 @@ export class Runtime {
   claim(promise: Promise<unknown>, claim: Claim): Call | undefined {
     const call = promise instanceof Pending ? promise.wait : undefined;
     if (!(call instanceof Call && call.isAdmitted)) return undefined;
-    this.#journal.tell(({ signals }) => signals.claim(call, claim));
+    this.#journal.tell((machine) => machine.claim(call, claim));
     return call;
   }
 
-  /** The next waits get the claim's signals again. */
-  giveBack(claim: Claim): void {
-    this.#journal.tell(({ waits }) => waits.giveBack(claim));
-  }
-
-  endBatch(claim: Claim, how: { hasReturned: boolean }): void {
-    this.#journal.tell(({ waits }) => waits.endBatch(claim, how.hasReturned));
+  /** Unless the batch has returned, the next waits get its signals again. */
+  endBatch(claim: Claim, end: BatchEnd): void {
+    this.#journal.tell((machine) => machine.endBatch(claim, end));
   }
 
   // The attempt

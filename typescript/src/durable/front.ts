@@ -367,17 +367,20 @@ export class Front {
     const { name, call, args, outcome, task } = childOf(...given);
     const { link } = this.#journal;
     if (task?.handler) link.noteChild?.(task);
-    if (call.plan && !link.policy.hasLevel) {
-      let hadHash = false;
-      call.plan = withoutSourceHashes(call.plan, () => {
-        hadHash = true;
-      });
-      if (hadHash) link.warn(IGNORED_SOURCE);
-    }
-    const body = snapshotOf({ call }); // only arguments that can be stored have a fingerprint
+    const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;
+    const body = snapshotOf({ call: sent }); // only arguments that can be stored have a fingerprint
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
     return Pending.of(this.#journal, this.#journal.call(spec), outcome);
+  }
+
+  #forOldNode<Plan>(plan: Plan): Plan {
+    let hadHash = false;
+    const stripped = withoutSourceHashes(plan, () => {
+      hadHash = true;
+    });
+    if (hadHash) this.#journal.link.warn(IGNORED_SOURCE);
+    return stripped;
   }
 
   #waitForSignal(name: string, timeout: Duration | undefined): Call {

@@ -68,17 +68,20 @@ export class FunctionEnd {
   noteEnd(thrown: Thrown | undefined): Exit {
     if (!this.machine.closing?.leftovers) this.thrown ??= thrown;
     else if (thrown && this.isFailedCleanup(thrown.error)) this.link.activity.noteRejection(thrown, thrown.error);
-    return this.#exitOf(thrown);
+    return { ...this.#exitOf(thrown), misfit: misfitSignal(thrown?.error) };
   }
 
-  takeBranchError(): Exit | undefined {
-    const { activity } = this.link;
-    for (const [promise, error] of activity.unhandled) {
-      activity.noteHandled(promise);
-      this.thrown = { error };
-      return this.#exitOf(this.thrown);
-    }
+  branchExit(): Exit | undefined {
+    for (const error of this.link.activity.unhandled.values()) return this.#exitOf({ error });
     return undefined;
+  }
+
+  takeBranchError(): void {
+    const { activity } = this.link;
+    const [first] = activity.unhandled;
+    const [promise, error] = first as [object, unknown];
+    activity.noteHandled(promise);
+    this.thrown = { error };
   }
 
   /** Call this when the end has settled. Returns whether a step that nobody has awaited fails the function. */

@@ -12,7 +12,7 @@ import { Machine } from "./machine/core.js";
 import { misuse } from "./machine/findings.js";
 import type { Page } from "./machine/ledger.js";
 import type { Action, End, Exit, Host, Idle, Send } from "./machine/protocol.js";
-import { type Thrown, misfitSignal } from "./outcomes.js";
+import type { Thrown } from "./outcomes.js";
 import { OutsideWork } from "./outside.js";
 import { type Scope, unscoped } from "./places.js";
 import { Restart } from "./restarts.js";
@@ -53,7 +53,7 @@ export class Journal {
       objection: (decision) => this.outside.objection(decision),
       rivalTimers: () => this.outside.rivalTimers(),
       reportBranchErrors: () => this.functionEnd.reportBranches(),
-      takeBranchError: () => this.functionEnd.takeBranchError(),
+      branchExit: () => this.functionEnd.branchExit(),
     };
   }
 
@@ -158,8 +158,6 @@ export class Journal {
   /** After the function's end, waits for the work that it has left behind. Resolves with the attempt's error. */
   async finish(ownError: Thrown | undefined): Promise<Thrown | undefined> {
     const thrown = this.restart.conclude(ownError);
-    const misfit = misfitSignal(thrown?.error);
-    if (misfit) this.tell(({ signals }) => signals.noteMisfit(misfit));
     this.noteExit(this.functionEnd.noteEnd(thrown));
     await new Promise<void>((resolve) => {
       this.#onEnd = resolve;
@@ -207,6 +205,9 @@ export class Journal {
         break;
       case "stopStep":
         this.steps.stop(action);
+        break;
+      case "takeBranchError":
+        this.functionEnd.takeBranchError();
         break;
       case "found":
         this.link.noteFinding(action.finding);

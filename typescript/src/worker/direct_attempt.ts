@@ -4,7 +4,7 @@ import { HiveError } from "../base/errors.js";
 import { isWorkflow, type TaskRef } from "../base/target.js";
 import { roundTrip } from "../base/values.js";
 import { Client, getClient } from "../client/client.js";
-import type { Key } from "../durable/entries.js";
+import type { Entry, Key } from "../durable/entries.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
@@ -55,7 +55,7 @@ class DirectReporter extends Reporter {
 }
 
 export class DirectAttempt extends Attempt implements Host {
-  readonly memory: MemoryJournal = new MemoryJournal(this);
+  readonly memory: MemoryJournal;
   /** The entries that the function has last waited for. */
   awaited: readonly Key[] = [];
   readonly #family: Family;
@@ -66,6 +66,7 @@ export class DirectAttempt extends Attempt implements Host {
   constructor(family: Family, task: TaskRef, id: string, generation: number, given: Given) {
     const { attempt = 1, item, itemIndex = 0, itemCount = item === undefined ? 0 : itemIndex + 1 } = given;
     const page = { generation, step_key_prefix: `${id}/${generation}`, is_structured: task.config.structured };
+    const entries: Entry[] = [];
     const assignment = assignmentOf({
       task_id: id,
       attempt,
@@ -73,11 +74,11 @@ export class DirectAttempt extends Attempt implements Host {
       item,
       item_index: itemIndex,
       item_count: itemCount,
-      journal: page as Api.JournalPage,
+      journal: { ...page, entries } as Api.JournalPage,
     });
     const services = servicesOf(task, "local", () => Client.connectionOf(getClient()));
     super("", assignment, task, services, new DirectReporter(services.outbox, given));
-    (assignment.journal as Api.JournalPage).entries = this.memory.closed;
+    this.memory = new MemoryJournal(this, entries);
     this.#family = family;
     this.#given = given;
     this.#audience = new Audience(given, page.step_key_prefix);

@@ -37,13 +37,15 @@ export interface Host {
 }
 
 export class MemoryJournal {
-  /** In the order of their numbers. */
-  readonly closed: Entry[] = [];
   readonly #entries = new Map<string, Entry>();
   readonly #children = new Map<string, { child: Child; isDetached: boolean }>();
   readonly #signalCounts = new Map<string, number>();
 
-  constructor(readonly host: Host) {}
+  /** Appends the entries to `closed` as they close. */
+  constructor(
+    readonly host: Host,
+    readonly closed: Entry[],
+  ) {}
 
   addSignal({ name, value, isRequest }: Message): void {
     const count = (this.#signalCounts.get(name) ?? 0) + 1;

@@ -294,11 +294,12 @@ export class Engine implements Services {
     this.#startTimer ??= setTimeout(() => this.#reportStarts(), START_MS);
     const hasRequest = attempt.assignment.grant || attempt.spec.resources || attempt.spec.resource_variants;
     countExecuting(1);
-    const report = await (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
+    let report = await (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
     countExecuting(-1);
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.policy.hasLevel) {
-      report.suspended.cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.machine.ledger);
+      const cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.machine.ledger);
+      report = { ...report, suspended: { ...report.suspended, cached_number } };
     }
     this.#end(attempt, report);
   }

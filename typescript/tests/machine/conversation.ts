@@ -48,7 +48,7 @@ function hostOf({ free, draining, outside }: Options = {}): Host {
     objection: (decision) => (decision === outside ? { ms: 1000 } : undefined),
     rivalTimers: () => "none",
     reportBranchErrors: () => undefined,
-    takeBranchError: () => undefined,
+    branchExit: () => undefined,
   };
 }
 

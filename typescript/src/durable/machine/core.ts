@@ -16,11 +16,11 @@ import { Matcher } from "./matching.js";
 import { bugReport, type Policy } from "./policy.js";
 import { Progress } from "./progress.js";
 import type { Action, Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
-import { Phase, WAKE } from "./protocol.js";
+import { Phase, TAKE_BRANCH_ERROR, WAKE } from "./protocol.js";
 import { Published } from "./published.js";
 import { Records } from "./records.js";
 import { Refusals } from "./refusals.js";
-import { Signals } from "./signals.js";
+import { type BatchEnd, type Claim, Signals } from "./signals.js";
 import { Suspension } from "./suspension.js";
 import { Waits } from "./waits.js";
 import { type Job, Work } from "./work.js";
@@ -154,6 +154,17 @@ export class Machine {
     this.actions.push(WAKE);
   }
 
+  /** The call is a part of the claim's batch. */
+  claim(call: Call, claim: Claim): void {
+    this.signals.claim(call, claim);
+  }
+
+  /** Unless the batch has returned, the next waits get its signals again. */
+  endBatch(claim: Claim, end: BatchEnd): void {
+    this.waits.endBatch(claim, end);
+    if (end !== "returned") this.actions.push(WAKE);
+  }
+
   /** The function asks for a restart. Unless it may clean up, it ends where it stands. */
   restart(report: Body): void {
     if (!this.policy.restartCleansUp) {
@@ -173,6 +184,7 @@ export class Machine {
   /** The first exit counts. */
   functionEnded(exit: Exit, host: Host): void {
     this.actions.push(WAKE);
+    if (exit.misfit) this.signals.noteMisfit(exit.misfit);
     if (this.closing) return;
     this.closing = new Closing(this, exit);
     this.#enter(Phase.EXITED);
@@ -544,8 +556,11 @@ export class Machine {
   }
 
   #takeBranchError(closing: Closing, host: Host): void {
-    const exit = this.policy.ownsWork && closing.exit.fate === "returned" && host.takeBranchError();
-    if (exit) closing.fail(exit);
+    const exit = this.policy.ownsWork && closing.exit.fate === "returned" && host.branchExit();
+    if (exit) {
+      closing.fail(exit);
+      this.actions.push(TAKE_BRANCH_ERROR);
+    }
     if (closing.exit.fate === "parked") this.#enter(Phase.PARKING);
   }
 

@@ -37,6 +37,8 @@ export interface Exit {
   readonly hasThrown?: boolean;
   /** Takes the place of the function's result, as in a restart. */
   readonly report?: Body;
+  /** The signal whose schema has thrown the error. */
+  readonly misfit?: Key;
 }
 
 /** The report that ends an attempt in place of the function's own result. */
@@ -81,10 +83,13 @@ export interface Warn {
   readonly message: string;
 }
 
+/** Make the error behind `Host.branchExit` the function's own. */
+export const TAKE_BRANCH_ERROR = { type: "takeBranchError" } as const;
+
 /** Call `atRest` again. */
 export const WAKE = { type: "wake" } as const;
 
-export type Action = Send | RunStep | StopStep | Found | Warn | typeof WAKE;
+export type Action = Send | RunStep | StopStep | Found | Warn | typeof TAKE_BRANCH_ERROR | typeof WAKE;
 
 // Verdicts: `atRest` returns one.
 
@@ -154,6 +159,6 @@ export interface Host {
   rivalTimers(): RivalTimers;
   /** Logs the errors of unawaited branches. Returns the message of a bug if one is a programming mistake. */
   reportBranchErrors(): string | undefined;
-  /** Makes the error of an unawaited branch the function's own, if there is one. */
-  takeBranchError(): Exit | undefined;
+  /** How the first error of an unawaited branch would end the function. */
+  branchExit(): Exit | undefined;
 }

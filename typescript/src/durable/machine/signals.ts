@@ -22,6 +22,9 @@ export class Claim {
   }
 }
 
+/** A canceled batch throws later. */
+export type BatchEnd = "returned" | "canceled" | "thrown";
+
 function isSkipped(signal: Entry | undefined): boolean {
   return signal?.outcome === "canceled" || Boolean(signal?.is_rejected);
 }

@@ -8,7 +8,7 @@ import { AT_ONCE, Call, type DropCause, Group, type Wait } from "./calls.js";
 import { Heap } from "./heap.js";
 import type { Policy } from "./policy.js";
 import type { Progress } from "./progress.js";
-import type { Claim, Signals } from "./signals.js";
+import type { BatchEnd, Claim, Signals } from "./signals.js";
 
 const BEFORE_ALL = -2; // the rank of a false guard
 
@@ -228,10 +228,10 @@ export class Waits {
   }
 
   /** A batch that returns keeps its signals. */
-  endBatch(claim: Claim, hasReturned: boolean): void {
-    if (hasReturned) this.resultCount++;
+  endBatch(claim: Claim, end: BatchEnd): void {
+    if (end === "returned") this.resultCount++;
     else this.giveBack(claim);
-    this.signals.keep(claim);
+    if (end !== "canceled") this.signals.keep(claim);
   }
 
   /** The earliest of the signal, its timeout and the task's cancel. The node cannot cancel a wait for a signal. */
