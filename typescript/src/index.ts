@@ -7,7 +7,7 @@ setDirectCaller(callDirectly);
 setCreateCheck(judgeCreate);
 
 export type { BatchOptions } from "./authoring/batch.js";
-export type { ServeOptions } from "./authoring/serve.js";
+export type { ServeOptions } from "./authoring/entities.js";
 export type { DirectOptions } from "./authoring/direct.js";
 export type { CacheOptions } from "./client/cache.js";
 export type { PlanFile, PlanFilter, PlanOptions, ScheduleAction, TaskFilter } from "./client/client.js";

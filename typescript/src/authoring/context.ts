@@ -10,7 +10,7 @@ import type * as Api from "../generated/api.js";
 import type { Reporter } from "../reports/reporter.js";
 import { BATCH_OPTIONS, type BatchOptions, collectBatch } from "./batch.js";
 import type { Payload } from "./entity_state.js";
-import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "./serve.js";
+import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "./entities.js";
 
 /** What a context needs of the worker's attempt. */
 interface Attempt extends CallSource {

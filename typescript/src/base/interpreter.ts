@@ -1,4 +1,4 @@
-// All that the runtime knows of Node.js beyond its documented API. tests/internals.test.ts checks each item.
+// All that the runtime knows of Node.js beyond its documented API. tests/interpreter.test.ts checks each item.
 //
 // Node.js has no public way to ask whether an async resource is still pending, and its `destroy` hook would slow down
 // every promise. So these functions read a few of the resources' fields.

@@ -5,7 +5,7 @@ import type * as Api from "../generated/api.js";
 export type Kind = "step" | "sleep" | "approval" | "signal" | "call" | "timeout";
 export type Entry = Api.JournalEntry;
 
-/** Identifies an entry. `count` is its position among the entries of this kind and name, from 1. */
+/** Identifies an entry. `ordinal`, the protocol's `count`, numbers the entries of this kind and name from 1. */
 export class Key {
   /** For maps. */
   readonly id: string;
@@ -13,9 +13,9 @@ export class Key {
   constructor(
     readonly kind: Kind,
     readonly name: string,
-    readonly count: number,
+    readonly ordinal: number,
   ) {
-    this.id = `${kind} ${name}#${count}`;
+    this.id = `${kind} ${name}#${ordinal}`;
   }
 
   static of({ key }: Entry): Key {
@@ -23,11 +23,11 @@ export class Key {
   }
 
   toString(): string {
-    return this.count === 1 ? this.name : `${this.name}#${this.count}`;
+    return this.ordinal === 1 ? this.name : `${this.name}#${this.ordinal}`;
   }
 
   toJSON(): Api.JournalKey {
-    return { kind: this.kind, name: this.name, count: this.count };
+    return { kind: this.kind, name: this.name, count: this.ordinal };
   }
 }
 

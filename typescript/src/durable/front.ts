@@ -330,7 +330,7 @@ export class Front {
       return [Promise.allSettled([member]).then(() => outcome)];
     });
     const decide = (outcome: () => unknown) => {
-      if (!journal.machine.progress.cancel) for (const member of list) batches.get(member as object)?.cancel();
+      if (!journal.machine.progress.hasMetCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
     if (!isGrouped) return Promise.race(ends).then(decide);

@@ -7,13 +7,13 @@ import type { Decision, Objection, RivalTimers } from "./machine/protocol.js";
 import type { Job } from "./outside_waits.js";
 
 const LOOK_MS = 5;
-const UNCERTAIN_MS = 5000;
+const UNKNOWN_WAIT_MS = 5000;
 const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
 /** While these are put off, the function's calls cannot proceed, so they would miss a deadline of its own. */
 const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
 /** An attempt gets one warning about each. */
-type Subject = "known" | "uncertain" | "order";
+type Subject = "known" | "unknown" | "order";
 
 function endsBefore(job: Job, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
@@ -40,7 +40,7 @@ class Patience {
 export class OutsideWork {
   readonly #isBug: boolean;
   readonly #known = new Patience();
-  readonly #uncertain = new Patience();
+  readonly #unknown = new Patience();
   readonly #order = new Patience();
   readonly #warnedOf = new Set<Subject>();
   readonly #unorderedNames = new Set<string>();
@@ -59,7 +59,7 @@ export class OutsideWork {
     const jobs = this.link.activity.outsideWaits.pending();
     if (jobs.length > 0 && this.#waitsForKnown(jobs, isBrief)) return { ms: LOOK_MS };
     this.#known.reset();
-    return { finding: jobs[0] && this.#leave(jobs[0]), ms: this.#waitsForUncertain(isBrief) ? LOOK_MS : 0 };
+    return { finding: jobs[0] && this.#leave(jobs[0]), ms: this.#waitsForUnknown(isBrief) ? LOOK_MS : 0 };
   }
 
   /** A timer that is set again and again has not decided a race. */
@@ -72,20 +72,20 @@ export class OutsideWork {
   /** The function has received a result, so a later wait for outside work begins anew. */
   noteProgress(): void {
     this.#known.reset();
-    this.#uncertain.reset();
+    this.#unknown.reset();
     this.#order.reset();
     this.#rivals = undefined;
   }
 
   /** An unreferenced timer has settled a promise during a journal call. */
   noteHiddenTimer(): void {
-    this.#warnOfUncertain("a timer outside steps has fired during a journal call, and may not in a replay");
+    this.#warnOfUnknown("a timer outside steps has fired during a journal call, and may not in a replay");
   }
 
   /** A step is known by its name and count. Outside work may give the counts to other branches in a replay. */
-  noteStep({ name, count }: Key, { followsOutsideWork }: { followsOutsideWork: boolean }): void {
+  noteStep({ name, ordinal }: Key, { followsOutsideWork }: { followsOutsideWork: boolean }): void {
     if (followsOutsideWork) this.#unorderedNames.add(name);
-    if (count <= 1 || !this.#unorderedNames.has(name)) return;
+    if (ordinal <= 1 || !this.#unorderedNames.has(name)) return;
     const problem = `work outside steps has decided the order of the steps ${name}, so a replay may swap their results`;
     if (this.#isFirst("order")) this.link.log(`${problem}; give each its own name`);
   }
@@ -93,7 +93,7 @@ export class OutsideWork {
   /** The function runs on after its suspension, so it was waiting for something that nothing has shown. */
   noteLateCall(title: string): void {
     const problem = `${title} is put off until the run wakes, because a wait outside steps has outlasted the attempt`;
-    if (this.#isFirst("uncertain")) this.link.warnLate(`${problem}; move that wait into a step`);
+    if (this.#isFirst("unknown")) this.link.warnLate(`${problem}; move that wait into a step`);
   }
 
   /** A replay gets results at once, so a timer would lose other races. */
@@ -117,7 +117,7 @@ export class OutsideWork {
   #waitsForOrder(): boolean {
     const { activity, policy } = this.link;
     if (activity.outsideWaits.pending().every((job) => job.dueAt)) return false;
-    return this.#order.wait(policy.allowsDeadlines ? PAUSE_MS_MAX : UNCERTAIN_MS) !== undefined;
+    return this.#order.wait(policy.allowsDeadlines ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined;
   }
 
   #leave({ what }: Job): Finding | undefined {
@@ -127,17 +127,17 @@ export class OutsideWork {
   }
 
   /** The function may not be waiting for such work at all, so the wait is short, and its end is never a bug. */
-  #waitsForUncertain(isBrief: boolean): boolean {
+  #waitsForUnknown(isBrief: boolean): boolean {
     const { activity, policy } = this.link;
-    const [job] = policy.awaitsUncertainWork ? activity.outsideWaits.uncertain() : [];
+    const [job] = policy.awaitsUnknownWork ? activity.outsideWaits.unknown() : [];
     if (!job) return false;
-    if (this.#uncertain.wait(isBrief ? PAUSE_MS_MAX : UNCERTAIN_MS) !== undefined) return true;
-    this.#warnOfUncertain(`${job.what} outside steps is still open, and the function goes on without it`);
+    if (this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return true;
+    this.#warnOfUnknown(`${job.what} outside steps is still open, and the function goes on without it`);
     return false;
   }
 
-  #warnOfUncertain(message: string): void {
-    if (this.#isFirst("uncertain")) this.link.log(`${message}; ${STEP_ADVICE}`);
+  #warnOfUnknown(message: string): void {
+    if (this.#isFirst("unknown")) this.link.log(`${message}; ${STEP_ADVICE}`);
   }
 
   #isFirst(subject: Subject): boolean {

@@ -16,9 +16,9 @@ export interface Job {
 
 /**
  * - `pending`: the work is under way, and will end.
- * - `uncertain`: the resource is open, but nothing shows whether the function is waiting for it.
+ * - `unknown`: the resource is open, but nothing shows whether the function is waiting for it.
  */
-type State = "pending" | "uncertain" | "ended";
+type State = "pending" | "unknown" | "ended";
 
 interface Watched extends Job {
   readonly asyncId?: number;
@@ -90,7 +90,7 @@ export class OutsideWaits {
         this.#addSocket(resource);
         break;
       case "unknown":
-        this.#addUnknown(asyncId, type, resource);
+        this.#addOther(asyncId, type, resource);
         break;
       case "passive":
         break;
@@ -107,7 +107,7 @@ export class OutsideWaits {
     const { bytesRead } = socket;
     const hasReader = () => socket.listenerCount("data") + socket.listenerCount("readable") > 0;
     const isOpen = () => socket.readable && socket.bytesRead === bytesRead && hasReader();
-    this.#addUncertain("a request on a connection", isOpen);
+    this.#addUnknown("a request on a connection", isOpen);
   }
 
   /** The work that is known to be under way. */
@@ -116,8 +116,8 @@ export class OutsideWaits {
   }
 
   /** The open resources that the function may be waiting for. */
-  uncertain(): readonly Job[] {
-    return this.#select("uncertain");
+  unknown(): readonly Job[] {
+    return this.#select("unknown");
   }
 
   clear(): void {
@@ -130,8 +130,8 @@ export class OutsideWaits {
     this.#add({ what, asyncId, state: () => (isPending() ? "pending" : "ended") });
   }
 
-  #addUncertain(what: string, isOpen: () => boolean | undefined, asyncId?: number): void {
-    this.#add({ what, asyncId, state: () => (isOpen() ? "uncertain" : "ended") });
+  #addUnknown(what: string, isOpen: () => boolean | undefined, asyncId?: number): void {
+    this.#add({ what, asyncId, state: () => (isOpen() ? "unknown" : "ended") });
   }
 
   #addTimer(asyncId: number, timer: Resource): void {
@@ -153,14 +153,14 @@ export class OutsideWaits {
   #addSocket(socket: Resource): void {
     if (this.#fetches.some(internals.isFetching)) return; // fetch does not tell which connection is its own
     const isOpen = () => socket.hasRef?.() && !internals.isStandardStream(socket) && !this.#httpSockets.has(socket);
-    this.#addUncertain("a connection", isOpen);
+    this.#addUnknown("a connection", isOpen);
   }
 
   /** A handle counts while it keeps the process alive, and anything else until its callback. */
-  #addUnknown(asyncId: number, type: string, resource: Resource): void {
+  #addOther(asyncId: number, type: string, resource: Resource): void {
     if (resource instanceof AsyncResource) return; // it only carries a context, as for the callback of a queue or lock
     const isOpen = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));
-    this.#addUncertain(`a resource of the type ${type}`, isOpen, asyncId);
+    this.#addUnknown(`a resource of the type ${type}`, isOpen, asyncId);
   }
 
   #add(job: Watched, onSettle?: () => void): void {

@@ -64,7 +64,7 @@ export class IncomingRequest<Value = unknown> {
     }
     this.#answer = journal.call({
       kind: "step",
-      name: withSuffix(key.name, `.reply:${key.count}`),
+      name: withSuffix(key.name, `.reply:${key.ordinal}`),
       // New code that rejects what the sender was told had succeeded has changed the run's past.
       fingerprint: answer.is_rejected ? "rejection" : "reply",
       body: { reply: { ...answer, request: key.toJSON() } },

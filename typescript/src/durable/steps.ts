@@ -28,7 +28,7 @@ interface StepJournal {
   tell(input: (machine: Machine) => void): void;
 }
 
-export interface StepBody {
+export interface Body {
   run: () => unknown;
   retry: Api.RetryPolicy | undefined;
   /** Of each try. 0: none. */
@@ -43,7 +43,7 @@ class StepTimeout extends Error {
 }
 
 /** One run of a step's body. */
-class Try implements StepTry {
+class Step implements StepTry {
   isRunning = true;
   /** Why the body was asked to stop. The first reason counts. */
   reason: Error | undefined;
@@ -146,9 +146,9 @@ export class Steps {
   readonly link: Link;
   readonly streamBudget: StreamBudget;
   /** The tries that have read their signal. What they have left behind may still listen to it. */
-  readonly listening = new Set<Try>();
-  readonly #bodies = new Map<Call, { body: StepBody; context: AsyncResource }>();
-  readonly #running = new Map<Call, Try>();
+  readonly listening = new Set<Step>();
+  readonly #bodies = new Map<Call, { body: Body; context: AsyncResource }>();
+  readonly #running = new Map<Call, Step>();
   /** How many of those a cancel or the attempt's end has stopped. */
   #stopped = 0;
   #stopReason: Error | undefined;
@@ -159,7 +159,7 @@ export class Steps {
   }
 
   /** Keeps the body of a step that may have to run, with the async context of its caller. */
-  add(call: Call, body: StepBody): void {
+  add(call: Call, body: Body): void {
     if (!this.journal.machine.ledger.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
   }
 
@@ -169,10 +169,10 @@ export class Steps {
   }
 
   async run({ call, tryNumber }: RunStep): Promise<void> {
-    const { body, context } = this.#bodies.get(call) as { body: StepBody; context: AsyncResource };
+    const { body, context } = this.#bodies.get(call) as { body: Body; context: AsyncResource };
     if (this.#isUnwanted(call)) return this.#report(call, { outcome: "canceled" }); // an earlier body has met a bug
     const { run, timeoutMs } = body;
-    const one = new Try(call.key, tryNumber, this.#stepKeyOf(call.key), call.isShielded, this);
+    const one = new Step(call.key, tryNumber, this.#stepKeyOf(call.key), call.isShielded, this);
     const onTimeout = () => one.interruptFirmly(new StepTimeout(`the try has exceeded its timeout of ${timeoutMs} ms`));
     const clearTimer = timeoutMs > 0 ? startTimer(timeoutMs, onTimeout) : undefined;
     this.#running.set(call, one);
@@ -227,17 +227,17 @@ export class Steps {
     for (const one of this.listening) if (!one.isShielded) one.interrupt(this.#stopReason);
   }
 
-  #stepKeyOf({ name, count }: Key): string {
+  #stepKeyOf({ name, ordinal }: Key): string {
     const { step_key_prefix, task_id, journal } = this.link.assignment;
     const prefix = step_key_prefix || `${task_id}/${journal?.generation ?? 0}`;
-    return `${prefix}/${name}#${count}`;
+    return `${prefix}/${name}#${ordinal}`;
   }
 
   #isUnwanted(call: Call): boolean {
     return call.isWithdrawn || this.journal.machine.ending !== undefined;
   }
 
-  #failed(call: Call, { retry, raises }: StepBody, one: Try, thrown: unknown): StepEnd {
+  #failed(call: Call, { retry, raises }: Body, one: Step, thrown: unknown): StepEnd {
     const { link } = this;
     if (one.isStopped || this.#isUnwanted(call)) return { outcome: "canceled" };
     const reason = one.streamError ?? one.reason;

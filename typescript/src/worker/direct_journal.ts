@@ -57,8 +57,8 @@ export class MemoryJournal {
   untakenSignals(taken: readonly Api.JournalKey[]): Message[] {
     const counts = new Map(taken.map(({ name, count }) => [name, count]));
     return this.closed.flatMap((entry) => {
-      const { kind, name, count } = Key.of(entry);
-      const isUntaken = kind === "signal" && count > (counts.get(name) ?? 0);
+      const { kind, name, ordinal } = Key.of(entry);
+      const isUntaken = kind === "signal" && ordinal > (counts.get(name) ?? 0);
       return isUntaken ? [{ name, value: entry.value, isRequest: entry.is_request }] : [];
     });
   }

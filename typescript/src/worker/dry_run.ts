@@ -159,7 +159,7 @@ export class DryRun extends Attempt {
 
   /** The end of a completed run also cancels its children, so only a cancel that the function has met counts. */
   protected override isResultCanceled(): boolean {
-    return super.isResultCanceled() && this.journal.machine.progress.cancel !== undefined;
+    return super.isResultCanceled() && this.journal.machine.progress.hasMetCancel;
   }
 
   /** Stores and sends nothing. */

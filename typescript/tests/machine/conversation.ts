@@ -12,8 +12,8 @@ const FLAGS = ["detached", "timeout", "free", "draining", "retry"];
 
 type Options = Record<string, string | undefined>;
 
-function textOf(key: Api.JournalKey | undefined): string {
-  return `${key?.kind}:${Key.of({ key } as Entry)}`;
+function textOf(key: Key | Api.JournalKey | undefined): string {
+  return `${key?.kind}:${key instanceof Key ? key : Key.of({ key } as Entry)}`;
 }
 
 function keyOf(text: string): Key {

@@ -56,7 +56,7 @@ export type Wait = Call | Group;
 
 /** One step, sleep, approval, child or wait for a signal. */
 export class Call {
-  /** Its count is 0 unless the call was admitted, and negative while the call is deferred. */
+  /** Its ordinal is 0 unless the call was admitted, and negative while the call is deferred. */
   key: Key;
   digest: string | undefined;
   /** The id of the innermost shield around the call; 0 for none. */
@@ -103,12 +103,12 @@ export class Call {
   }
 
   get isAdmitted(): boolean {
-    return this.key.count !== 0;
+    return this.key.ordinal !== 0;
   }
 
   /** Whether its entry is still to be chosen. */
   get isDeferred(): boolean {
-    return this.key.count < 0;
+    return this.key.ordinal < 0;
   }
 
   get isShielded(): boolean {
@@ -125,8 +125,8 @@ export class Call {
   }
 
   /** Names its entry. */
-  match(count: number, digest?: string): void {
-    this.key = new Key(this.key.kind, this.key.name, count);
+  match(ordinal: number, digest?: string): void {
+    this.key = new Key(this.key.kind, this.key.name, ordinal);
     this.digest = digest;
   }
 

@@ -108,7 +108,7 @@ export class Closing {
     public exit: Exit,
   ) {
     this.isImposed = exit.report !== undefined;
-    this.#returnsUncanceled = !exit.hasThrown && !machine.progress.cancel;
+    this.#returnsUncanceled = !exit.hasThrown && !machine.progress.hasMetCancel;
   }
 
   /** The error of a branch or a step replaces the function's result, or its restart. */
@@ -125,7 +125,7 @@ export class Closing {
     const { policy, progress } = this.machine;
     const isCanceled = this.exit.fate === "canceled";
     // A cancel that the function has not met may have come during the unwinding, which a replay must repeat.
-    const unwinds = policy.ownsWork && (isCanceled ? !progress.cancel : this.exit.act);
+    const unwinds = policy.ownsWork && (isCanceled ? !progress.hasMetCancel : this.exit.act);
     // Promise.all passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup.
     if (!unwinds) return isCanceled;
     this.leftovers = new Leftovers(this.machine);

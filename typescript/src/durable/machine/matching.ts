@@ -92,7 +92,7 @@ export class Matcher {
     this.hasWaits ||= call.key.kind !== "step";
     if (child?.isDeferred) this.#followers.set(child, [...(this.#followers.get(child) ?? []), call]);
     else this.#byDigest(call);
-    if (call.key.count === 0) call.match(-this.calls.length);
+    if (call.key.ordinal === 0) call.match(-this.calls.length);
   }
 
   /** Gives the deferred calls their keys. Returns each with the key that it had meanwhile. */
@@ -110,8 +110,8 @@ export class Matcher {
   #add(entry: Entry): void {
     const key = Key.of(entry);
     const { recorded, countsByDigest } = this.#namesakesOf(key);
-    recorded.set(key.count, entry);
-    if (entry.digest) countsByDigest.set(entry.digest, [...(countsByDigest.get(entry.digest) ?? []), key.count]);
+    recorded.set(key.ordinal, entry);
+    if (entry.digest) countsByDigest.set(entry.digest, [...(countsByDigest.get(entry.digest) ?? []), key.ordinal]);
     this.unasked.add(entry);
     if (!entry.is_marker) this.unaskedWork.set(key.id, key);
     if (entry.is_copied) this.#copied.push(key);

@@ -31,7 +31,7 @@ const PLAIN = {
   /** A timer outside steps may be a deadline, so new calls do not wait for it. */
   allowsDeadlines: true,
   /** Decisions wait briefly for open resources that the function may be waiting for. */
-  awaitsUncertainWork: true,
+  awaitsUnknownWork: true,
   /** How long outside work may take. */
   outsideMs: 10_000,
   /** The attempt ends without a function that neither makes nor awaits a call for that long. */
@@ -91,7 +91,7 @@ const ROWS = {
   replay_always: { avoidsReplays: false, lingers: false, replaysAlways: true },
   old_journal: { hasDigests: false },
   old_node: { hasLevel: false, opensSteps: false, parks: false },
-  local: { avoidsReplays: false, awaitsUncertainWork: false, hasNode: false, lingers: false, suspends: false },
+  local: { avoidsReplays: false, awaitsUnknownWork: false, hasNode: false, lingers: false, suspends: false },
   dry: {
     abandonsStalls: true,
     avoidsReplays: false,

@@ -23,6 +23,10 @@ export class Progress {
 
   constructor(private readonly ledger: Ledger) {}
 
+  get hasMetCancel(): boolean {
+    return this.cancel !== undefined;
+  }
+
   /** Depends only on the results received so far, so a replay gives the same answer at the same place. */
   get shouldRestart(): boolean {
     if (this.#results.size >= RESTART_RESULTS) return true;

@@ -42,7 +42,7 @@ export class Refusals {
     const isExposed = shield === 0;
     const canceledBranch = branches.find((branch) => branch.refuses(shield));
     if (isExposed && closing && !closing.takesCalls) this.#skip(call, closing);
-    else if (isExposed && policy.cancelIsFinal && progress.cancel) this.#drop(call, "cancel");
+    else if (isExposed && policy.cancelIsFinal && progress.hasMetCancel) this.#drop(call, "cancel");
     else if (isExposed && closing?.leftovers) this.#drop(call, "end");
     else if (canceledBranch) this.#drop(call, "branch", canceledBranch);
     else if (isExposed && phase === Phase.RESTARTING && call.isSignal) this.#drop(call, "restart");

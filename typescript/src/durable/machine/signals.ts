@@ -57,12 +57,12 @@ export class Signals {
   /** The signal that the next wait for this name takes. It may not have arrived. */
   next(name: string): Key {
     let signal = new Key("signal", name, this.taken(name) + 1);
-    while (isSkipped(this.closed.get(signal.id))) signal = new Key("signal", name, signal.count + 1);
+    while (isSkipped(this.closed.get(signal.id))) signal = new Key("signal", name, signal.ordinal + 1);
     return signal;
   }
 
   /** The signal is delivered to `call`. */
-  take({ name, count }: Key, call: Call): void {
+  take({ name, ordinal }: Key, call: Call): void {
     const claim = this.#claims.get(call);
     const earlier = this.#holders.get(name);
     if (earlier && earlier !== claim) {
@@ -73,12 +73,12 @@ export class Signals {
       claim.takenBefore = this.taken(name);
       this.#holders.set(name, claim);
     }
-    this.#taken.set(name, count);
+    this.#taken.set(name, ordinal);
   }
 
   /** A signal did not fit its schema. Records must not mark it as taken, or the node could no longer reject it. */
-  noteMisfit({ name, count }: Key): void {
-    this.#taken.set(name, Math.min(this.taken(name), count - 1));
+  noteMisfit({ name, ordinal }: Key): void {
+    this.#taken.set(name, Math.min(this.taken(name), ordinal - 1));
   }
 
   /** The call is a part of the claim's batch, and so is a signal that it takes. */
@@ -112,8 +112,8 @@ export class Signals {
   /** The signals that have arrived, and were not delivered. */
   untaken(): Entry[] {
     return [...this.closed.values()].filter((entry) => {
-      const { kind, name, count } = Key.of(entry);
-      return kind === "signal" && !isSkipped(entry) && count > this.taken(name);
+      const { kind, name, ordinal } = Key.of(entry);
+      return kind === "signal" && !isSkipped(entry) && ordinal > this.taken(name);
     });
   }
 

@@ -142,7 +142,7 @@ export class Waits {
     if (!wait.number) this.#settle(wait);
     const ended: Wait[] = [];
     this.#tellWatchers(wait, ended);
-    if (this.progress.cancel) this.#rootsAtCancel ??= new Set(this.#roots);
+    if (this.progress.hasMetCancel) this.#rootsAtCancel ??= new Set(this.#roots);
     return ended;
   }
 
