@@ -20,26 +20,18 @@ export const BIND_ADVICE = "inside the step, wrap a listener on a shared connect
 
 /** How much of the stream's limit the task's generation has used. That also bounds what waits to be sent. */
 export class StreamBudget {
-  #usedBytes: number;
-
-  constructor(usedBytes: number) {
-    this.#usedBytes = usedBytes;
-  }
-
-  get usedBytes(): number {
-    return this.#usedBytes;
-  }
+  constructor(public usedBytes: number) {}
 
   /** The value's JSON. Throws if the stream cannot take it. */
   admit(value: unknown): string {
     const text = stringify(value, "value");
     const bytes = Buffer.byteLength(text);
     if (bytes > VALUE_BYTES_MAX) throw new TooLargeError("value", "the emitted value", bytes, VALUE_BYTES_MAX);
-    if (this.#usedBytes + bytes + ITEM_COST_BYTES > STREAM_BYTES_MAX) {
+    if (this.usedBytes + bytes + ITEM_COST_BYTES > STREAM_BYTES_MAX) {
       const nextStep = "emit less, or call ctx.restart sooner";
       throw new HiveError("failed_precondition", "the task's stream has reached its limit of 64 MiB", { nextStep });
     }
-    this.#usedBytes += bytes + ITEM_COST_BYTES;
+    this.usedBytes += bytes + ITEM_COST_BYTES;
     return text;
   }
 }

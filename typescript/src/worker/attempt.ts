@@ -213,7 +213,7 @@ export class Attempt implements Link {
     const { task, services } = this;
     if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
       const idleMs = now - Math.max(this.#invokedAt, this.#journal?.idleSince ?? 0);
-      const stall = stallOf(this, idleMs, this.#machine?.progress.cancel !== undefined);
+      const stall = stallOf(this, idleMs, this.#machine?.progress.hasMetCancel ?? false);
       if (!stall) return;
       this.#hasStalled = true;
       if (this.policy.bugs.includes("stall")) this.journal.bug(stall);

@@ -173,24 +173,20 @@ export function reaches(shields: readonly number[], shield: number): boolean {
 
 /** Code whose calls can be canceled together, also those that it has yet to make. */
 export class Branch {
-  readonly #calls: Call[] = [];
+  readonly calls: Call[] = [];
   /** The shields around each cancel. */
   readonly #cancels = new Set<readonly number[]>();
 
   constructor(private readonly how = { sparesDetached: false }) {}
 
-  get calls(): readonly Call[] {
-    return this.#calls;
-  }
-
   add(call: Call): void {
-    this.#calls.push(call);
+    this.calls.push(call);
   }
 
   /** Returns the calls to cancel. */
   cancel(shields: readonly number[]): Call[] {
     this.#cancels.add(shields);
-    return this.#calls.filter(({ spec }) => !(spec.isDetached && this.how.sparesDetached));
+    return this.calls.filter(({ spec }) => !(spec.isDetached && this.how.sparesDetached));
   }
 
   refuses(shield: number): boolean {
