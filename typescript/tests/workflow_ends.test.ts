@@ -2,7 +2,7 @@ import { stat } from "node:fs/promises";
 import { type Context, TaskError, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { describe, expect } from "vitest";
-import { flows, listener, nameOf, outcomes } from "./flows.js";
+import { flows, listener, nameOf, outcomes, refuse } from "./flows.js";
 import { shortOnlyIf } from "./run_length.js";
 import { sharedNode } from "./scene.js";
 
@@ -30,6 +30,18 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     const refund = () => ++refunds;
     const run = await start((ctx) => join(ctx, saga(ctx, refund, ctx.all([ctx.signal("a"), ctx.call(listener)]))));
     expect([(await run.ended()).status.state, refunds]).toEqual([state, 1]);
+  });
+
+  test.each<[string, boolean, (ctx: Context) => unknown]>([
+    ["has failed unawaited", true, (ctx) => ctx.shield(() => ctx.start(refuse))],
+    ["is left running", true, (ctx) => ctx.all([Promise.resolve(ctx.start(listener))])],
+    ["is awaited", false, (ctx) => ctx.call(refuse).catch(nameOf)],
+    ["is canceled", false, (ctx) => ctx.start(listener).cancel()],
+    ["is detached", false, (ctx) => ctx.start(refuse, undefined, { detach: true })],
+  ])("a return warns of a child that %s: %s", async (_, warns, begin) => {
+    const run = await start(async (ctx) => void (await begin(ctx)));
+    await run.result();
+    expect((await run.logs()).includes("has not awaited these children")).toBe(warns);
   });
 
   test("the failed cleanup of a promise that has lost ctx.first fails the workflow", async () => {

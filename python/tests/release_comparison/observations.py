@@ -6,6 +6,7 @@ import re
 FINAL_STATES = ("completed", "failed", "canceled")
 _UNSTABLE_FIELDS = {"at", "due_at", "opened_at", "closed_at", "worker_id", "attempt", "by", "traceback", "$file"}
 _END = re.compile(r"(\S+) (completed|failed|canceled) (\{.*)")
+_NEW_WARNING = "hive: the function has not awaited these children"  # release 1.2.0 was silent
 _JOURNAL_FIELDS = ("generation", "untaken_signals", "needed")
 
 
@@ -79,7 +80,8 @@ class Observation:
             yield "stream " + _text([item.get("value", item["kind"]) for item in self._read("stream").get("items", [])])
         if self.status.get("log_bytes"):
             log = self._api.raw("GET", f"/tasks/{self.id}/logs").decode(errors="replace")
-            yield from sorted({f"log {line}" for line in log.splitlines() if line.startswith("hive: ")})
+            warnings = {line for line in log.splitlines() if line.startswith("hive: ")}
+            yield from sorted(f"log {line}" for line in warnings if not line.startswith(_NEW_WARNING))
 
 
 def have_same_outcome(lines, others):

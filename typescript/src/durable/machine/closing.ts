@@ -15,6 +15,8 @@ const NAMES_LENGTH_MAX = 1000;
 const MISSED_CANCEL =
   "the cancel has reached only work that the function was not awaiting, so the function has run no cleanup for it; " +
   "await that work inside the try block";
+const UNAWAITED_CHILDREN =
+  "the function has not awaited these children, so their failures are ignored, and unfinished ones are canceled";
 
 /** The parts of the machine that an end looks at. */
 interface Parts {
@@ -102,11 +104,14 @@ export class Closing {
   /** The calls that must close first. Some of them may have closed. */
   readonly #duties: Call[] = [];
   readonly #unawaited: Call[] = [];
+  /** The calls that the function itself has canceled. */
+  readonly #givenUp: ReadonlySet<Call>;
 
   constructor(
     private readonly machine: Parts,
     public exit: Exit,
   ) {
+    this.#givenUp = new Set(machine.matcher.calls.filter((call) => call.isWithdrawn));
     this.isImposed = exit.report !== undefined;
     this.#returnsUncanceled = !exit.hasThrown && !machine.progress.hasMetCancel;
   }
@@ -166,7 +171,7 @@ export class Closing {
       .sort((left, right) => left.number - right.number);
   }
 
-  /** Names the cancel or the signals that the function has ended without. */
+  /** Names the cancel, the signals or the children that the function has ended without. */
   warnOfLosses(hasRestarted: boolean): void {
     const { policy, ledger, signals } = this.machine;
     if (this.exit.fate === "retried") return;
@@ -178,7 +183,17 @@ export class Closing {
       const dropped = [...countByName(signals.dropped(hasRestarted))].map(([name, count]) => `${name} (${count})`);
       const names = dropped.sort().join(", ").slice(0, NAMES_LENGTH_MAX);
       if (names) this.#warn(`the function has returned, so its untaken signals are dropped: ${names}`);
+      this.#warnOfChildren();
     }
+  }
+
+  /** Unlike an unawaited step, such a child neither holds up nor fails the function. */
+  #warnOfChildren(): void {
+    const { matcher, waits } = this.machine;
+    const children = matcher.calls.filter((call) => call.key.kind === "call" && call.isOwnWork);
+    const unawaited = children.filter((call) => !waits.wasWatched(call) && !this.#givenUp.has(call));
+    const keys = unawaited.filter((call) => this.#entryOf(call)?.outcome !== "completed").map(({ key }) => key);
+    if (keys.length > 0) this.#warn(`${UNAWAITED_CHILDREN}: ${keys.join(", ").slice(0, NAMES_LENGTH_MAX)}`);
   }
 
   #takeOverSteps(calls: readonly Call[]): void {
