@@ -1,6 +1,6 @@
 // What the worker does about work that it does not recognize, or cannot see.
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { get } from "node:http";
 import { connect, type Socket } from "node:net";
@@ -136,6 +136,41 @@ test("a write to a shared connection without a reader does not put off a suspens
     return ctx.signal("never");
   });
   expect([next, socket.bytesRead, socket.readable]).toEqual([["never"], 0, true]);
+});
+
+test("a write to an unreferenced connection does not put off a suspension", async () => {
+  const socket = (await sharedConnection()).on("data", () => {}).unref();
+  const { next } = await runWithoutTimeLimit((ctx) => {
+    socket.write("GET /");
+    return ctx.signal("never");
+  });
+  expect([next, socket.bytesRead, socket.readable]).toEqual([["never"], 0, true]);
+});
+
+test("a connection that never answers stops putting off suspensions", async () => {
+  const socket = (await sharedConnection()).on("data", () => {});
+  await runWithoutTimeLimit(() => socket.write("GET /"));
+  setClock(() => 10_000);
+  const flow = workflow("logging", (_, ctx) => {
+    socket.write("more");
+    return ctx.signal("never");
+  });
+  expect([(await replay(flow, [])).next, socket.bytesRead, socket.readable]).toEqual([["never"], 0, true]);
+});
+
+test("console output that nobody reads does not put off a suspension", async () => {
+  const program = `
+    import { workflow } from "hive-orchestration";
+    import { replay } from "hive-orchestration/testing";
+    performance.now = () => 1;
+    const flow = workflow("loud", (_, ctx) => {
+      console.log("x".repeat(4 << 20));
+      return ctx.signal("never");
+    });
+    console.error(...(await replay(flow, [])).next);`;
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program], { cwd: new URL(".", import.meta.url) });
+  onTestFinished(() => void child.kill());
+  expect(String(await once(child.stderr, "data"))).toBe("never\n");
 });
 
 test("a wait that nothing shows gives one warning if calls follow it after the suspension", async () => {

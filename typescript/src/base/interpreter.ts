@@ -1,4 +1,5 @@
-// All that the runtime knows of Node.js beyond its documented API. tests/interpreter.test.ts checks each item.
+// All that the runtime knows of Node.js beyond its documented API. Each item has a test in
+// tests/interpreter.test.ts or tests/unseen_work.test.ts.
 //
 // Node.js has no public way to ask whether an async resource is still pending, and its `destroy` hook would slow down
 // every promise. So these functions read a few of the resources' fields.
@@ -13,6 +14,7 @@ export interface Resource {
   ondone?: unknown;
   buffer?: unknown;
   fd?: number;
+  handle?: Resource;
   req?: { destroyed: boolean; res?: { complete: boolean } | null; socket?: { _handle?: { _parent?: object } } };
   completed?: boolean;
   aborted?: boolean;
@@ -58,9 +60,15 @@ export function hasCallback(job: Resource): boolean {
   return Boolean(job.ondone);
 }
 
-/** Node.js opens these pipes on their first use, which may be a function's `console.log`. */
-export function isStandardStream(socket: Resource): boolean {
-  return socket.fd === 1 || socket.fd === 2;
+/** The pipe of stdout or stderr, which a function's `console.log` may open, or a write that waits for its reader. */
+export function isStandardStream(resource: Resource): boolean {
+  const { fd } = resource.handle ?? resource;
+  return fd === 1 || fd === 2;
+}
+
+export function isUnreferenced(socket: Socket): boolean {
+  const { _handle } = socket as { _handle?: Resource & { _parent?: Resource } };
+  return (_handle?._parent ?? _handle)?.hasRef?.() === false;
 }
 
 export function awaitsResponse({ req }: Resource): boolean {

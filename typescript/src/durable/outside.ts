@@ -4,10 +4,9 @@ import type { Link } from "./link.js";
 import { STEP_ADVICE } from "./machine/changes.js";
 import type { Finding } from "./machine/findings.js";
 import type { Decision, Objection, RivalTimers } from "./machine/protocol.js";
-import type { Job } from "./outside_waits.js";
+import { type Job, UNKNOWN_WAIT_MS } from "./outside_waits.js";
 
 const LOOK_MS = 5;
-const UNKNOWN_WAIT_MS = 5000;
 const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
 /** While these are put off, the function's calls cannot proceed, so they would miss a deadline of its own. */
 const DELAYING: readonly Decision[] = ["guard", "match", "judge"];

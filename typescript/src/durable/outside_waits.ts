@@ -5,6 +5,7 @@ import type { Socket } from "node:net";
 import * as internals from "../base/interpreter.js";
 import type { Resource } from "../base/interpreter.js";
 
+export const UNKNOWN_WAIT_MS = 5000;
 const PRUNE_SIZE_MIN = 256;
 
 export interface Job {
@@ -44,6 +45,16 @@ function watchCallbacks(): void {
 
 function forget(asyncId: number): void {
   if (uncalled.delete(asyncId) && uncalled.size === 0) callbacks?.disable();
+}
+
+const firstWrites = new WeakMap<Socket, number>();
+
+/** Notes a write. Returns true if the connection has never received data, although an earlier write has had its time. */
+function isOneWay(socket: Socket): boolean {
+  if (socket.bytesRead > 0) return false;
+  const firstAt = firstWrites.get(socket) ?? performance.now();
+  firstWrites.set(socket, firstAt);
+  return performance.now() - firstAt >= UNKNOWN_WAIT_MS;
 }
 
 /** The outside work of one attempt. */
@@ -104,10 +115,11 @@ export class OutsideWaits {
 
   /** Function code writes to a connection, which may be a pool's. If that has a reader, an answer may be on its way. */
   addWrite(socket: Socket): void {
+    if (!socket.readable || isOneWay(socket)) return;
     const { bytesRead } = socket;
     const hasReader = () => socket.listenerCount("data") + socket.listenerCount("readable") > 0;
     const isOpen = () => socket.readable && socket.bytesRead === bytesRead && hasReader();
-    this.#addUnknown("a request on a connection", isOpen);
+    this.#addUnknown("a request on a connection", () => isOpen() && !internals.isUnreferenced(socket));
   }
 
   /** The work that is known to be under way. */
@@ -159,7 +171,8 @@ export class OutsideWaits {
   /** A handle counts while it keeps the process alive, and anything else until its callback. */
   #addOther(asyncId: number, type: string, resource: Resource): void {
     if (resource instanceof AsyncResource) return; // it only carries a context, as for the callback of a queue or lock
-    const isOpen = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));
+    const isActive = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));
+    const isOpen = () => isActive() && !internals.isStandardStream(resource);
     this.#addUnknown(`a resource of the type ${type}`, isOpen, asyncId);
   }
 
