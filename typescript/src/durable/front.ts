@@ -407,7 +407,7 @@ export class Front {
     const callsBefore = journal.callCount;
     const check = () => {
       if (journal.callCount === callsBefore || this.#source.isReplaying) return;
-      this.#source.log("ctx.first awaits a thenable twice, so a lazy one repeats its calls; wrap it in Promise.resolve");
+      this.#source.log("ctx.first awaits a lazy thenable twice, which repeats its calls; wrap it in Promise.resolve");
     };
     secondWait.then(check, check);
     return secondWait;

@@ -49,7 +49,7 @@ function forget(asyncId: number): void {
 
 const firstWrites = new WeakMap<Socket, number>();
 
-/** Notes a write. Returns true if the connection has never received data, although an earlier write has had its time. */
+/** Notes a write. Returns true if no data has ever come, and the wait for the first answer is over. */
 function isOneWay(socket: Socket): boolean {
   if (socket.bytesRead > 0) return false;
   const firstAt = firstWrites.get(socket) ?? performance.now();

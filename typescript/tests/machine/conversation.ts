@@ -3,7 +3,14 @@ import { type Entry, Key, type Kind } from "../../src/durable/entries.js";
 import { Call, Group, MARK, type RecordBody, RUN, type StepEnd, type Wait } from "../../src/durable/machine/calls.js";
 import { Machine, restartExit } from "../../src/durable/machine/core.js";
 import { policyOf } from "../../src/durable/machine/policy.js";
-import { type Action, type Ending, type Fate, type Host, Phase, type Send } from "../../src/durable/machine/protocol.js";
+import {
+  type Action,
+  type Ending,
+  type Fate,
+  type Host,
+  Phase,
+  type Send,
+} from "../../src/durable/machine/protocol.js";
 import type * as Api from "../../src/generated/api.js";
 import type { Answer } from "../../src/reports/advice.js";
 import { ModelNode } from "./model_node.js";

@@ -2,7 +2,14 @@
 
 export const CHANGES = ["unasked", "marker", "swapped", "ambiguous", "lost_timer"] as const;
 
-export type FindingKind = (typeof CHANGES)[number] | "arguments" | "missed_wait" | "outside" | "skipped" | "stall" | "usage";
+export type FindingKind =
+  | (typeof CHANGES)[number]
+  | "arguments"
+  | "missed_wait"
+  | "outside"
+  | "skipped"
+  | "stall"
+  | "usage";
 
 /** A warning for the user, or a bug that ends the attempt. */
 export interface Finding {
