@@ -684,3 +684,24 @@ def test_a_workflow_that_returns_before_any_call_tells_of_its_unfinished_branch(
     handle = function.submit()
     assert handle.result(SECONDS) is False
     assert "its unfinished branches can record no calls" in scene.log(handle)
+
+
+@pytest.mark.parametrize("kind", ["task", "workflow"])
+def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(scene, kind):
+    async def function(ctx):
+        async def pay(who, ready):
+            await ready
+            return await ctx.step("pay", lambda: scene.note(who))
+
+        async def look_up():
+            await ctx.step("first", int)
+            for _ in range(20):  # takes more rounds of the loop than the next result
+                await asyncio.to_thread(int)
+
+        return await asyncio.gather(pay("Ann", look_up()), pay("Bob", ctx.signal("go")))
+
+    handle = getattr(scene, kind)(function).submit()
+    scene.work()
+    scene.wait_suspended(handle)
+    handle.signal("go")
+    assert handle.result(SECONDS) == scene.notes() == ["Ann", "Bob"]

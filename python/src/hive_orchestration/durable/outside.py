@@ -22,6 +22,7 @@ from .outside_waits import OutsideWait, OutsideWaits
 from .pending import Listeners
 
 UNKNOWN_WAIT_SECONDS = 5.0
+_ORDER_WAIT_SECONDS = 5.0
 _POLL_SECONDS = 0.01
 _READ_PER_RESULT = 100  # so that the replay of a function with very many tasks or timers stays linear
 
@@ -66,33 +67,35 @@ class OutsideWork:
         self._activity = activity
         self._known, self._unknown = _Patience("ctx.sleep"), _Patience("an asyncio.Event between branches")
         self._tolerated_timers = _Patience("ctx.sleep")
+        self._order = _Patience("distinct names for the calls of each branch")
         self._enforces_timers = is_standard_loop() or not self._machine.policy.spares_other_loops
         self._has_told_of_timer = self._has_warned_of_race = False
         self._call_count = 0
-        self._matches_to_skip = self._races_to_skip = 0
+        self._held_after = 0  # the last result before the one that is held back
+        self._looks_to_skip = {Decision.MATCH: 0, Decision.DELIVER: 0}  # these can precede every result of a replay
+        self._races_to_skip = 0
         self._racers: list[tuple[Timer, Any]] = []
 
     def objection(self, decision: Decision) -> Objection | None:
         """See :class:`Host`."""
         if decision is Decision.PROCEED:
             return self._check_timers() if self._activity.timers and self._listeners.awaited else None
-        if decision is not Decision.MATCH:
+        if decision not in self._looks_to_skip:
             return self.hold(delays_calls=decision is not Decision.SUSPEND)
-        if self._matches_to_skip:  # this decision can precede every result of a replay
-            self._matches_to_skip -= 1
+        if self._looks_to_skip[decision]:
+            self._looks_to_skip[decision] -= 1
             return None
-        if (objection := self.hold()) is None:
-            self._matches_to_skip = (len(self._activity.tasks) + len(self._activity.timers)) // _READ_PER_RESULT
+        objection = self.hold() if decision is Decision.MATCH else self._hold_result()
+        if objection is None:
+            self._looks_to_skip[decision] = (len(self._activity.tasks) + len(self._activity.timers)) // _READ_PER_RESULT
         return objection
 
     def hold(self, *, delays_calls: bool = True) -> Objection | None:
         """Objects while outside work may still lead to journal calls.
 
         ``delays_calls``: the function's calls cannot proceed meanwhile, so they would miss a deadline of its own."""
-        self._activity.find_missed_tasks()
-        listeners, timers = self._listeners, self._timers()
-        tasks = self._activity.own_tasks(listeners.branches.unfinished())
-        kinds = OutsideWaits(tasks, listeners.awaited.values(), timers).kinds()
+        timers = self._timers()
+        kinds = self._kinds(timers)
         if not delays_calls and (self._machine.ledger.is_cancel_pending or self._machine.is_withholding):
             kinds.discard(OutsideWait.UNKNOWN)  # the next attempt follows at once, and can wait for it
         known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers, delays_calls=delays_calls)
@@ -105,6 +108,22 @@ class OutsideWork:
         return (
             Objection(unknown.seconds, [*known.findings, *unknown.findings]) if known and unknown else known or unknown
         )
+
+    def _kinds(self, timers: list[Timer]) -> set[OutsideWait]:
+        self._activity.find_missed_tasks()
+        tasks = self._activity.own_tasks(self._listeners.branches.unfinished())
+        return OutsideWaits(tasks, self._listeners.awaited.values(), timers).kinds()
+
+    def _hold_result(self) -> Objection | None:
+        """The work may not lead to the missing call, so the wait is short, and must not let a deadline pass."""
+        timers, until = self._timers(), asyncio.get_running_loop().time() + _ORDER_WAIT_SECONDS
+        due_soon = [timer for timer in timers if timer.when < until]
+        if not all(map(_is_pause, due_soon)) or not (due_soon or self._kinds(timers)):
+            return None
+        if self._held_after != self._machine.progress.seen_number:
+            self._held_after = self._machine.progress.seen_number
+            self._order.reset()
+        return self._order.objection("work", _ORDER_WAIT_SECONDS)
 
     def _hold_for_known(self, kinds: set[OutsideWait], timers: list[Timer], *, delays_calls: bool) -> Objection | None:
         policy = self._machine.policy

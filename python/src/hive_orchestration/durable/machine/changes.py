@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import deque
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -32,7 +33,7 @@ class Changes:
         self._policy = policy
         self.suspended_position: int = page.get("suspended_position", -1)
         self._lost_after_number: int = page.get("lost_after_number", -1)
-        self._ahead: dict[bool, list[Entry]] = {}
+        self._ahead: dict[bool, deque[Entry]] = {}
 
     def is_inserted(self, position: int, *, is_marker: bool) -> bool:
         """Whether something lies ahead of a call that was made at ``position``.
@@ -47,6 +48,11 @@ class Changes:
             return False
         return self._highest(of_markers=False) >= position or (is_marker and self._highest(of_markers=True) >= position)
 
+    def is_overtaking(self, number: int) -> bool:
+        """Whether an earlier attempt had made a call that is still unasked when it received this result."""
+        ahead = self._by_position(of_markers=False)
+        return self._policy.has_digests and bool(ahead) and ahead[0].position < number
+
     def awaits_markers(self, starting: Iterable[Key]) -> bool:
         """Whether these markers or earlier ones have yet to close. The judgment must wait for their branches."""
         self._markers = [key for key in (*self._markers, *starting) if key not in self._ledger.closed]
@@ -57,13 +63,20 @@ class Changes:
         self._has_lost_timer = True
 
     def _highest(self, *, of_markers: bool) -> int:
+        ahead = self._by_position(of_markers=of_markers)
+        return ahead[-1].position if ahead else -1
+
+    def _by_position(self, *, of_markers: bool) -> deque[Entry]:
+        """The entries from the first unasked one to the last."""
         if of_markers not in self._ahead:
             entries = (entry for entry in self._unasked.values() if entry.is_marker == of_markers)
-            self._ahead[of_markers] = sorted(entries, key=lambda entry: entry.position)
+            self._ahead[of_markers] = deque(sorted(entries, key=lambda entry: entry.position))
         ahead = self._ahead[of_markers]
         while ahead and ahead[-1].key not in self._unasked:
             ahead.pop()
-        return ahead[-1].position if ahead else -1
+        while ahead and ahead[0].key not in self._unasked:
+            ahead.popleft()
+        return ahead
 
     def note_repeatable(self, key: Key | None = None) -> None:
         """The function asks for an approval, or for a step about a child. A rerun may have left that entry out, and

@@ -350,12 +350,18 @@ class Machine:
         if agenda.ready and self.ending is None and (number := waits.next_number(agenda)):
             # A running step prevents a suspension, and the function may need this result to cancel that step.
             if number <= self._horizon or (self.work.running and self.policy.owns_work):
-                self.active_at = now
-                if matcher.is_threaded and isinstance(call := agenda.ready[0][2], Call) and not call.number:
-                    self._threads.note_result(matcher.thread_of(call), number, self.progress.seen_number)
-                return waits.deliver(agenda)
+                return self._deliver(agenda, number, now, host)
             self.is_withholding = True
         return self._put_off_work(host)
+
+    def _deliver(self, agenda: Agenda, number: int, now: float, host: Host) -> Verdict | None:
+        is_early = self.progress.has_entries_ahead and self.changes.is_overtaking(number)
+        if is_early and (pause := self._put_off(Decision.DELIVER, host)):
+            return pause
+        self.active_at = now
+        if self.matcher.is_threaded and isinstance(call := agenda.ready[0][2], Call) and not call.number:
+            self._threads.note_result(self.matcher.thread_of(call), number, self.progress.seen_number)
+        return self.waits.deliver(agenda)
 
     def _put_off_work(self, host: Host) -> Idle | None:
         if pause := self._put_off(Decision.PROCEED, host):

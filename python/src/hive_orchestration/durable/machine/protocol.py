@@ -134,6 +134,7 @@ class Decision(enum.Enum):
     """A decision that is wrong if outside work is about to make more calls."""
 
     GUARD = "answer a new guard with false"
+    DELIVER = "deliver a result that followed a call or a cancel that the function has not made yet"
     MATCH = "match the deferred calls"
     PROCEED = "go on live, because no result is left to deliver"
     JUDGE = "start new work although entries are unasked"
