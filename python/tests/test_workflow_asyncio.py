@@ -626,21 +626,40 @@ def test_a_caught_gather_drops_the_failure_that_its_other_group_still_holds(scen
 
 
 @groups
-def test_a_fixed_run_is_told_of_a_call_that_its_bug_has_canceled(scene, in_group):
-    @scene.workflow
+@pytest.mark.parametrize("error", [KeyError, TaskError])
+def test_a_run_does_not_complete_without_a_call_that_a_past_error_has_canceled(scene, in_group, error):
+    @scene.workflow(backoff=0.01)
     async def function(ctx):
-        async def buggy():
+        async def fail_once():
             await ctx.step("first", int)
-            assert "fixed" in scene.notes()
+            if scene.count("pass") == 1:
+                raise error("once")
 
-        await in_group(ctx.sleep("nap", HOUR), buggy())
+        await in_group(ctx.sleep("nap", HOUR), fail_once())
 
     scene.work()
     handle = function.submit()
-    scene.wait_parked(handle)
+    eventually(lambda: "an earlier attempt has canceled the sleep nap" in scene.wait_parked(handle), "it stays parked")
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"
+
+
+@replays
+def test_a_cancel_that_follows_outside_work_is_repeated_by_a_replay(scene, replay_always):
+    @scene.workflow
+    async def function(ctx):
+        nap = asyncio.create_task(ctx.sleep("nap", HOUR))
+        await ctx.step("first", int)
+        for _ in range(20):
+            await asyncio.to_thread(int)
+        nap.cancel()
+        await asyncio.wait([nap])
+        await ctx.sleep("replay", 0.01)
+
+    scene.work(replay_always=replay_always)
+    handle = function.submit()
+    handle.result(SECONDS)
     assert "an earlier attempt" not in scene.log(handle)
-    scene.note("fixed")
-    eventually(lambda: "an earlier attempt has canceled the sleep nap" in scene.log(handle), "the run is warned")
 
 
 def test_a_stopped_step_tells_of_its_unfinished_thread_job(scene):

@@ -355,9 +355,14 @@ class Machine:
         return self._put_off_work(host)
 
     def _deliver(self, agenda: Agenda, number: int, now: float, host: Host) -> Verdict | None:
-        is_early = self.progress.has_entries_ahead and self.changes.is_overtaking(number)
+        stale = self.waits.stale_withdrawal(agenda, number) if self.phase < Phase.CLOSING else None
+        is_early = stale or (self.progress.has_entries_ahead and self.changes.is_overtaking(number))
         if is_early and (pause := self._put_off(Decision.DELIVER, host)):
             return pause
+        if stale and (finding := self.changes.judge_withdrawal(stale, is_threaded=self.matcher.is_threaded)):
+            self.found(finding)
+            if finding.is_bug:
+                return None
         self.active_at = now
         if self.matcher.is_threaded and isinstance(call := agenda.ready[0][2], Call) and not call.number:
             self._threads.note_result(self.matcher.thread_of(call), number, self.progress.seen_number)
@@ -573,7 +578,9 @@ class Machine:
 
     def _finish(self) -> End:
         is_canceled = self.policy.cancel_is_final and self.ledger.canceled_number > 0
-        if self.restart_report is not None and not is_canceled:
+        if self.changes.has_lost_call and self.policy.cancel_is_final and self.ledger.is_cancel_pending:
+            self.end("canceled", {})  # the cancel has let the function skip that call
+        elif self.restart_report is not None and not is_canceled:
             self.end("restarted", self.restart_report)
         return End()
 

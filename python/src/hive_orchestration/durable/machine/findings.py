@@ -8,7 +8,7 @@ from ...messages.entries import SIGNAL, TIMEOUT, Key
 
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
 OUTSIDE, USAGE, EXCEPTION, RESULT = "outside", "usage", "exception", "result"
-LOST_TIMER, MODIFIED, CONDITION = "lost_timer", "modified", "condition"
+LOST_TIMER, MODIFIED, CONDITION, WITHDRAWAL = "lost_timer", "modified", "condition", "withdrawal"
 
 
 class Finding(NamedTuple):

@@ -17,6 +17,7 @@ from .findings import (
     SWAPPED,
     UNASKED,
     USAGE,
+    WITHDRAWAL,
     Finding,
 )
 
@@ -115,7 +116,7 @@ _ROWS: dict[str, dict[str, Any]] = {
     "warn": {},
     "fail": {"bugs": _CHANGES, "allows_deadlines": False},
     "strict": {
-        "bugs": {*_CHANGES, ARGUMENTS, MODIFIED, OUTSIDE, RESULT},
+        "bugs": {*_CHANGES, ARGUMENTS, MODIFIED, OUTSIDE, RESULT, WITHDRAWAL},
         "allows_deadlines": False,
         "checks_end": True,
         "delivers_before_matching": True,

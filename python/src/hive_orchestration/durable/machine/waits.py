@@ -14,9 +14,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from ...messages.entries import CANCELED, FIRST_CANCEL, SIGNAL, WITHDRAWN, Entry, Key
 from .calls import Call, Group, Wait
-from .findings import described
 from .progress import Progress
-from .protocol import WAKE, Action, AnnounceCancel, Deliver, Warn
+from .protocol import WAKE, Action, AnnounceCancel, Deliver
 from .signals import Claim, Signals
 
 _ALL_AWAITED_MAX = 10_000  # of a larger group, a suspension names the last ones; the function then waits for the rest
@@ -61,7 +60,7 @@ class Waits:
         self._expected: dict[Key, dict[tuple[Wait, Agenda], int]] = {}  # with the turn of each
         self._turns = itertools.count()
         self._peeking = Agenda()
-        self._bars_signals = self._has_warned = False
+        self._bars_signals = False
 
     # ---- watching
 
@@ -145,6 +144,14 @@ class Waits:
             heapq.heappop(agenda.ready)
         return False
 
+    def stale_withdrawal(self, agenda: Agenda, number: int) -> Entry | None:
+        """The result that :meth:`next_number` has found, if only an earlier attempt has canceled its call."""
+        call = agenda.ready[0][2]
+        if not isinstance(call, Call) or call.is_withdrawn:
+            return None
+        entry = self._closed.get(call.key)
+        return entry if entry is not None and entry.outcome == WITHDRAWN and entry.number == number else None
+
     def deliver(self, agenda: Agenda) -> Deliver | AnnounceCancel:
         """Delivers the result that :meth:`next_number` has found, or first announces that it is a cancel."""
         wait = agenda.ready[0][2]
@@ -157,8 +164,6 @@ class Waits:
                 return AnnounceCancel()
             if entry.key.kind == SIGNAL and entry.outcome != CANCELED:
                 self._signals.take(entry.key, wait)
-            elif entry.outcome == WITHDRAWN and not wait.is_withdrawn:
-                self._warn_of_withdrawal(entry.key)
             wait.settle(entry)
         elif isinstance(wait, Group) and not wait.number:
             wait.settle(_AT_ONCE, None)
@@ -177,13 +182,6 @@ class Waits:
         is_delivered = wait not in agenda.watched
         self.unwatch(wait, agenda)
         return is_delivered
-
-    def _warn_of_withdrawal(self, key: Key) -> None:
-        """Code that has raised a bug may have canceled calls on its way out, which its fix cannot take back."""
-        if not self._has_warned:
-            self._has_warned = True
-            problem = f"an earlier attempt has canceled {described(key)}, but this one has not"
-            self._actions.append(Warn(f"{problem}; the call stays canceled, so the rest of its branch may be skipped"))
 
     def _tell_watchers(self, wait: Wait, agenda: Agenda) -> None:
         self.roots.pop(wait, None)
