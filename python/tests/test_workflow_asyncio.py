@@ -724,3 +724,36 @@ def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(sce
     scene.wait_suspended(handle)
     handle.signal("go")
     assert handle.result(SECONDS) == scene.notes() == ["Ann", "Bob"]
+
+
+@groups
+@pytest.mark.parametrize("reads_error", [False, True])
+def test_only_a_callback_of_the_program_that_reads_a_suspension_gives_a_warning(scene, in_group, reads_error):
+    @scene.workflow
+    async def function(ctx):
+        async def branch():
+            task = asyncio.create_task(ctx.signal("go"))
+            task.add_done_callback(lambda done: reads_error and done.exception())
+            await asyncio.gather(task)
+
+        await in_group(branch())
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    assert ("a done callback has got a suspension" in scene.log(handle)) == reads_error
+
+
+@pytest.mark.parametrize(("method", "makes_call"), [("exception", False), ("exception", True), ("result", True)])
+def test_a_function_that_goes_on_after_the_suspension_of_its_thread_gets_a_warning(scene, method, makes_call):
+    @scene.workflow
+    def function(ctx):
+        with ThreadPoolExecutor() as pool:
+            getattr(pool.submit(ctx.signal, "go"), method)()
+        if makes_call:
+            ctx.step("next", int)
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    assert ("one of its threads was suspended" in scene.log(handle)) == (method == "exception")

@@ -13,6 +13,7 @@ import inspect
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from pathlib import Path
 from types import FrameType
 from typing import Any, Callable
 
@@ -25,6 +26,7 @@ _BLOCKING = "_asyncio_future_blocking"
 _RUN_CALLBACK = asyncio.Handle._run.__code__
 _AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _HEAP_TYPE = 1 << 9
+_OWN_FOLDERS = (Path(asyncio.__file__).parents[1], Path(__file__).parents[1])
 
 
 def waiter_of(task: object) -> Any:
@@ -117,15 +119,17 @@ def is_loop_main(task: object) -> bool:
 
 
 def frames_of(task: Any, *, enters_generators: bool = False) -> Iterator[FrameType]:
-    """The frames in which a task waits, from the outermost one. A running task shows only that one."""
+    """The frames in which a task waits, from the outermost one. A running task shows only that one.
+
+    Another thread than that of the task's loop may read only the first."""
     awaited = task.get_coro()
-    if getattr(awaited, "cr_running", False):  # reading what it awaits can crash Python 3.11
-        yield awaited.cr_frame
-        return
     while awaited is not None and not isinstance(awaited, asyncio.Future):
         for kind, link in (("cr", "cr_await"), ("gi", "gi_yieldfrom"), ("ag", "ag_await")):
             if (frame := getattr(awaited, f"{kind}_frame", None)) is not None:
                 yield frame
+                # Reading what running code awaits can crash Python 3.11. ag_running is also true during an await.
+                if kind != "ag" and getattr(awaited, f"{kind}_running", False):
+                    return
                 awaited = getattr(awaited, link)
                 break
         else:  # a built-in wrapper, such as the one around a step of an async generator, refers to its target first
@@ -146,6 +150,12 @@ def method_of(frame: FrameType) -> str:
 def is_called_by_asyncio() -> bool:
     """Whether asyncio itself has called the function that asks."""
     return module_of(sys._getframe(2)).startswith("asyncio.")
+
+
+def is_called_by_program() -> bool:
+    """Whether the caller of the function that asks lies outside Python, this package and the installed packages."""
+    folders = Path(sys._getframe(2).f_code.co_filename).parents
+    return not any(one in _OWN_FOLDERS or one.name in ("site-packages", "dist-packages") for one in folders)
 
 
 def is_called_by_as_completed() -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import functools
+import sys
 import threading
 import time
 from collections import Counter
@@ -94,6 +95,8 @@ class Caller:
             if driver is not None and shield is None and driver.branches.held_cancels.take():
                 raise asyncio.CancelledError
         thread = threading.get_ident()
+        if machine.ending is not None and driver is None and thread == self._thread and sys.exc_info()[1] is None:
+            self._warn_of_missed_suspension()
         try:
             with journal:
                 if machine.ending or journal.restart or in_step.get():
@@ -180,6 +183,8 @@ class Caller:
     def finish(self, failure: BaseException | None, fate_of: FateOf) -> BaseException | None:
         """Deals with the work that a plain function has left behind. ``failure``: what the function has raised.
         Returns the exception that ends it, which can be that of a step that nobody has awaited."""
+        if failure is None:
+            self._warn_of_missed_suspension()
         end = FunctionEnd(self.journal, failure, fate_of, self._reads)
         try:
             ThreadDriver(self.journal).finish(end)
@@ -235,6 +240,15 @@ class Caller:
             if not self.journal.policy.restart_cleans_up and self._skipped_calls <= WARNINGS_MAX:
                 self.journal.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
             raise
+
+    def _warn_of_missed_suspension(self) -> None:
+        """Call where a plain function goes on as usual. The future of a thread hands over any exception as a value."""
+        ending = self._machine.ending
+        if ending is not None and ending.kind == "suspended" and self._machine.matcher.is_threaded:
+            self.journal.warn_once(
+                "the function has gone on after one of its threads was suspended, and may have taken that for a"
+                " failure; call result() of each thread's future, or use ctx.start"
+            )
 
     def _check_order(self, call: Call) -> None:
         """Equal calls are told apart only by their order."""

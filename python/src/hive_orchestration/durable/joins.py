@@ -15,19 +15,25 @@ import asyncio
 import functools
 import sys
 from collections.abc import Generator, Iterable
-from typing import Any
+from typing import Any, Callable
 
 from ..base.awaiters import awaiters_of, children_of, woken_by
-from ..base.interpreter import override, unhandled_error_of, waiter_of
+from ..base.interpreter import is_called_by_program, override, unhandled_error_of, waiter_of
 from .outcomes import Suspended
 from .pending import Pending
 from .places import branch_here, has_read_suspension
+
+_READ_BY_CALLBACK = (
+    "a done callback has got a suspension from exception(), and may take it for a failure; handle errors inside the"
+    " task instead"
+)
 
 
 class Joins:
     """For one attempt on one event loop. Make it there, before its ending is first raised."""
 
-    def __init__(self, tasks: Iterable[asyncio.Task[Any]]) -> None:
+    def __init__(self, tasks: Iterable[asyncio.Task[Any]], warn: Callable[[str], None]) -> None:
+        self._warn = warn
         self._first_waiters: dict[object, Any] = {task: waiter_of(task) for task in tasks}
         self._unwound: set[object] = set()
         self._members: dict[asyncio.Future[Any], list[asyncio.Future[Any]]] = {}
@@ -131,6 +137,8 @@ class Joins:
         error = type(future).exception(future)
         if isinstance(error, Suspended) and branch_here() is None:
             has_read_suspension.set(True)
+            if is_called_by_program():
+                self._warn(_READ_BY_CALLBACK)
         self._raise_suspension_of([future])
         return error
 

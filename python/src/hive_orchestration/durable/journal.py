@@ -73,6 +73,7 @@ class Journal:
         """An exception that has ended the attempt, although the function has not raised it."""
         self.is_stopped = False
         """The attempt is over, so the node may refuse the results of running steps."""
+        self._warned: set[str] = set()
         self._wakers: dict[Callable[[], None], None] = {}
         self._prepare: Callable[[], None] | None = None
         self._steps: dict[Call, Callable[[int], Try]] = {}
@@ -346,6 +347,13 @@ class Journal:
     def warn(self, message: str) -> None:
         """Keeps a line for :meth:`log_warnings`. Logging can block, so it must not happen under the lock."""
         self.warnings.append(message)
+
+    def warn_once(self, message: str) -> None:
+        """Logs a line now, unless this attempt has done so before. Needs the lock to be free."""
+        if message not in self._warned:
+            self._warned.add(message)
+            self.warn(message)
+            self.log_warnings()
 
     def log_warnings(self) -> None:
         """Writes the warnings to the task's log, also during a replay. Needs the lock to be free."""
