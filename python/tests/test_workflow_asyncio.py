@@ -757,3 +757,22 @@ def test_a_function_that_goes_on_after_the_suspension_of_its_thread_gets_a_warni
     handle = function.submit()
     scene.wait_suspended(handle)
     assert ("one of its threads was suspended" in scene.log(handle)) == (method == "exception")
+
+
+@pytest.mark.parametrize("name", ["pay", "other"])
+def test_equal_calls_whose_order_a_thread_job_decides_give_a_warning(scene, name):
+    @scene.workflow
+    async def function(ctx):
+        async def early():
+            await ctx.step("pay", lambda: scene.note("early") and scene.wait_note("late"))
+
+        async def late():
+            await until_noted(scene, "early")
+            await ctx.step(name, lambda: scene.note("late"))
+
+        await asyncio.gather(early(), late())
+
+    scene.work()
+    handle = function.submit()
+    handle.result(SECONDS)
+    assert ("may swap the results" in scene.log(handle)) == (name == "pay")

@@ -107,8 +107,8 @@ class Caller:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
         journal.raise_if_over()
-        if in_unordered_branch.get() is not None and call.is_own_work and not call.is_marker:
-            self._check_order(call)
+        if driver is not None and (driver.is_idle or in_unordered_branch.get() is not None):
+            self._check_order(driver, call)
         return needs_body
 
     def give(
@@ -250,16 +250,25 @@ class Caller:
                 " failure; call result() of each thread's future, or use ctx.start"
             )
 
-    def _check_order(self, call: Call) -> None:
+    def _check_order(self, driver: LoopDriver, call: Call) -> None:
         """Equal calls are told apart only by their order."""
+        if self._has_warned_of_order or call.is_marker or not call.is_own_work:
+            return
         branch = in_unordered_branch.get()
-        first = self._first_branches.setdefault((call.key.kind, call.key.name, call.fingerprint), branch)
-        if first is not branch and not self._has_warned_of_order:
-            self._has_warned_of_order = True
-            self.journal.warn(
-                f"asyncio.as_completed starts coroutines in no fixed order, so a replay may swap the results of the"
-                f" {named(call.key)}; pass it a list of tasks, or give the calls distinct names or arguments"
-            )
+        if (
+            branch is not None
+            and self._first_branches.setdefault((call.key[:2], call.fingerprint), branch) is not branch
+        ):
+            cause, remedy = "asyncio.as_completed starts coroutines in no fixed order", "pass it a list of tasks"
+        elif driver.is_idle and driver.listeners.has_twin(call):
+            cause, remedy = "work outside steps decides the order of branches", "move that work into a step"
+        else:
+            return
+        self._has_warned_of_order = True
+        self.journal.warn(
+            f"{cause}, so a replay may swap the results of the {named(call.key)}; {remedy}, or give the calls distinct"
+            " names or arguments"
+        )
 
     def _note_late_call(self, key: Key) -> None:
         """Unwinds a branch that keeps swallowing the cancel of the function's end."""

@@ -33,6 +33,8 @@ class LoopDriver:
         self.branches = Branches(journal, self._activity, main, self.wake)
         self.listeners = Listeners(journal, self.branches, self.wake)
         self.agenda = self.listeners.agenda
+        self.is_idle = False
+        """The function is at rest, and has got no result since. Only outside work can make its code run now."""
         self._journal = journal
         self._machine = journal.machine
         self._host = journal.host._replace(objection=self._objection)
@@ -106,7 +108,7 @@ class LoopDriver:
             self._rounds += 1
             self.wake()
             return
-        self._rounds = 0
+        self._rounds, self.is_idle = 0, False
         if self.listeners.is_spreading_cancel:
             self.listeners.end_spreading()
         if self._reviews:
@@ -144,6 +146,7 @@ class LoopDriver:
             self.listeners.deliver(verdict.waits)
             self.wake()
         elif type(verdict) is Idle:
+            self.is_idle = self._outside is not None
             self._look_again_after(verdict.seconds)
         elif type(verdict) is AnnounceCancel:
             self.listeners.spread_cancel()

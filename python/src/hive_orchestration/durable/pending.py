@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import itertools
 import sys
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Callable
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 else:
     _Future = asyncio.Future
 
+_COMPARED_MAX = 100  # so that very many branches take linear time
 _is_done = asyncio.Future.done
 
 
@@ -80,6 +82,13 @@ class Listeners:
     def unshielded(self) -> list[Pending]:
         """The futures that are awaited outside all shields."""
         return [pending for pending in self.awaited.values() if pending.shield is None]
+
+    def has_twin(self, call: Call) -> bool:
+        """Whether another task has lately begun to await a call with the same kind, name and arguments."""
+        latest = itertools.islice(reversed(self.awaited.values()), _COMPARED_MAX)
+        others = (pending.wait for pending in latest if pending.listener is not asyncio.current_task())
+        calls = (one for one in others if isinstance(one, Call))
+        return any(one.key[:2] == call.key[:2] and one.fingerprint == call.fingerprint for one in calls)
 
     def take_late(self) -> list[Pending]:
         """Those of them that were first awaited after the function's end, each only once."""
