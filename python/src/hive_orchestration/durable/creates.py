@@ -5,11 +5,13 @@ from __future__ import annotations
 import sys
 from typing import Any
 
+from ..authoring.durable_options import DurableOptions
 from ..context import Context
 from ..context.creates import create_check
 from .journal import Journal
 from .machine.findings import USAGE, Finding
 from .places import has_read_suspension
+from .rules import Rules
 
 _UNWINDING_ADVICE = "which it may have taken for a failure; move the call into ctx.step"
 
@@ -18,11 +20,11 @@ class FunctionCode:
     """Encloses the call of a task's function. A create or send outside steps is then a bug in a workflow. A plain
     task that has a journal only gets a warning, because release 1.1.0 allows such calls."""
 
-    __slots__ = ("_context", "_has_warned", "_is_workflow", "_outer")
+    __slots__ = ("_context", "_has_warned", "_options", "_outer")
 
-    def __init__(self, context: Context, is_workflow: bool) -> None:
+    def __init__(self, context: Context, options: DurableOptions) -> None:
         self._context = context
-        self._is_workflow = is_workflow
+        self._options = options
         self._has_warned = False
 
     def __enter__(self) -> None:
@@ -33,7 +35,7 @@ class FunctionCode:
         create_check.set(self._outer)  # a token would fail if the garbage collector closes a coroutine
 
     def _check(self, act: str, repeat: str) -> None:
-        is_bug = self._is_workflow and bool(repeat)
+        is_bug = bool(repeat) and Rules.local(self._options, ()).policy.needs_step_for_creates
         if not is_bug and self._context._durable is None:
             return
         front: Any = self._context._front()

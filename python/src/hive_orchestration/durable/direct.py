@@ -27,7 +27,7 @@ class DirectCalls:
         self._enter(workflow)
         result = failure = None
         try:
-            with FunctionCode(self._caller.journal.context, is_workflow=True):
+            with FunctionCode(self._caller.journal.context, workflow.durable):
                 result = function()
         except BaseException as raised:
             failure = raised
@@ -43,7 +43,7 @@ class DirectCalls:
         self._enter(workflow)
         result = failure = None
         try:
-            with FunctionCode(self._caller.journal.context, is_workflow=True):
+            with FunctionCode(self._caller.journal.context, workflow.durable):
                 result = await function()
         except BaseException as raised:
             failure = raised

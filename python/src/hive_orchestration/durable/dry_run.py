@@ -82,15 +82,15 @@ def dry_run(
     assignment: Mapping[str, Any],
     arguments: Arguments | None = None,
     *,
-    stops_at_guards: bool = False,
+    is_test: bool = False,
 ) -> DryRun:
     """Runs ``function`` as far as the assignment's ``journal`` goes, which must be a whole one.
 
-    ``arguments``: positional and keyword arguments that replace the assignment's payload. ``stops_at_guards``: a new
-    guard beyond the last entry is not answered."""
+    ``arguments``: positional and keyword arguments that replace the assignment's payload. ``is_test``: the caller is
+    ``testing.replay``."""
     page = assignment.get("journal", {})
     context = _SilentContext({"spec": {}, **assignment})
-    rules = Rules.of(assignment, function.durable, function.no_retry_on, dry=True, stop_at_guards=stops_at_guards)
+    rules = Rules.of(assignment, function.durable, function.no_retry_on, dry=True, test_replay=is_test)
     journal = Journal(context, _DryLink(page), {**page, "last_number": 0}, rules)
     variables = contextvars.copy_context()
     attempt: Future[tuple[Any, BaseException | None]] = Future()
@@ -140,7 +140,7 @@ def _attempt(
             return None, await front.caller.finish_async(failure, fate_of)
         return result, await front.caller.finish_async(None, fate_of)
 
-    with context, FunctionCode(context, function.durable.is_workflow):
+    with context, FunctionCode(context, function.durable):
         if function.is_async:
             return asyncio.run(call_async())
         front = context.attach(Front(journal, function.signature))

@@ -20,7 +20,8 @@ from .bugs import TIMEOUT_ADVICE
 from .link import Link, answer_of, in_background, refusal_of
 from .machine.calls import Call
 from .machine.core import Machine
-from .machine.findings import OUTSIDE, USAGE, named
+from .machine.findings import USAGE, named
+from .machine.policy import Policy
 from .machine.protocol import WAKE, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
 from .machine.waits import Agenda
 from .outcomes import Restarted, Suspended
@@ -61,7 +62,7 @@ class Journal:
         self.context = context
         self.link = link
         self.host = Host(link.is_draining, link.is_full, objection=lambda _: None)  # a thread has no outside work
-        self.policy, self.key_prefix, self.foreseen = rules
+        self.key_prefix, self.foreseen = rules.key_prefix, rules.foreseen
         self.lock = threading.RLock()
         self.machine = Machine(page, rules.policy, time.monotonic())
         self.name = name_of({"task_id": context.task_id, "attempt": context.attempt})
@@ -79,6 +80,11 @@ class Journal:
         self._steps: dict[Call, Callable[[int], Try]] = {}
         self._children: dict[Call, object] = {}
         self._is_performing = self._is_polling = self._was_interrupted = False
+
+    @property
+    def policy(self) -> Policy:
+        """That of the machine. Needs no lock."""
+        return self.machine.policy
 
     def __enter__(self) -> Machine:
         self.lock.acquire()
@@ -340,7 +346,7 @@ class Journal:
 
     def refuse_timeout(self) -> bool:
         """An exception has interrupted a blocking call. Returns whether that counts as a timeout, and is a bug."""
-        if is_bug := OUTSIDE in self.policy.bugs and has_blocking_timeouts():
+        if is_bug := self.policy.forbids_timers and has_blocking_timeouts():
             self.note(USAGE, f"{BLOCKING_TIMEOUT} has interrupted a journal call, {TIMEOUT_ADVICE}")
         return is_bug
 
@@ -388,7 +394,7 @@ class Journal:
     def reopen(self, rules: Rules) -> None:
         """Another direct call begins to use this journal."""
         with self as machine:
-            self.policy, self.key_prefix, self.foreseen = rules
+            self.key_prefix, self.foreseen = rules.key_prefix, rules.foreseen
             machine.reopen(rules.policy)
             if machine.ending is None:
                 self.restart = None

@@ -132,17 +132,17 @@ class OutsideWork:
             self._tolerated_timers.reset()
         elif delays_calls and policy.allows_deadlines:
             timers = list(filter(_is_pause, timers))
-        is_strict = OUTSIDE in policy.bugs
-        limit = stalls.STRICT_WAIT_SECONDS if is_strict else stalls.WAIT_SECONDS
+        is_bug = OUTSIDE in policy.bugs
+        limit = stalls.STRICT_WAIT_SECONDS if policy.waits_longer else stalls.WAIT_SECONDS
         if kind := next((kind for kind in OutsideWait if kind in kinds), None):
-            return self._known.objection(kind.value, limit, is_bug=is_strict and kind is not OutsideWait.CONNECTION)
+            return self._known.objection(kind.value, limit, is_bug=is_bug and kind is not OutsideWait.CONNECTION)
         if not timers:
             return None
         ends_in = max(min(timer.when for timer in timers) - asyncio.get_running_loop().time(), 0.0)
         if self._enforces_timers:
-            return self._known.objection("a timer", limit, ends_in=ends_in, is_bug=is_strict)
+            return self._known.objection("a timer", limit, ends_in=ends_in, is_bug=is_bug)
         if any(_sleeper_of(timer) and not is_timeout(timer.callback) for timer in timers):
-            return self._known.objection("a timer", limit, is_bug=is_strict)
+            return self._known.objection("a timer", limit, is_bug=is_bug)
         self._known.reset()
         return self._tolerated_timers.objection("a timer", UNKNOWN_WAIT_SECONDS, ends_in=ends_in)
 
@@ -181,13 +181,12 @@ class OutsideWork:
     def _forbidden_timer(self, due_after: float) -> Finding | None:
         """Finds a timer that a function must not have while it awaits a journal call."""
         policy = self._machine.policy
-        is_strict = OUTSIDE in policy.bugs
-        if self._has_told_of_timer or (policy.is_local and not is_strict):
+        if self._has_told_of_timer or (policy.is_local and not policy.forbids_timers):
             return None
         timeouts = self._activity.pending_timers() if self._activity.has_set_timeout else ()
         if any(timer.when > due_after and is_timeout(timer.callback) for timer in timeouts):
             return policy.finding(USAGE, f"the function uses an asyncio timeout outside a step, {TIMEOUT_ADVICE}")
-        if is_strict and any(timer.when > due_after for timer in self._timers()):
+        if policy.forbids_timers and any(timer.when > due_after for timer in self._timers()):
             problem = "a timer, such as asyncio.sleep, is pending outside steps during a journal call"
             return policy.finding(OUTSIDE, f"{problem}, {TIMEOUT_ADVICE}")
         return None

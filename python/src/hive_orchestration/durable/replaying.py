@@ -32,7 +32,7 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
     in how it uses the journal. Otherwise raises what the function raises."""
     known = function if isinstance(function, TaskFunction) else TaskFunction(function)
     assignment = assignment_of(journal, is_structured=known.durable.structured)
-    run = dry_run(known, assignment, (args, kwargs), stops_at_guards=not known.durable.is_workflow)
+    run = dry_run(known, assignment, (args, kwargs), is_test=True)
     findings = [one for one in run.findings if one.kind != EXCEPTION]
     if run.unasked:
         raise DivergedError(f"the function does not ask for {', '.join(run.unasked)}") from run.failure

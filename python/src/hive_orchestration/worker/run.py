@@ -207,7 +207,7 @@ class Run(Context):
         return report
 
     def _function_code(self) -> FunctionCode:
-        return FunctionCode(self, self.function.durable.is_workflow)
+        return FunctionCode(self, self.function.durable)
 
     def _source_hash(self) -> str:
         cache = self._assignment["spec"].get("cache")
@@ -467,8 +467,8 @@ class Run(Context):
         else:
             report, rejected = self.failed(failure), misfit_signal(failure)
             if report.kind != "parked":
-                is_structured = journal.policy.owns_work
-                number = nearest_failed_number(failure) if is_structured else failed_number(failure, with_causes=True)
+                is_nearest = journal.policy.blames_nearest_failure
+                number = nearest_failed_number(failure) if is_nearest else failed_number(failure, with_causes=True)
         journal.stop()  # for threads and tasks that the function has left behind
         with journal as machine:
             return report.replace(journal=machine.last_note(report.kind, number, rejected))

@@ -10,7 +10,7 @@ from typing import Any
 from ...messages.entries import SIGNAL, Entry, Key
 from .findings import LOST_TIMER, MARKER, UNASKED, WITHDRAWAL, Finding, described
 from .ledger import Ledger
-from .policy import Policy
+from .policy import HasPolicy
 
 _NAMES_TOLD = 20
 _STRICT_ADVICE = (
@@ -22,7 +22,7 @@ _STRICT_ADVICE = (
 class Changes:
     """Its answers hold only when the code is at rest."""
 
-    def __init__(self, ledger: Ledger, unasked: Mapping[Key, Entry], page: Mapping[str, Any], policy: Policy) -> None:
+    def __init__(self, ledger: Ledger, unasked: Mapping[Key, Entry], page: Mapping[str, Any], owner: HasPolicy) -> None:
         self.is_judged = False
         """The code has been compared with the journal, which happens once, before its first new work."""
         self.has_lost_call = False
@@ -32,7 +32,7 @@ class Changes:
         self._ignores_copies = False
         self._ledger = ledger
         self._unasked = unasked
-        self._policy = policy
+        self._owner = owner
         self.suspended_position: int = page.get("suspended_position", -1)
         self._lost_after_number: int = page.get("lost_after_number", -1)
         self._ahead: dict[bool, deque[Entry]] = {}
@@ -42,7 +42,7 @@ class Changes:
 
         Unasked markers count only for other markers. The position ignores inserted entries, so a deleted guard would
         otherwise stop it for ever."""
-        if not self._policy.has_digests:
+        if not self._owner.policy.has_digests:
             return bool(self._unasked)
         if self.suspended_position >= position:
             return True
@@ -53,7 +53,7 @@ class Changes:
     def is_overtaking(self, number: int) -> bool:
         """Whether an earlier attempt had made a call that is still unasked when it received this result."""
         ahead = self._by_position(of_markers=False)
-        return self._policy.has_digests and bool(ahead) and ahead[0].position < number
+        return self._owner.policy.has_digests and bool(ahead) and ahead[0].position < number
 
     def awaits_markers(self, starting: Iterable[Key]) -> bool:
         """Whether these markers or earlier ones have yet to close. The judgment must wait for their branches."""
@@ -84,7 +84,7 @@ class Changes:
         """The function asks for an approval, or for a step about a child. A rerun may have left that entry out, and
         kept later ones. The code reaches those only after new work, if at all, so they are no divergence."""
         entry = None if key is None else self._ledger.closed.get(key)
-        if self._policy.has_digests and (entry is None or not entry.fields.get("is_copied")):
+        if self._owner.policy.has_digests and (entry is None or not entry.fields.get("is_copied")):
             self._ignores_copies = True
 
     def passed_by(self) -> list[str]:
@@ -111,13 +111,13 @@ class Changes:
         if skipped:
             guard = f"ctx.changed({skipped[0].key.name!r})"
             message += f"; this run took the new branch of {guard}, which this code lacks, so restore that guard"
-            return self._policy.finding(MARKER, message), names
+            return self._owner.policy.finding(MARKER, message), names
         if self._has_lost_timer:
             message += "; a journal call races a timer, which a replay cannot repeat, so use ctx.sleep instead"
-            return self._policy.finding(LOST_TIMER, message), names
-        if self._policy.checks_end:
+            return self._owner.policy.finding(LOST_TIMER, message), names
+        if self._owner.policy.checks_end:
             message += f"; {_STRICT_ADVICE}"
-        return self._policy.finding(UNASKED, message), names
+        return self._owner.policy.finding(UNASKED, message), names
 
     def judge_withdrawal(self, entry: Entry, *, is_threaded: bool) -> Finding | None:
         """What is wrong with receiving a withdrawal that this attempt has not made. An error that is gone now may have
@@ -130,14 +130,14 @@ class Changes:
             " so the rest of its branch may be skipped"
         )
         has_gone_on = entry.number <= max(self.suspended_position, self._lost_after_number)
-        if WITHDRAWAL in self._policy.bugs and not (has_gone_on or is_threaded or self._ledger.has_cancel):
+        if WITHDRAWAL in self._owner.policy.bugs and not (has_gone_on or is_threaded or self._ledger.has_cancel):
             advice = 'cancel this run and rerun it, or use on_change="fail" to go on without the call'
             return Finding(f"{message}; {advice}", is_bug=True, kind=WITHDRAWAL)
         return Finding(message, is_bug=False, kind=WITHDRAWAL) if is_first else None
 
     def before_end(self, act: str) -> Finding | None:
         """What is wrong with a return, a restart or a final failure now."""
-        if not self._unasked or not self._policy.checks_end or not (names := self.passed_by()):
+        if not self._unasked or not self._owner.policy.checks_end or not (names := self.passed_by()):
             return None
         message = f"the code has changed: it {act}, but has not asked for {', '.join(names)}; {_STRICT_ADVICE}"
         return Finding(message, is_bug=True, kind=UNASKED)

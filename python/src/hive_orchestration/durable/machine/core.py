@@ -70,15 +70,15 @@ class Machine:
         self.active_at = now
 
         self.ledger = Ledger(page, now)
-        self.matcher = Matcher(self.ledger, policy, self.found)
-        self.changes = Changes(self.ledger, self.matcher.unasked, page, policy)
+        self.matcher = Matcher(self.ledger, self, self.found)
+        self.changes = Changes(self.ledger, self.matcher.unasked, page, self)
         self.progress = Progress(self.ledger, self.matcher.unasked, page.get("first_new_number", 0))
         self.signals = Signals(self.ledger.closed)
         self.waits = Waits(self.ledger.closed, self.signals, self.progress, self.actions)
         self.published = Published()
         self._records = Records(self.ledger, self.signals, self.actions)
         self._threads = ThreadOrder(self.ledger.known_number, self.actions)
-        self.work = Work(policy, self.ledger, self.changes, self._records, self.actions)
+        self.work = Work(self, self.ledger, self.changes, self._records, self.actions)
 
         self.shield_count = 0
         self._has_requests = False
@@ -176,7 +176,7 @@ class Machine:
         if not shield:
             self._admit("restart")
         policy = self.policy
-        if not (can_close and (policy.restart_cleans_up or policy.checks_end or self.shield_count)):
+        if not (can_close and (policy.closes_for_restart or self.shield_count)):
             self.work.forget_markers()
             self._start_work(agenda, now, host)  # such as a detached child
             self.end("restarted", report)

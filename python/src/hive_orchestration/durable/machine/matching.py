@@ -10,7 +10,7 @@ from ..digests import digest
 from .calls import Call
 from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, Finding, described
 from .ledger import Ledger
-from .policy import Policy
+from .policy import HasPolicy
 
 _MISMATCH = (
     "was recorded with other arguments; if the code has not changed, sort sets, move clocks and random numbers into"
@@ -54,7 +54,7 @@ class Matcher:
     still claim the entry at its count. :meth:`decide` settles it once the code has come to rest.
     """
 
-    def __init__(self, ledger: Ledger, policy: Policy, note: Callable[[Finding], None]) -> None:
+    def __init__(self, ledger: Ledger, owner: HasPolicy, note: Callable[[Finding], None]) -> None:
         self.unasked: dict[Key, Entry] = {}
         """The entries that earlier attempts have asked for, and this one has not."""
         self.deferred: list[Call] = []
@@ -63,7 +63,7 @@ class Matcher:
         """A call has come from another thread than the function's own."""
         self.has_waits = False
         """A call was not a step."""
-        self._policy = policy
+        self._owner = owner
         self._note = note
         self._names: dict[tuple[str, str], _Namesakes] = {}
         self._mismatched: set[Key] = set()
@@ -76,7 +76,7 @@ class Matcher:
         self.unasked[key] = entry
         name = self._names.get(key[:2]) or self._names.setdefault(key[:2], _Namesakes())
         name.used.add(key.ordinal)
-        if entry.is_marker and self._policy.has_digests:
+        if entry.is_marker and self._owner.policy.has_digests:
             name.markers.append(key.ordinal)
             return
         name.unasked[key.ordinal] = entry
@@ -105,7 +105,7 @@ class Matcher:
         key, text = call.key, ""
         name = self._names[key[:2]]
         own = name.calls = name.calls + 1
-        if not self._policy.has_digests or not (call.fingerprint or call.is_marker):
+        if not self._owner.policy.has_digests or not (call.fingerprint or call.is_marker):
             count = own
         elif call.is_marker:
             count = name.markers.popleft() if name.markers else name.new_count(own)
@@ -175,7 +175,7 @@ class Matcher:
         if (key.kind, key.name, kind) in self._told:
             return
         self._told.add((key.kind, key.name, kind))
-        is_bug = kind in self._policy.bugs
+        is_bug = kind in self._owner.policy.bugs
         if is_bug and kind == ARGUMENTS:
             message += '; to accept the difference, use on_change="fail" until these runs have ended'
         elif not is_bug and kind == SWAPPED:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from .findings import (
     AMBIGUOUS,
@@ -52,7 +52,15 @@ class Policy(NamedTuple):
     """Such an end also cancels and awaits the children, which would outlast the run's limits."""
     restart_cleans_up: bool = False
     """Calls go on during a restart, but only shielded waits take signals."""
+    closes_for_restart: bool = False
+    """A restart waits for the function's end, even if the function has no shield."""
+    blames_nearest_failure: bool = False
+    """A manual retry repeats the entry that has failed last, and not those that the function was handling then."""
 
+    waits_longer: bool = False
+    """Outside work gets the longer of the two time limits."""
+    forbids_timers: bool = False
+    """No timer outside steps may be pending during a journal call. Otherwise that holds only for asyncio's timeouts."""
     allows_deadlines: bool = True
     """A timer outside steps may be a deadline, so new calls do not wait for it."""
     spares_other_loops: bool = True
@@ -62,6 +70,8 @@ class Policy(NamedTuple):
     """A signal must fit its ``result_type``."""
     needs_step_for_key: bool = False
     """Reading ``ctx.step_key`` outside a step is an error."""
+    needs_step_for_creates: bool = False
+    """A create or a send outside a step, without an idempotency key, is a bug."""
     peeks: bool = False
     """``done()`` of a call that nobody awaits looks at the journal."""
     reserves_step_options: bool = False
@@ -89,14 +99,23 @@ class Policy(NamedTuple):
         return Finding(message, kind in self.bugs, kind)
 
 
+class HasPolicy(Protocol):
+    """The machine, for its parts. They keep no copy, because each direct call brings its own policy."""
+
+    policy: Policy
+
+
 _CHANGES = {UNASKED, MARKER, SWAPPED, AMBIGUOUS, LOST_TIMER}
 
 # What each trait changes. A later row overrides an earlier one, except that bugs add up.
 _ROWS: dict[str, dict[str, Any]] = {
+    "test_replay": {"answers_last_guards": False},
     "workflow": {
         "bugs": {CONDITION, LOST_TIMER},
         "allows_deadlines": False,
+        "answers_last_guards": True,
         "checks_signals": True,
+        "needs_step_for_creates": True,
         "needs_step_for_key": True,
         "peeks": True,
         "reserves_step_options": True,
@@ -104,8 +123,10 @@ _ROWS: dict[str, dict[str, Any]] = {
     "structured": {
         "bugs": {LOST_TIMER},
         "allows_deadlines": False,
+        "blames_nearest_failure": True,
         "cancel_is_final": True,
         "checks_renames": True,
+        "closes_for_restart": True,
         "follows_changed_arguments": False,
         "opens_steps": True,
         "owns_work": True,
@@ -119,9 +140,12 @@ _ROWS: dict[str, dict[str, Any]] = {
         "bugs": {*_CHANGES, ARGUMENTS, MODIFIED, OUTSIDE, RESULT, WITHDRAWAL},
         "allows_deadlines": False,
         "checks_end": True,
+        "closes_for_restart": True,
         "delivers_before_matching": True,
         "follows_changed_arguments": False,
+        "forbids_timers": True,
         "opens_steps": True,
+        "waits_longer": True,
     },
     "parks": {"parks": True},
     "limits": {"lingers": False},
@@ -131,7 +155,6 @@ _ROWS: dict[str, dict[str, Any]] = {
     "old_node": {"has_level": False, "opens_steps": False, "parks": False},
     "local": {"has_node": False, "parks": False},
     "dry": {"has_level": True, "has_node": False, "parks": False, "starts_work": False},
-    "stop_at_guards": {"answers_last_guards": False},
 }
 
 

@@ -14,7 +14,7 @@ from ...messages.entries import CANCELED, COMPLETED, FAILED, STEP, Key
 from .calls import Call
 from .changes import Changes
 from .ledger import Ledger
-from .policy import Policy
+from .policy import HasPolicy
 from .protocol import Action, RunStep, StopStep
 from .published import Update
 from .records import Records
@@ -49,18 +49,18 @@ class Job:
 class Work:
     """The jobs of one attempt. The machine decides when they start."""
 
-    def __init__(self, policy: Policy, ledger: Ledger, changes: Changes, records: Records, actions: deque[Action]):
+    def __init__(self, owner: HasPolicy, ledger: Ledger, changes: Changes, records: Records, actions: deque[Action]):
         self.queue: dict[Key, Job] = {}
         self.running: dict[Call, Job] = {}
         self.new_markers: list[Job] = []
         """The queued or unanswered markers that may be false."""
         self._has_started = False
-        self._policy = policy
+        self._owner = owner
         self._ledger = ledger
         self._changes = changes
         self._records = records
         self._actions = actions
-        self._opens_steps = policy.opens_steps
+        self._opens_all_steps = False
         self._deferred: dict[Call, Job] = {}
         self._recording: dict[int, Job] = {}  # by the id of the Send
 
@@ -72,7 +72,7 @@ class Work:
     @property
     def will_reset_failures(self) -> bool:
         """Whether work is under way whose record resets the task's count of failures."""
-        if not self._policy.has_node or self._ledger.has_cancel:
+        if not self._owner.policy.has_node or self._ledger.has_cancel:
             return False
         return (self.is_busy and self._has_started) or not all(map(self._is_obsolete, self.queue.values()))
 
@@ -85,7 +85,7 @@ class Work:
             self._deferred[call] = job
         elif not self._ledger.is_recorded(call.key):
             self.queue[call.key] = job
-            if call.is_marker and self._policy.has_digests:
+            if call.is_marker and self._owner.policy.has_digests:
                 self.new_markers.append(job)
 
     def note_matched(self, call: Call) -> None:
@@ -153,13 +153,14 @@ class Work:
 
     def open_all_steps(self) -> None:
         """From now on, each step has an entry before its body runs."""
-        self._opens_steps = True
+        self._opens_all_steps = True
 
     def records_at_start(self, job: Job) -> bool:
         """Whether the job begins with a record. The node must know of a shield before a cancel comes."""
         if job.body is not RUN:
             return True
-        must_open = (self._opens_steps or job.call.shield > 0) and self._policy.has_node
+        policy = self._owner.policy
+        must_open = (policy.opens_steps or self._opens_all_steps or job.call.shield > 0) and policy.has_node
         return must_open and job.call.key not in self._ledger.open
 
     def start(self, job: Job, now: float, update: Update | None) -> None:
@@ -193,7 +194,7 @@ class Work:
         """A call that the function has made after it met the cancel is cleanup, unless the cancel is final."""
         if call.shield:
             return False
-        is_cleanup = call.seen_number >= self._ledger.first_canceled_number and not self._policy.cancel_is_final
+        is_cleanup = call.seen_number >= self._ledger.first_canceled_number and not self._owner.policy.cancel_is_final
         return self._ledger.is_cancel_pending or not is_cleanup
 
     # ---- ending
@@ -247,7 +248,7 @@ class Work:
         record = {**body, "key": call.key.json(), "seen_number": call.seen_number}
         if call.shield:
             record["is_shielded"] = True
-        if self._policy.has_digests:
+        if self._owner.policy.has_digests:
             record["position"] = call.position
             if call.digest and call.records_digest:
                 record["digest"] = call.digest
