@@ -15,16 +15,67 @@ from ..base.running_loop import running_loop
 from ..context import current_context
 from ..messages.entries import COMPLETED, STEP, Entry, Key
 from .blocking import Started
-from .bugs import Foreseen
+from .bugs import Foreseen, is_bug, text_of
 from .caller import Caller
+from .digests import DEPTH_MAX, VALUES_MAX, digest, fingerprint
 from .handles import Handle, winner_of
-from .machine.calls import Call as Call  # noqa: PLC0414
+from .machine.calls import Call
+from .machine.findings import described
 from .machine.protocol import Phase
-from .machine.signals import Claim as Claim  # noqa: PLC0414
-from .places import Scope, cancel_count
+from .machine.signals import Claim
+from .outcomes import Approval, DivergedError, Suspended
+from .places import Scope, cancel_count, in_scope
+from .requests import Request, entry_of
 from .shields import shields_here
 from .steps import step_here
-from .values import OTHER_ANSWER, plain_outcome
+from .values import (
+    OTHER_ANSWER,
+    REPLY_BYTES_MAX,
+    UNCHECKED,
+    Encoded,
+    Verbatim,
+    failed_number,
+    flaw_of,
+    json_of,
+    members_of,
+    misfit_signal,
+    plain_outcome,
+    slots_of,
+)
+
+__all__ = [
+    "DEPTH_MAX",
+    "REPLY_BYTES_MAX",
+    "UNCHECKED",
+    "VALUES_MAX",
+    "Approval",
+    "Call",
+    "Claim",
+    "DivergedError",
+    "Encoded",
+    "Foreseen",
+    "Request",
+    "Runtime",
+    "Scope",
+    "Script",
+    "Suspended",
+    "Verbatim",
+    "current_runtime",
+    "described",
+    "digest",
+    "entry_of",
+    "failed_number",
+    "fingerprint",
+    "flaw_of",
+    "in_scope",
+    "is_bug",
+    "json_of",
+    "members_of",
+    "misfit_signal",
+    "run_script",
+    "slots_of",
+    "text_of",
+]
 
 Script = Generator[Any, Any, Any]
 
@@ -90,6 +141,11 @@ class Runtime:
     def foreseen(self) -> Foreseen:
         """The function's ``no_retry_on``."""
         return self._journal.foreseen
+
+    @property
+    def has_inputs(self) -> bool:
+        """Whether the task has got the results of other steps of a plan. Asking does not count as reading them."""
+        return bool(self.context._assignment.get("inputs"))
 
     @property
     def call_count(self) -> int:
@@ -214,6 +270,12 @@ class Runtime:
     def all(self, calls: Sequence[Call]) -> Any:
         """Waits until these calls of other code have ended, however they do."""
         return self._caller.group(self._handles_of(calls), lambda *_: None, is_all=True)
+
+    def delivered_entry(self, handle: Handle) -> Entry:
+        """The entry that has ended a single call."""
+        entry = next(handle.wait.calls()).entry
+        assert entry is not None
+        return entry
 
     def is_watched(self, call: Call) -> bool:
         """Whether the function is waiting for the call."""

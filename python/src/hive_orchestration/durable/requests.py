@@ -22,16 +22,20 @@ class Request:
         """False for a plain signal. Its answer goes nowhere, and is not recorded."""
         self._answer = answer
         self._entry = entry
-        self._key = entry.key
 
     def __repr__(self) -> str:
-        return f"<Request {self._key}>"
+        return f"<Request {self._entry.key}>"
 
     def reply(self, value: Any = None) -> Any:
         """Gives the sender this value, of at most 1 MiB as JSON. It is recorded as a step, which an ``async def``
         awaits."""
-        return self._answer(self._key, self.expects_reply, value, None)
+        return self._answer(self._entry.key, self.expects_reply, value, None)
 
     def reject(self, message: str) -> Any:
         """The same, but the sender gets RequestRejectedError with this message."""
-        return self._answer(self._key, self.expects_reply, None, str(message))
+        return self._answer(self._entry.key, self.expects_reply, None, str(message))
+
+
+def entry_of(request: Request) -> Entry:
+    """The signal behind a request. It is not part of the public class."""
+    return request._entry

@@ -10,8 +10,7 @@ from pydantic_ai import DeferredToolRequests, DeferredToolResults, RunContext, T
 from pydantic_ai.messages import ModelResponse, ToolCallPart
 
 from ..context import current_context
-from ..durable.extension import current_runtime
-from ..durable.outcomes import Approval
+from ..durable.extension import Approval, current_runtime
 from ..messages.durations import Duration
 from ..messages.entries import APPROVAL
 from .identity import approved_arguments, entry_name, position_of, short_hash

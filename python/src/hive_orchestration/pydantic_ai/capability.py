@@ -20,7 +20,7 @@ from pydantic_ai.output import OutputContext
 from pydantic_ai.toolsets import AbstractToolset
 
 from ..context import TaskError, current_context
-from ..durable.outcomes import DivergedError, Suspended
+from ..durable.extension import DivergedError, Suspended
 from ..errors import InvalidArgumentError
 from ..messages.durations import Duration
 from ..messages.exchange import milliseconds

@@ -12,7 +12,7 @@ from typing import Any
 from pydantic import BaseModel
 
 from ..context import TaskError, current_context
-from ..durable.digests import DEPTH_MAX, VALUES_MAX, fingerprint
+from ..durable.extension import DEPTH_MAX, VALUES_MAX, fingerprint
 from .inputs import OPAQUE, DepsKey
 
 _Path = tuple[Any, ...]

@@ -28,8 +28,7 @@ from pydantic_ai.durable_exec import (
 from pydantic_ai.messages import ToolCallPart
 
 from ..context import current_context
-from ..durable.digests import fingerprint
-from ..durable.extension import current_runtime
+from ..durable.extension import current_runtime, fingerprint
 from ..errors import FailedPreconditionError
 from .inputs import DepsKey, SharedDeps, history_contents, run_instructions
 

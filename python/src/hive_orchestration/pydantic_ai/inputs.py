@@ -22,7 +22,7 @@ from pydantic_ai.messages import (
     UserPromptPart,
 )
 
-from ..durable.digests import fingerprint
+from ..durable.extension import fingerprint
 
 DepsKey = Callable[[Any], object]
 

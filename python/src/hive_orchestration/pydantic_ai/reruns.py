@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from ..durable.digests import digest, fingerprint
-from ..durable.extension import current_runtime
+from ..durable.extension import current_runtime, digest, fingerprint
 from ..messages.entries import APPROVAL, Entry
 
 

@@ -16,9 +16,7 @@ from ...errors import InvalidArgumentError
 from ...messages.durations import Duration
 from ...messages.entries import check_name, suffixed_name
 from ...messages.exchange import milliseconds
-from ..extension import Claim, Runtime, Script, run_script
-from ..machine.findings import described
-from ..values import flaw_of, misfit_signal
+from ..extension import Claim, Runtime, Script, described, flaw_of, misfit_signal, run_script
 
 _NONE_CAME: Any = object()
 _coroutines: weakref.WeakSet[Any] = weakref.WeakSet()
@@ -123,7 +121,7 @@ class _Batch:
             return True
         if value is _NONE_CAME:
             return False
-        if flaw := flaw_of(entry := ended.wait.entry):
+        if flaw := flaw_of(entry := self._runtime.delivered_entry(ended)):
             self._ctx.log(f"hive: the batch skips a signal: {described(entry.key)} {flaw}", "stderr")
         else:
             self._values.append(value)

@@ -21,12 +21,26 @@ from ...reports.encoding import to_json
 from ...values.codec import Codec
 from ...values.hints import Hints, signature_of
 from ...values.value_types import is_refused_assignment
-from .. import values
-from ..bugs import Foreseen, text_of
-from ..extension import Runtime, Script, run_script
-from ..outcomes import Suspended
-from ..places import Scope, in_scope
-from ..requests import Request
+from ..extension import (
+    REPLY_BYTES_MAX,
+    UNCHECKED,
+    Encoded,
+    Foreseen,
+    Request,
+    Runtime,
+    Scope,
+    Script,
+    Suspended,
+    Verbatim,
+    entry_of,
+    failed_number,
+    flaw_of,
+    in_scope,
+    json_of,
+    members_of,
+    run_script,
+    text_of,
+)
 from .entity_records import EntityRecords
 from .entity_restarts import IDLE, EntityRestarts
 from .entity_state import PARAMETER, EntityState
@@ -97,7 +111,7 @@ class _Entity:
     def check_hand_over(self) -> None:
         """Raises InvalidArgumentError if the function has not passed on the state in its payload."""
         ctx = self._ctx
-        has_placeholders = not self._runtime.generation and (ctx.item_count or ctx._assignment.get("inputs"))
+        has_placeholders = not self._runtime.generation and (ctx.item_count or self._runtime.has_inputs)
         saved = payload.get(PARAMETER) if isinstance(payload := ctx.payload, dict) else None
         try:
             if saved and not has_placeholders:
@@ -129,7 +143,7 @@ class _Entity:
 
     def _serve(self, idle: Duration | None) -> Script:
         ctx, records, restarts = self._ctx, self._records, self._restarts
-        ctx.publish(PARAMETER, values.Encoded(self._state.text))
+        ctx.publish(PARAMETER, Encoded(self._state.text))
         # A wait that loses takes nothing and has no entry, so it is used again.
         waits = {name: self._start_wait(name) for name in self._handlers}
         while True:
@@ -148,11 +162,11 @@ class _Entity:
                 self._work.review()
                 if (yield from restarts.is_due(request, was_replayed=was_replayed, is_new=records.is_new)):
                     state = json.loads(self._state.encode())  # a branch may have changed it since the message
-                    ctx.restart(values.Verbatim({**json.loads(self._payload), PARAMETER: state}))
+                    ctx.restart(Verbatim({**json.loads(self._payload), PARAMETER: state}))
             waits[request.name] = self._start_wait(request.name)
 
     def _start_wait(self, name: str) -> Any:
-        return self._ctx.start(self._ctx.request, name, result_type=values.UNCHECKED)
+        return self._ctx.start(self._ctx.request, name, result_type=UNCHECKED)
 
     def _next(self, waits: list[Any], idle: Duration | None) -> Script:
         """The wait that has the next message. None once ``idle`` has passed, and the handlers' work has ended."""
@@ -179,7 +193,7 @@ class _Entity:
 
     def _handle(self, request: Request) -> Script:
         codec, state = self._codecs[request.name], self._state
-        if flaw := values.flaw_of(request._entry):
+        if flaw := flaw_of(entry_of(request)):
             return (yield self._reject(request, f"the value {flaw}"))
         try:
             value = request.value if codec is None else codec.decode(request.value)
@@ -202,11 +216,11 @@ class _Entity:
             return (yield from self._undo(request, scope, str(cancel) or "the handler has awaited canceled work"))
         in_scope.set(outer)
         text = state.encode()
-        answer = values.json_of(reply, "reply") if request.expects_reply else b"null"
+        answer = json_of(reply, "reply") if request.expects_reply else b"null"
         if problem := self._excess(text, answer) or state.violation(text):
             return (yield from self._undo(request, scope, problem))
         self._settle(request, text)
-        return (yield request.reply(values.Encoded(answer)))
+        return (yield request.reply(Encoded(answer)))
 
     def _undo(self, request: Request, scope: Scope, message: str) -> Script:
         """The handler's other branches end first, or they could change the restored state."""
@@ -221,7 +235,7 @@ class _Entity:
             self._state.restore()
         else:
             self._state.keep(text)
-        self._ctx.publish(PARAMETER, values.Encoded(self._state.text))
+        self._ctx.publish(PARAMETER, Encoded(self._state.text))
 
     def _call(self, name: str, value: Any) -> Any:
         reply = self._handlers[name](self._ctx, self._state.value, value)
@@ -236,14 +250,16 @@ class _Entity:
         room = min(room, max(_PAYLOAD_BYTES_MAX - len(self._payload), len(self._state.text)))
         if len(state) > room:
             return f"the state would have {len(state):,} bytes as JSON, and at most {room:,} fit the limit of 1 MiB"
-        if len(reply) > values.REPLY_BYTES_MAX:
+        if len(reply) > REPLY_BYTES_MAX:
             return f"the reply would have {len(reply):,} bytes as JSON, and the limit is 1 MiB"
         return ""
 
     def _reject(self, request: Request, message: str) -> Any:
         self._settle(request, None)
         if not request.expects_reply:
-            self._ctx.log(f"hive: the signal {request._key} is rejected, and changes no state: {message}", "stderr")
+            self._ctx.log(
+                f"hive: the signal {entry_of(request).key} is rejected, and changes no state: {message}", "stderr"
+            )
         return request.reject(message)
 
     def _codec_of(self, name: str, handler: Handler) -> Codec | None:
@@ -282,10 +298,10 @@ def _needs_async(name: str) -> InvalidArgumentError:
 def _is_foreseen(failure: BaseException, listed: Foreseen) -> bool:
     """Whether it concerns only the message, also in the exception group of a ``TaskGroup``. ``listed``: the function's
     ``no_retry_on``."""
-    if members := values.members_of(failure):
+    if members := members_of(failure):
         return all(_is_foreseen(member, listed) for member in members)
     if isinstance(failure, Exception) and isinstance(failure, listed):
         return not isinstance(failure, TaskStoppedError)
     if is_refused_assignment(failure):
         return True
-    return isinstance(failure, TaskError) or values.failed_number(failure, with_causes=False) > 0
+    return isinstance(failure, TaskError) or failed_number(failure, with_causes=False) > 0

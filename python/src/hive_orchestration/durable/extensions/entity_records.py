@@ -9,9 +9,7 @@ from collections.abc import Collection
 from typing import Any
 
 from ...messages.entries import COMPLETED, STEP, Key, suffixed_name
-from .. import values
-from ..extension import Call, Runtime, Script
-from ..requests import Request
+from ..extension import Call, Request, Runtime, Script, entry_of, json_of
 from .entity_state import EntityState
 
 _STATE_SUFFIX = re.compile(r"\.state:\d+$")
@@ -48,7 +46,7 @@ class EntityRecords:
             return
         name = _name_of(request, "initial")
         if (saved := self._saved(name)) is not None:
-            self._text = values.json_of(saved["value"])
+            self._text = json_of(saved["value"])
             self._state.adopt_initial(self._text)
         self._queue(name, is_quiet=True, is_rejection=False)
 
@@ -59,7 +57,7 @@ class EntityRecords:
         self.is_new = saved is None
         kept = text
         if saved is not None:
-            kept = None if saved.get("value") is None else values.json_of(saved["value"])
+            kept = None if saved.get("value") is None else json_of(saved["value"])
             self._text = kept or self._text
         if kept is None:
             state.restore()
@@ -91,4 +89,4 @@ class EntityRecords:
 
 
 def _name_of(request: Request, what: str) -> str:
-    return suffixed_name(request.name, f".{what}:{request._key.ordinal}")
+    return suffixed_name(request.name, f".{what}:{entry_of(request).key.ordinal}")

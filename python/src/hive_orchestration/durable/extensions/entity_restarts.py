@@ -6,8 +6,7 @@ import math
 from collections.abc import Sequence
 
 from ...messages.entries import SIGNAL, SLEEP, Key, suffixed_name
-from ..extension import Runtime, Script
-from ..requests import Request
+from ..extension import Request, Runtime, Script, entry_of
 from .handler_work import HandlerWork
 
 IDLE = "idle"
@@ -47,7 +46,7 @@ class EntityRestarts:
         runtime, work = self._runtime, self._work
         self._messages += 1
         self._replayed_messages += was_replayed
-        decision = Key(SLEEP, suffixed_name(request.name, f".restart:{request._key.ordinal}"), 1)
+        decision = Key(SLEEP, suffixed_name(request.name, f".restart:{entry_of(request).key.ordinal}"), 1)
         is_recorded = runtime.is_unasked(decision)
         is_long = runtime.context.should_restart
         if is_long and not (is_recorded or work.has_branches or work.unawaited):

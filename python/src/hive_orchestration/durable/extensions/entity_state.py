@@ -20,7 +20,7 @@ from ...errors import InvalidArgumentError
 from ...reports.encoding import to_json
 from ...values.class_fields import declaration_of, fields_of
 from ...values.references import Referable
-from ..values import json_of, slots_of
+from ..extension import json_of, slots_of
 
 if TYPE_CHECKING:
     from ...authoring.signatures import Signature

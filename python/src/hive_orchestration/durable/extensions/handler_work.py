@@ -7,10 +7,7 @@ from typing import Any
 from ...base.interpreter import unhandled_error_of
 from ...base.running_loop import running_loop
 from ...messages.entries import CALL, FAILED, STEP
-from ..bugs import is_bug, text_of
-from ..extension import Call, Runtime, Script
-from ..machine.findings import described
-from ..places import Scope
+from ..extension import Call, Runtime, Scope, Script, described, is_bug, text_of
 
 
 class HandlerWork:
