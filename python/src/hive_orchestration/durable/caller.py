@@ -26,6 +26,7 @@ from .looping import LoopDriver
 from .machine.calls import Call, CancelReached, Group, Wait
 from .machine.core import WARNINGS_MAX
 from .machine.findings import USAGE, named
+from .machine.protocol import Phase
 from .outcomes import Restarted, Suspended
 from .pending import PendingCall
 from .places import branch_here, in_scope, in_step, in_unordered_branch
@@ -103,7 +104,7 @@ class Caller:
                     self._check_call(named(call.key))
                 needs_body = machine.call(call, shield.id if shield else 0, 0 if thread == self._thread else thread)
         except CancelReached:
-            if machine.closing is not None and journal.policy.owns_work:
+            if Phase.CLOSING <= machine.phase < Phase.ENDED and journal.policy.owns_work:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
         journal.raise_if_over()

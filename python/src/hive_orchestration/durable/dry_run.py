@@ -21,7 +21,7 @@ from .journal import Journal
 from .link import Item, in_background
 from .local import LocalLink
 from .machine.findings import EXCEPTION, Finding
-from .machine.protocol import Ending, Fate
+from .machine.protocol import OWN_END, Fate
 from .places import in_step
 from .rules import Rules
 
@@ -103,14 +103,14 @@ def dry_run(
 
     in_background("hive-replay", run)  # this thread may be running an event loop
     result, failure = attempt.result()
-    kind, body, _ = journal.machine.ending or Ending("", {})
+    kind, body, *_ = journal.machine.ending or OWN_END
     findings = list(journal.machine.findings)
-    if kind:
+    if kind != OWN_END.kind:
         result = failure = None
     elif failure is not None and is_bug(failure, function.no_retry_on):
         findings.append(Finding(f"{type(failure).__name__}: {text_of(failure)}", is_bug=True, kind=EXCEPTION))
     following = tuple(dict.fromkeys(str(Key.of(key)) for key in body.get("awaited", ())))
-    is_finished = kind in ("", "restarted", "canceled")
+    is_finished = kind in (OWN_END.kind, "restarted", "canceled")
     return DryRun(tuple(findings), is_finished, result, failure, following, tuple(journal.machine.changes.passed_by()))
 
 

@@ -12,7 +12,6 @@ from ..base.compatibility import BLOCKING_TIMEOUT, has_blocking_timeouts
 from ..context import Context, TaskError
 from ..errors import FailedPreconditionError, HiveError
 from ..messages.entries import CALL, Key
-from ..reports.advice import STOP_ATTEMPT
 from ..reports.encoding import encode_record, name_of, to_json
 from ..reports.failures import type_name
 from .asked import Item
@@ -22,7 +21,7 @@ from .machine.calls import Call
 from .machine.core import Machine
 from .machine.findings import USAGE, named
 from .machine.policy import Policy
-from .machine.protocol import WAKE, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
+from .machine.protocol import OWN_END, WAKE, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
 from .machine.waits import Agenda
 from .outcomes import Restarted, Suspended
 from .places import in_step
@@ -72,8 +71,6 @@ class Journal:
         self.restart: Restart | None = None
         self.failure: BaseException | None = None
         """An exception that has ended the attempt, although the function has not raised it."""
-        self.is_stopped = False
-        """The attempt is over, so the node may refuse the results of running steps."""
         self._warned: set[str] = set()
         self._wakers: dict[Callable[[], None], None] = {}
         self._prepare: Callable[[], None] | None = None
@@ -302,9 +299,7 @@ class Journal:
     def _answered(self, send: Send, item: Item, own: Call | None = None) -> Chore:
         with self.lock:
             self.machine.answered(send, item, time.monotonic())
-            if "status" in item:
-                self.is_stopped |= item["advice"]["action"] == STOP_ATTEMPT
-            elif send.call is not None and self.machine.ledger.has_closed(send.call.key):
+            if "status" not in item and send.call is not None and self.machine.ledger.has_closed(send.call.key):
                 self._steps.pop(send.call, None)  # frees its arguments
             return self.perform(own)
 
@@ -338,6 +333,11 @@ class Journal:
     def is_replaying(self) -> bool:
         """Whether the code that runs now has run before, so that its log is dropped. Needs no lock."""
         return self.machine.progress.is_replaying and not _is_warning.get()
+
+    @property
+    def is_stopped(self) -> bool:
+        """See :attr:`Ending.is_stopped`."""
+        return self.machine.ending is not None and self.machine.ending.is_stopped
 
     def note(self, kind: str, message: str) -> None:
         """Reports a finding. The policy says whether it ends the attempt; ``USAGE`` always does."""
@@ -378,7 +378,7 @@ class Journal:
         with self as machine:
             if machine.ending is None:
                 self.failure = failure
-                machine.end("", {})
+                machine.end(OWN_END.kind, {})
 
     def note_cancel(self, last_number: int) -> None:
         """The node has said that a cancel was pending when the journal ended at this number."""
@@ -388,7 +388,6 @@ class Journal:
     def stop(self) -> None:
         """The attempt is over for the node, or for the worker."""
         with self as machine:
-            self.is_stopped = True
             machine.end("stopped", {})
 
     def reopen(self, rules: Rules) -> None:

@@ -169,11 +169,12 @@ class LoopDriver:
 
     def _close(self, end: FunctionEnd) -> bool:
         """Advances the function's end. Returns True if branches or outside work must run first."""
-        if end.fate is None and self._may_ask_for_more(end) and self._waits_for_outside_work():
+        is_closing = self._machine.phase is Phase.CLOSING
+        if not is_closing and self._may_ask_for_more(end) and self._waits_for_outside_work():
             return True
         if self._awaits_cleanup and self.listeners.awaited:
             return False
-        has_woken = self._begin_closing(end) if end.fate is None else self._leftovers and self._leftovers.cancel_late()
+        has_woken = (self._leftovers and self._leftovers.cancel_late()) if is_closing else self._begin_closing(end)
         if self._leftovers is None and self._machine.phase is Phase.CLOSING:
             for pending in self.listeners.unshielded():
                 self.listeners.remove(pending)

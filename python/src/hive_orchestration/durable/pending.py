@@ -55,7 +55,7 @@ class Listeners:
         self.awaited[pending.watched] = pending
         pending.shield = shield_here(machine) if machine.shield_count else None
         pending.listener = self.branches.note_caller() or pending.listener
-        if machine.closing is not None and pending.shield is None:
+        if machine.phase >= Phase.CLOSING and pending.shield is None:
             self._late.append(pending)
         with journal.lock:
             if isinstance(journal.restart, StructuredRestart):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import dataclasses
+import enum
 import inspect
 import threading
 import time
@@ -84,13 +85,30 @@ def step_here(journal: Journal) -> Step | None:
     return step if isinstance(step, Step) and step.journal is journal else None
 
 
-class Step:
-    """One try of a plain function's step. Its flags need the journal's lock."""
+class _Stage(enum.Enum):
+    RUNNING = enum.auto()
+    CUT_OFF = enum.auto()
+    """An emit was refused, so the try cannot complete: a completed step has all its values in the stream."""
+    ENDED = enum.auto()
 
-    # Why it was asked to stop, if not by the function.
-    _is_canceled = _is_timed_out = False
-    _is_asked_to_stop = _is_abandoned = _has_ended = False
-    _is_async = _has_own_thread = _has_cut_output = False
+
+class _Stop(enum.Enum):
+    """Why a try is to stop. Several reasons can add up."""
+
+    WITHDRAWN = enum.auto()
+    CANCELED = enum.auto()
+    """The task is canceled, or the attempt is over."""
+    TIMED_OUT = enum.auto()
+    ABANDONED = enum.auto()
+    """It has ignored its withdrawal or its timeout."""
+
+
+class Step:
+    """One try of a plain function's step. Its state needs the journal's lock."""
+
+    _stage = _Stage.RUNNING
+    _reasons: frozenset[_Stop] = frozenset()  # empty unless it was asked to stop
+    _is_async = _has_own_thread = False
     _task: asyncio.Future[Any] | None = None
     _stop: Context | None = None
     _alarm: Any = None
@@ -122,10 +140,7 @@ class Step:
         """See :class:`Try`."""
         if is_withdrawal:
             self._set_alarm(_ABANDON_SECONDS, self._abandon)
-        else:
-            self._is_canceled = True
-            self.journal.context._set_canceled()  # threads that the body has started see only this
-        self._ask_to_stop()
+        self._ask_to_stop(_Stop.WITHDRAWN if is_withdrawal else _Stop.CANCELED)
 
     def emit(self, value: bytes) -> None:
         """Appends a value's JSON to the stream. A try that is over gets an exception instead. Takes the lock."""
@@ -133,11 +148,12 @@ class Step:
         if self._output is not None:
             self._output.wait_for_room()
         with journal.lock:
-            if self._is_timed_out or self._is_abandoned or journal.is_stopped:
-                self._has_cut_output = True
+            if _Stop.TIMED_OUT in self._reasons or _Stop.ABANDONED in self._reasons or journal.is_stopped:
+                if self._stage is _Stage.RUNNING:
+                    self._stage = _Stage.CUT_OFF
                 self.stop_flag().raise_if_canceled()
                 raise TaskStoppedError
-            if self._has_ended:
+            if self._stage is _Stage.ENDED:
                 raise FailedPreconditionError(
                     f"ctx.emit was called after the step {self.key} had ended",
                     next_step="wait for the step's threads and tasks before it returns",
@@ -162,7 +178,7 @@ class Step:
                 is_canceled_by_hand = journal.context._is_canceled and not any(
                     map(_is_canceled, journal.running.values())
                 )
-                if self._is_asked_to_stop or (is_canceled_by_hand and not self.call.shield):
+                if self._reasons or (is_canceled_by_hand and not self.call.shield):
                     self._stop.cancel()
             return self._stop
 
@@ -171,7 +187,7 @@ class Step:
 
         Until then, its result is recorded even after a cancel or its own timeout. An async body gets CancelledError."""
         with self.journal.lock:
-            is_over = self._is_abandoned or (self._is_canceled and self.journal.is_stopped)
+            is_over = _Stop.ABANDONED in self._reasons or (_is_canceled(self) and self.journal.is_stopped)
             return is_over and not self._is_async and not self.stop_flag()._has_seen_stop()
 
     def show_cancel(self) -> None:
@@ -179,10 +195,13 @@ class Step:
         if self._stop is not None and not self.call.shield:
             self._stop.cancel()
 
-    def _ask_to_stop(self) -> None:
-        if self._is_asked_to_stop:
+    def _ask_to_stop(self, reason: _Stop) -> None:
+        was_asked = bool(self._reasons)
+        self._reasons |= {reason}
+        if reason is _Stop.CANCELED:
+            self.journal.context._set_canceled()  # threads that the body has started see only this
+        if was_asked:
             return
-        self._is_asked_to_stop = True
         if self._stop is not None:
             self._stop.cancel()
         if (task := self._task) is not None:
@@ -202,12 +221,13 @@ class Step:
 
     def _time_out(self) -> None:
         with self.journal.lock:
-            if not self._has_ended:
-                self._is_timed_out = True
-                self.stop(is_withdrawal=True)
+            if self._stage is not _Stage.ENDED:
+                self._set_alarm(_ABANDON_SECONDS, self._abandon)
+                self._ask_to_stop(_Stop.TIMED_OUT)
 
     def _abandon(self) -> None:
-        self._is_abandoned = True
+        with self.journal.lock:
+            self._ask_to_stop(_Stop.ABANDONED)
         cause = "cancel" if self.call.is_withdrawn else "timeout"
         message = f"the step {self.key} has ignored its {cause} for {_ABANDON_SECONDS:g} s, and its result is dropped"
         self._end(_STOPPED, blocks=False, warning=message)
@@ -233,7 +253,7 @@ class Step:
     async def _interruptible(self, value: Awaitable[Any]) -> Any:
         self._task, self._is_async = asyncio.current_task(), True
         try:
-            if self._is_asked_to_stop:
+            if self._reasons:
                 getattr(value, "close", bool)()
                 raise asyncio.CancelledError
             return await value
@@ -244,7 +264,7 @@ class Step:
         """Whether the body is still to run. A restart lets the steps run that were called before it."""
         journal, step = self.journal, self._step
         with journal.lock:
-            if self._is_asked_to_stop:
+            if self._reasons:
                 return False
             if step.given is not None:
                 self._check_arguments()
@@ -275,8 +295,7 @@ class Step:
             )
 
     def _completed(self, value: Any) -> Mapping[str, Any]:
-        is_over = self._has_ended or self._has_cut_output  # a completed step has all its values in the stream
-        if is_over or (value is None and self.has_seen_stop()):
+        if self._stage is not _Stage.RUNNING or (value is None and self.has_seen_stop()):
             return _STOPPED
         try:
             end = {"outcome": COMPLETED, **encoded(value, self._step.codec)}
@@ -290,11 +309,11 @@ class Step:
 
     def has_seen_stop(self) -> bool:
         """Whether it was asked to stop, and its code has noticed."""
-        if not self._is_asked_to_stop:
+        if not self._reasons:
             return False
         if self._stop is not None and self._stop._has_seen_stop():
             return True
-        return self._is_canceled and self.journal.context._has_seen_stop()
+        return _is_canceled(self) and self.journal.context._has_seen_stop()
 
     def _failed(self, failure: BaseException) -> Mapping[str, Any]:
         """The end of a try that has raised. Does not raise, because the step would stay open."""
@@ -312,9 +331,9 @@ class Step:
 
     def _end_by(self, failure: BaseException) -> Mapping[str, Any]:
         journal, context = self.journal, self.journal.context
-        if not self._is_asked_to_stop and is_outer_timeout(failure):
+        if not self._reasons and is_outer_timeout(failure):
             journal.refuse_timeout()
-        if self._is_asked_to_stop or journal.machine.ending is not None:
+        if self._reasons or journal.machine.ending is not None:
             return _STOPPED
         if isinstance(failure, KeyboardInterrupt) and not journal.policy.has_node:
             journal.end_by(failure)
@@ -341,13 +360,13 @@ class Step:
         with journal.lock:
             if states:
                 step.changed_arguments.note_end(step.mutable, states)
-            if self._has_ended:  # it was abandoned, or has ended just before that
+            if self._stage is _Stage.ENDED:  # it was abandoned, or has ended just before that
                 return None
-            self._has_ended = True
+            self._stage = _Stage.ENDED
             self._clear_alarm()
             journal.remove_try(self.call)
             is_over = journal.machine.ending is not None
-            if self._is_canceled and not is_over and not any(map(_is_canceled, journal.running.values())):
+            if _is_canceled(self) and not is_over and not any(map(_is_canceled, journal.running.values())):
                 journal.context._forget_cancel()  # so that the steps that undo things can run
             if is_over and end["outcome"] != COMPLETED:  # the machine will not record it
                 if self._output is not None:
@@ -383,7 +402,8 @@ class Step:
 
     def _encode(self, end: Mapping[str, Any]) -> tuple[str, bytes]:
         """The outcome, and the JSON of the other fields. This uploads and renews the files in a result."""
-        if end is _STOPPED and self._is_timed_out and not (self._is_canceled or self.call.is_withdrawn):
+        has_timed_out = end is _STOPPED and _Stop.TIMED_OUT in self._reasons
+        if has_timed_out and not (_is_canceled(self) or self.call.is_withdrawn):
             message = f"StepTimeout: the try did not end within {self._step.timeout_seconds:g} s"
             self.journal.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
@@ -440,7 +460,7 @@ class LoopStep(Step):
                 value = await await_in_scope(self._interruptible(value))
         except BaseException as failure:
             warning = f"the step {self.key} was stopped, but its thread job runs on, and may still have its effect"
-            self._end(self._failed(failure), blocks=False, warning=warning if jobs and self._is_asked_to_stop else "")
+            self._end(self._failed(failure), blocks=False, warning=warning if jobs and self._reasons else "")
         else:
             self._end(self._completed(value), blocks=False)
             if (task := asyncio.current_task(self._loop)) is not None:  # saves the loop a callback, or a whole round
@@ -475,7 +495,7 @@ def _is_async(function: Callable[[], Any]) -> bool:
 
 
 def _is_canceled(step: object) -> bool:
-    return isinstance(step, Step) and step._is_canceled
+    return isinstance(step, Step) and _Stop.CANCELED in step._reasons
 
 
 def _final(message: str) -> Mapping[str, Any]:

@@ -20,7 +20,7 @@ from ..durable.bugs import is_bug
 from ..durable.creates import FunctionCode
 from ..durable.link import Link, NodeLink, Services
 from ..durable.machine.policy import Policy
-from ..durable.machine.protocol import Ending, Fate
+from ..durable.machine.protocol import OWN_END, Fate
 from ..durable.rules import Rules
 from ..durable.stalls import stalls
 from ..durable.values import failed_number, members_of, misfit_signal, nearest_failed_number
@@ -450,17 +450,17 @@ class Run(Context):
         return Fate.RETRIED if is_retried else Fate.FINAL
 
     def _last_report(self, journal: Journal, value: object, failure: Optional[BaseException]) -> Report:
-        kind, body, _ = journal.machine.ending or Ending("", {})
+        kind, body, *_ = journal.machine.ending or OWN_END
         if kind == "parked" and self.stop_reason:  # the node must learn that a running step may have been cut off
             kind = "stopped"
         number, rejected = 0, None
         if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
             report = self.failed(failure)
-        elif kind == "stopped" or (not kind and _has_ended_by_cancel(journal, failure)):
+        elif kind == "stopped" or (kind == OWN_END.kind and _has_ended_by_cancel(journal, failure)):
             report = self.stopped()
         elif kind in ("failed", "parked"):
             report = self._failed(body, parks=kind == "parked")
-        elif kind:
+        elif kind != OWN_END.kind:
             report = Report(kind, body)
         elif failure is None:
             report = self._completed(value)

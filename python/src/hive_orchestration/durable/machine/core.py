@@ -97,7 +97,7 @@ class Machine:
         for a bad name."""
         progress, key = self.progress, call.key
         is_own_name = self.matcher.claim_name(key, thread)
-        if not shield and (self.closing or progress.has_met_cancel):
+        if not shield and (self.phase >= Phase.CLOSING or progress.has_met_cancel):
             self._admit(named(key))
         if not is_own_name:
             name = f"{kind_text(key.kind)} name {key.name!r}"
@@ -275,6 +275,7 @@ class Machine:
             self.phase, self.ending = Phase.ENDED, Ending(kind, body, is_bug)
             self.actions.append(WAKE)
         if kind == "stopped":
+            self.ending = self.ending._replace(is_stopped=True)
             self.work.interrupt(spares_shields=False)
 
     def last_note(self, kind: str, failed_number: int = 0, rejected: Key | None = None) -> Mapping[str, Any] | None:
@@ -523,7 +524,7 @@ class Machine:
 
     def _admit(self, what: str) -> None:
         """Raises CancelReached if unshielded code may start nothing more."""
-        if self.closing and (self.policy.owns_work or self.shield_count):
+        if self.phase >= Phase.CLOSING and (self.policy.owns_work or self.shield_count):
             raise CancelReached
         if self.policy.cancel_is_final and self.progress.has_met_cancel:
             self._refused_calls += 1

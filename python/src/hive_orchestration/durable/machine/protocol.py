@@ -43,6 +43,12 @@ class Ending(NamedTuple):
     kind: str
     body: Mapping[str, Any]
     is_bug: bool = False
+    is_stopped: bool = False
+    """The attempt is over, then or since, so the node may refuse the results of running steps."""
+
+
+OWN_END = Ending("own", {})
+"""The report is that of the function's result or exception."""
 
 
 # ---- Actions: any input can add some to ``Machine.actions``. The driver carries them out in order.
