@@ -83,7 +83,7 @@ class Attempt:
     def resume(self, code):
         if (wait := next(code, None)) is not None:
             self.waiting[wait] = code
-            self.machine.watch(wait, self.agenda)
+            self.machine.waits.watch(wait, self.agenda)
 
     def perform(self):
         while self.machine.actions:

@@ -17,7 +17,7 @@ from .machine.findings import USAGE
 from .machine.protocol import Deliver, End, Idle, Phase, Settled
 from .machine.waits import Agenda
 from .places import branch_here
-from .restarts import NEEDS_SHIELD, StructuredRestart
+from .restarts import NEEDS_SHIELD, Restart
 
 
 class Started(Handle):
@@ -99,7 +99,7 @@ class ThreadDriver:
         journal = self._journal
         with journal.lock:
             journal.subscribe(self._wake)
-            journal.machine.watch(wait, self.agenda)
+            journal.machine.waits.watch(wait, self.agenda)
             self._needs_stand_in = own is not None
         try:
             while not wait.number:
@@ -113,7 +113,7 @@ class ThreadDriver:
             with journal.lock:
                 journal.unsubscribe(self._wake)
                 if self.agenda.watched:
-                    journal.machine.unwatch(wait, self.agenda)
+                    journal.machine.waits.unwatch(wait, self.agenda)
                 if self._stand_in is not None:
                     self._stand_in._wake()
 
@@ -122,7 +122,7 @@ class ThreadDriver:
         journal, machine = self._journal, self._journal.machine
         if machine.ending or journal.restart:
             journal.raise_if_over()
-            if isinstance(journal.restart, StructuredRestart) and machine.waits.is_barred(wait):
+            if journal.restart is not None and machine.waits.is_barred(wait):
                 self._end_barred_wait(journal.restart)
         if len(machine.work.queue) > 1:
             self._start_stand_in()
@@ -169,7 +169,7 @@ class ThreadDriver:
                 self._sleep(min(machine.work.seconds_to_retries(now), default=None))
             journal.unsubscribe(self._wake)
 
-    def _end_barred_wait(self, restart: StructuredRestart) -> NoReturn:
+    def _end_barred_wait(self, restart: Restart) -> NoReturn:
         if restart.is_cleanup_here():
             self._journal.note(USAGE, NEEDS_SHIELD)
         self._journal.check_call("result of another entry")

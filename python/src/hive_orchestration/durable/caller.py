@@ -30,7 +30,7 @@ from .machine.protocol import Phase
 from .outcomes import Restarted, Suspended
 from .pending import PendingCall
 from .places import branch_here, in_scope, in_step, in_unordered_branch
-from .restarts import Restart, StructuredRestart
+from .restarts import Restart
 from .shields import Shield, shield_here
 from .values import Outcome, result_of
 
@@ -222,15 +222,15 @@ class Caller:
 
     def _begin_restart(self, payload: Any, shield: Shield | None, driver: LoopDriver | None) -> None:
         journal, restart = self.journal, self.journal.restart
-        if self._machine.ending is not None or not journal.policy.restart_cleans_up:
-            journal.add_restart(restart or Restart(payload))
+        cleans_up = journal.policy.restart_cleans_up and self._machine.ending is None
+        if restart is None:
+            tasks = () if driver is None else (driver.branches.main, *driver.branches.callers)
+            journal.add_restart(Restart(payload, self._thread, tasks, cleans_up=cleans_up))
+        if not cleans_up:
             if shield is not None:
                 shield.cut()
             journal.raise_if_over()
-        elif restart is None:
-            tasks = () if driver is None else (driver.branches.main, *driver.branches.callers)
-            journal.add_restart(StructuredRestart(payload, self._thread, tasks))
-        elif isinstance(restart, StructuredRestart) and restart.origin == branch_here():
+        elif restart is not None and restart.origin == branch_here():
             journal.note(USAGE, "the function calls ctx.restart twice; it must not catch Restarted")
 
     def _check_call(self, what: str) -> None:

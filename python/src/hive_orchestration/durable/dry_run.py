@@ -18,7 +18,7 @@ from .bugs import is_bug
 from .creates import FunctionCode
 from .front import Front
 from .journal import Journal
-from .link import Item, in_background
+from .link import Answer, Item, in_background
 from .local import LocalLink
 from .machine.findings import EXCEPTION, Finding
 from .machine.protocol import OWN_END, Fate
@@ -63,8 +63,8 @@ class _DryLink(LocalLink):
         super().__init__(run_in_place=None)
         self._last_number = max((entry.get("number", 0) for entry in page.get("entries", ())), default=0)
 
-    def ask_soon(self, report: bytes) -> Future[Any]:
-        answer: Future[Any] = Future()
+    def ask_soon(self, report: bytes) -> Answer:
+        answer = Answer()
         answer.set_result(self.ask(report))
         return answer
 

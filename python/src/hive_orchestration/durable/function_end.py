@@ -14,7 +14,7 @@ from .machine.calls import Call
 from .machine.findings import USAGE
 from .machine.protocol import Fate
 from .machine.waits import Agenda
-from .restarts import NEEDS_SHIELD, StructuredRestart
+from .restarts import NEEDS_SHIELD
 from .values import failed_number, withdrawal
 
 FateOf = Callable[[BaseException], Fate]
@@ -58,7 +58,7 @@ class FunctionEnd:
         journal, failure = self._journal, self.failure
         self.fate = Fate.RETURNED if failure is None else self._fate_of(failure)
         with journal as machine:
-            is_cut = isinstance(journal.restart, StructuredRestart) and journal.restart.has_cut_cleanup(failure)
+            is_cut = journal.restart is not None and journal.restart.has_cut_cleanup(failure)
             if is_cut and not machine.ledger.canceled_number:
                 journal.note(USAGE, NEEDS_SHIELD)
                 return

@@ -14,9 +14,8 @@ from ..errors import FailedPreconditionError, HiveError
 from ..messages.entries import CALL, Key
 from ..reports.encoding import encode_record, name_of, to_json
 from ..reports.failures import type_name
-from .asked import Item
 from .bugs import TIMEOUT_ADVICE
-from .link import Link, answer_of, in_background, refusal_of
+from .link import Item, Link, in_background, refusal_of
 from .machine.calls import Call
 from .machine.core import Machine
 from .machine.findings import USAGE, named
@@ -294,7 +293,7 @@ class Journal:
             self._note_interruption(send.call, failure)
             return
         if send.id:
-            asked.add_done_callback(lambda done: self._answered(send, answer_of(done)))
+            asked.add_done_callback(lambda done: self._answered(send, done.item()))
 
     def _answered(self, send: Send, item: Item, own: Call | None = None) -> Chore:
         with self.lock:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 import time
 from collections.abc import Mapping, Sequence
@@ -14,12 +15,76 @@ from ..messages.entries import JOURNAL_LEVEL, Key, page_request, with_later_page
 from ..messages.exchange import QueryValue, Steps, once
 from ..reports.advice import STOP_ATTEMPT
 from ..reports.encoding import Report
-from .asked import Answer, Asked
-from .asked import Item as Item  # noqa: PLC0414
 from .cache import Collector, JournalCache
 
 _NUMBER_MAX = 2**32 - 1
 _CHECK_SECONDS = 0.25
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+Item = Mapping[str, Any]
+"""The node's answer to one report: ``journal``, or ``status`` and ``advice`` if it was refused."""
+
+
+class Answer:
+    """The answer to a report that is on its way. Unlike a Future, it needs no lock unless a thread waits."""
+
+    __slots__ = ("_callback", "_is_second", "_observe", "_outcome")
+
+    def __init__(self, observe: Callable[[Item], object] | None = None) -> None:
+        """``observe`` sees the answer first, on the thread that delivers it."""
+        self._observe = observe
+        self._outcome: Item | Exception | None = None
+        self._is_second = [True, False]  # of the outcome and the callback, whichever comes second makes the call
+
+    def done(self) -> bool:
+        """Whether the answer is there."""
+        return self._outcome is not None
+
+    def item(self) -> Item:
+        """The same as :meth:`result`, but a report that could not be sent counts as refused."""
+        return refusal_of(self._outcome) if isinstance(self._outcome, HiveError) else self.result()
+
+    def result(self) -> Item:
+        """The answer, once it is there. Raises the HiveError of a report that could not be sent."""
+        assert self._outcome is not None
+        if isinstance(self._outcome, Exception):
+            raise self._outcome
+        return self._outcome
+
+    def add_done_callback(self, callback: Callable[[Any], object], /) -> None:
+        """Calls ``callback`` with this object when the answer is there, or at once. Call it only once."""
+        self._callback = callback
+        if self._is_second.pop():
+            self._call_back()
+
+    def wait(self) -> Item:
+        """Blocks until :meth:`result` is there. This takes the place of a done callback."""
+        if self._outcome is None:
+            arrived = threading.Event()
+            self.add_done_callback(lambda _: arrived.set())
+            arrived.wait()
+        return self.result()
+
+    def set_result(self, item: Item) -> None:
+        """Delivers the answer. Any thread may call it."""
+        if self._observe is not None:
+            self._observe(item)
+        self._outcome = item
+        if self._is_second.pop():
+            self._call_back()
+
+    def set_exception(self, failure: Exception) -> None:
+        """The report could not be sent."""
+        self._outcome = failure
+        if self._is_second.pop():
+            self._call_back()
+
+    def _call_back(self) -> None:
+        try:
+            self._callback(self)
+        except Exception:  # it must not cost other tasks their answers
+            _log.exception("a journal could not take the node's answer")
 
 
 class Link(Protocol):
@@ -32,7 +97,7 @@ class Link(Protocol):
     def ask(self, report: bytes) -> Item:
         """Sends a report and waits for the answer."""
 
-    def ask_soon(self, report: bytes) -> Asked:
+    def ask_soon(self, report: bytes) -> Answer:
         """Sends a report, in order with the others, without waiting for the answer."""
 
     def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
@@ -83,7 +148,7 @@ class NodeLink:
     def ask(self, report: bytes) -> Item:
         return self._collect(self._services.ask(self._run, report))
 
-    def ask_soon(self, report: bytes) -> Asked:
+    def ask_soon(self, report: bytes) -> Answer:
         answer = Answer(self._collect)
         self._services.ask_soon(self._run, report, answer)
         return answer
@@ -136,8 +201,8 @@ class NodeLink:
             return
         self._checks_at = time.monotonic() + _CHECK_SECONDS
 
-        def heed(answered: Asked) -> None:
-            item = answer_of(answered)
+        def heed(answered: Answer) -> None:
+            item = answered.item()
             if "status" in item:
                 stop()
             elif item.get("journal", {}).get("is_cancel_pending"):
@@ -162,14 +227,6 @@ def in_background(name: str, work: Callable[[], object]) -> None:
         work()
 
     threading.Thread(target=run, name=name, daemon=True).start()
-
-
-def answer_of(done: Asked) -> Item:
-    """The answer of :meth:`Link.ask_soon`, once it is there."""
-    try:
-        return done.result()
-    except HiveError as failure:
-        return refusal_of(failure)
 
 
 def refusal_of(failure: HiveError) -> Item:

@@ -6,7 +6,7 @@ import contextvars
 import json
 import threading
 from collections.abc import Iterable, Mapping, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Callable
 
 from ..authoring.tasks import TaskFunction
@@ -15,8 +15,7 @@ from ..messages.answers import Task
 from ..messages.entries import APPROVAL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, WITHDRAWN, Key
 from ..messages.exchange import QueryValue
 from ..messages.specs import Spec
-from .link import Item
-from .local_output import LocalOutput
+from .link import Answer, Item
 from .outcomes import Approval
 from .places import in_step
 from .values import encoded
@@ -85,13 +84,15 @@ class LocalLink:
             last = len(self._closed)
             return {"journal": {**entry, "closed": closed, "known_number": last, "last_number": last}}
 
-    def ask_soon(self, report: bytes) -> Future[Any]:
+    def ask_soon(self, report: bytes) -> Answer:
         """A child blocks, and a plain one must not run where an event loop does. So a thread takes the reports."""
         with self._lock:
             self._executor = self._executor or ThreadPoolExecutor(1, "hive-local", separate_loop)
         variables = contextvars.copy_context()
         variables.run(in_step.set, None)
-        return self._executor.submit(lambda: variables.run(self.ask, report))
+        answer = Answer()
+        self._executor.submit(lambda: variables.run(self._answer, report, answer))
+        return answer
 
     def skip_time(self, awaited: Sequence[Key]) -> Mapping[str, Any] | None:
         with self._lock:
@@ -110,6 +111,12 @@ class LocalLink:
 
     def is_full(self) -> bool:
         return True
+
+    def _answer(self, report: bytes, answer: Answer) -> None:
+        try:
+            answer.set_result(self.ask(report))
+        except Exception as failure:
+            answer.set_exception(failure)
 
     def _close(self, key: Key, **fields: Any) -> dict[str, Any]:
         flags = self._entries.get(key) or {}
@@ -164,3 +171,50 @@ class LocalLink:
             return {**fields, "outcome": FAILED, "message": task.message, "error": task.error}
         value = {"items": task.item_counts} if task.item_counts else encoded(task.result, None)
         return {**fields, "outcome": COMPLETED, **value}
+
+
+class LocalOutput:
+    """The published state and the stream. It follows a task's reports as a node would."""
+
+    def __init__(self) -> None:
+        self.published: dict[str, Any] = {}
+        self.items: list[dict[str, Any]] = []
+        """The StreamItems of the last two generations."""
+        self._count = self._generation_start = 0
+        self._open_tries: dict[Key, dict[str, Any]] = {}  # with the last item of each
+
+    def add(self, report: Mapping[str, Any]) -> None:
+        """Takes in any report."""
+        for one in report.get("journal", {}).get("published", ()):
+            self.published[one["name"]] = one["value"]
+            if one["value"] is None:
+                del self.published[one["name"]]
+        if "emit" in report:
+            self._emit(report["emit"], report["attempt"])
+        elif "record" not in report:
+            for key in list(self._open_tries):
+                self._end_try(key, has_result=False)
+        elif "key" in (record := report["record"]):
+            self._end_try(Key.of(record["key"]), has_result=record.get("step", {}).get("outcome") == COMPLETED)
+
+    def restart(self) -> None:
+        """Drops the items of the generation before the one that has ended."""
+        if self._count > self._generation_start:
+            self.items = [item for item in self.items if int(item["id"]) > self._generation_start]
+            self._generation_start = self._count
+
+    def _emit(self, emit: Mapping[str, Any], attempt: int) -> None:
+        key = Key.of(emit["step"])
+        first = {"step": emit["step"], "attempt": attempt, "try_number": emit["try_number"]}
+        earlier = self._open_tries.get(key) or {**first, "try_id": str(self._count + 1)}
+        for index, value in enumerate(emit["values"], emit["first_index"]):
+            self._open_tries[key] = self._append({**earlier, "kind": "value", "value": value, "index": index})
+
+    def _end_try(self, key: Key, *, has_result: bool) -> None:
+        if (last := self._open_tries.pop(key, None)) is not None and not has_result:
+            self._append({**last, "kind": "discard", "value": None, "index": last["index"] + 1})
+
+    def _append(self, item: dict[str, Any]) -> dict[str, Any]:
+        self._count += 1
+        self.items.append({**item, "id": str(self._count)})
+        return item

@@ -14,7 +14,6 @@ from .leftovers import OBSERVED_STEP_SECONDS, Leftovers
 from .machine.protocol import AnnounceCancel, Decision, Deliver, End, Fate, Idle, Objection, Phase, Settled, Verdict
 from .outside import OutsideWork
 from .pending import Listeners
-from .restarts import StructuredRestart
 from .turns import turns_of
 from .unwinding import Unwinding
 
@@ -69,7 +68,7 @@ class LoopDriver:
         other tasks may first complete their cleanup."""
         self.branches.note_end()
         self._end, self._awaits_cleanup = end, is_canceled
-        if isinstance(restart := self._journal.restart, StructuredRestart) and end.failure is None:
+        if (restart := self._journal.restart) and restart.cleans_up and end.failure is None:
             self._awaits_cleanup |= restart.origin is not asyncio.current_task()
         holds_cancel = self.branches.held_cancels.take()  # no call is left for it to reach
         self.wake()

@@ -20,7 +20,7 @@ from .machine.protocol import Phase
 from .machine.waits import Agenda
 from .outcomes import Suspended
 from .places import Scope, in_scope, in_step
-from .restarts import NEEDS_SHIELD, StructuredRestart
+from .restarts import NEEDS_SHIELD
 from .shields import Shield, shield_here
 from .values import is_withdrawal
 
@@ -58,11 +58,11 @@ class Listeners:
         if machine.phase >= Phase.CLOSING and pending.shield is None:
             self._late.append(pending)
         with journal.lock:
-            if isinstance(journal.restart, StructuredRestart):
+            if journal.restart is not None:
                 journal.restart.note_caller()
                 if machine.waits.is_barred(pending.watched) and journal.restart.is_cleanup_here(self.branches.main):
                     journal.note(USAGE, NEEDS_SHIELD)
-            machine.watch(pending.watched, self.agenda, is_background=pending.is_background)
+            machine.waits.watch(pending.watched, self.agenda, is_background=pending.is_background)
         self._wake()
 
     def remove(self, pending: Pending) -> bool:
@@ -70,7 +70,7 @@ class Listeners:
         if self.awaited.pop(pending.watched, None) is None:
             return False
         with self.journal.lock:
-            self.journal.machine.unwatch(pending.watched, self.agenda)
+            self.journal.machine.waits.unwatch(pending.watched, self.agenda)
         return True
 
     def deliver(self, waits: Iterable[Wait]) -> None:

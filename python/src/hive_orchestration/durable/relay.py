@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Mapping, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, Callable
 
 from ..errors import HiveError, UnavailableError
 from ..messages.entries import Key
 from ..messages.exchange import QueryValue
-from .link import Item, NodeLink, answer_of, in_background, refusal_of
+from .link import Answer, Item, NodeLink, in_background, refusal_of
 
 BEGIN, ASK, ASK_SOON, READ, STATE = range(5)
 """Requests of a child. The parent answers ASK and STATE at once, on the same connection."""
@@ -30,7 +30,7 @@ class ChildLink:
         self._send = send
         self._exchange = exchange
         self._numbers = itertools.count()
-        self._waiting: dict[int, Future[Any]] = {}
+        self._waiting: dict[int, Answer] = {}
         self._is_draining = False
         send(BEGIN)
 
@@ -39,11 +39,11 @@ class ChildLink:
         item, self._is_draining = self._exchange(ASK, report) or (refusal_of(_ENDED), False)
         return item
 
-    def ask_soon(self, report: bytes) -> Future[Any]:
+    def ask_soon(self, report: bytes) -> Answer:
         return self._request(ASK_SOON, report)
 
     def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
-        page: Mapping[str, Any] = self._request(READ, dict(query)).result()
+        page: Mapping[str, Any] = self._request(READ, dict(query)).wait()
         return page
 
     def is_draining(self) -> bool:
@@ -71,12 +71,12 @@ class ChildLink:
         while self._waiting:
             self._waiting.popitem()[1].set_exception(_ENDED)
 
-    def _request(self, kind: int, body: Any) -> Future[Any]:
+    def _request(self, kind: int, body: Any) -> Answer:
         number = next(self._numbers)
-        future = self._waiting[number] = Future()
+        answer = self._waiting[number] = Answer()
         if not self._send(kind, number, body):
             self.close()
-        return future
+        return answer
 
 
 _ENDED = UnavailableError("the attempt has ended")
@@ -103,7 +103,7 @@ class Relay:
         elif kind == STATE:
             self._reply((link.is_full(), link.is_draining()))
         elif kind == ASK_SOON:
-            link.ask_soon(details[1]).add_done_callback(lambda done: self._answer(details[0], answer_of(done)))
+            link.ask_soon(details[1]).add_done_callback(lambda done: self._answer(details[0], done.item()))
         elif kind == READ:
             in_background("hive-journal", lambda: self._answer(details[0], self._read(details[1])))
 

@@ -24,28 +24,15 @@ _in_cleanup: contextvars.ContextVar[object] = contextvars.ContextVar("hive_resta
 
 
 class Restart:
-    """Skips all further calls, except in shields that other branches have entered. Needs the journal's lock."""
+    """Needs the journal's lock. Unless it ``cleans_up``, it skips all further calls, except in shields that other
+    branches have entered.
 
-    def __init__(self, payload: Any) -> None:
+    Otherwise it lets cleanup run, as a ``return`` does. Nobody may be awaiting the branch that restarts. So when that
+    branch has ended, each other one gets :class:`Restarted` once, and can clean up too."""
+
+    def __init__(self, payload: Any, main_thread: int, tasks: Iterable[object], *, cleans_up: bool) -> None:
         self.payload = payload
-
-    def stops_caller(self, shield: Shield | None) -> bool:
-        """Whether a call in ``shield`` must raise :class:`Restarted` instead of running."""
-        return shield is None or shield.is_cut
-
-    def explains(self, failure: BaseException) -> bool:  # noqa: ARG002 - a structured restart uses it
-        """Whether the function still restarts after it has raised ``failure``."""
-        return True
-
-
-class StructuredRestart(Restart):
-    """Lets cleanup run, as a ``return`` does.
-
-    Nobody may be awaiting the branch that restarts. So when that branch has ended, each other one gets
-    :class:`Restarted` once, and can clean up too."""
-
-    def __init__(self, payload: Any, main_thread: int, tasks: Iterable[object]) -> None:
-        super().__init__(payload)
+        self.cleans_up = cleans_up
         self.origin = branch_here()
         # The tasks and threads that are still to be unwound.
         self._unreached = {*tasks} if self.origin == main_thread else {*tasks, main_thread}
@@ -97,6 +84,9 @@ class StructuredRestart(Restart):
             self._unreached.discard(branch_here())
 
     def stops_caller(self, shield: Shield | None) -> bool:
+        """Whether a call in ``shield`` must raise :class:`Restarted` instead of running."""
+        if not self.cleans_up:
+            return shield is None or shield.is_cut
         self.note_caller()
         if shield is not None or not self.is_spreading or branch_here() not in self._unreached:
             return False
@@ -104,6 +94,9 @@ class StructuredRestart(Restart):
         return True
 
     def explains(self, failure: BaseException) -> bool:
+        """Whether the function still restarts after it has raised ``failure``."""
+        if not self.cleans_up:
+            return True
         if members := members_of(failure):
             return all(map(self.explains, members))
         return (

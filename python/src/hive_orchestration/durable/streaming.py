@@ -9,9 +9,8 @@ from typing import Any
 from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..messages.entries import Key
 from ..reports.encoding import to_json
-from .asked import Asked
 from .journal import Journal
-from .link import answer_of
+from .link import Answer
 
 _VALUE_BYTES_MAX = 64 * 1024
 _GENERATION_BYTES_MAX = 64 * 1024 * 1024
@@ -102,13 +101,13 @@ class TryOutput:
             self._changed.notify_all()
         return b'%b,"first_index":%d,"values":[%b]}}' % (self._head, first, b",".join(values)) if values else b""
 
-    def _go_on(self, asked: Asked) -> None:
+    def _go_on(self, asked: Answer) -> None:
         self._heed(asked)
         self.send()
 
-    def _heed(self, asked: Asked) -> None:
+    def _heed(self, asked: Answer) -> None:
         """A refusal only fails the try. Its record then finds out whether the whole attempt is over."""
-        item = answer_of(asked)
+        item = asked.item()
         if "status" in item:
             message = f"the node refused the step's emitted values: {item['status'].get('message', '')}"
             with self._changed:

@@ -11,7 +11,7 @@ from .joins import Joins
 from .outcomes import Restarted
 from .pending import Listeners
 from .places import branch_here
-from .restarts import Restart, StructuredRestart
+from .restarts import Restart
 from .turns import Turns
 
 _UNWIND_SECONDS = 1.0
@@ -60,7 +60,7 @@ class Unwinding:
 
         A join may still return the restart, because the steps of the cleanup that follows it must run."""
         awaited = self._listeners.awaited.values()
-        if not isinstance(restart, StructuredRestart):
+        if not restart.cleans_up:
             unwound = [pending for pending in awaited if restart.stops_caller(pending.shield)]
             self._cancel_main_soon()
         elif not restart.is_spreading:
@@ -74,7 +74,7 @@ class Unwinding:
             unwound = [pending for pending in self._listeners.unshielded() if pending.listener in reached]
         for pending in unwound:
             pending.reject(Restarted(restart.payload))
-        if not unwound and ends_listeners and isinstance(restart, StructuredRestart):
+        if not unwound and ends_listeners and restart.cleans_up:
             return self._end_listeners(restart)
         return bool(unwound)
 
@@ -85,7 +85,7 @@ class Unwinding:
         if self._timer is not None:
             self._timer.cancel()
 
-    def _end_listeners(self, restart: StructuredRestart) -> bool:
+    def _end_listeners(self, restart: Restart) -> bool:
         """Cancels the unshielded waits for signals. Returns whether there were any.
 
         While a restarting branch can go on, they only take no signal. Their cancel could otherwise reach the function

@@ -8,7 +8,7 @@ import time
 from collections import deque
 from typing import Deque, Dict, List, NamedTuple, Optional
 
-from ..durable.asked import Answer
+from ..durable.link import Answer
 from ..errors import UnavailableError
 from ..messages.exchange import Request
 from ..reports.encoding import Report

@@ -78,13 +78,11 @@ class Run(Context):
 
     __slots__ = (
         "_activity",
-        "_around",
         "_files",
         "_host",
         "_link",
         "_log_bytes",
         "_log_lock",
-        "_services",
         "_tell",
         "arrived_at",
         "began_at",
@@ -130,7 +128,6 @@ class Run(Context):
         self._activity: Optional[Activity] = None
         self._tell: Optional[Tell] = host.tell
         self._host = host
-        self._around = host.around
         self.failure: Optional[BaseException] = None
         """The exception with which the attempt has failed, if it was raised in this process."""
         self.failure_message = ""
@@ -142,7 +139,6 @@ class Run(Context):
         """For the failure hooks: the pickled exception of a child process, and its traceback."""
         self._files: Optional[AttemptFiles] = None
         self.settings = host.settings
-        self._services = host.services
         self._link: Optional[NodeLink] = None
         self.note_cancel: Optional[Callable[[int], None]] = None
         """Tells the function's journal that a cancel is pending; None while it uses none."""
@@ -156,10 +152,10 @@ class Run(Context):
         try:
             if self._needs_downloads():
                 self._download()
-            if self._around:
+            if self._host.around:
                 value = _SWALLOWED  # a hook may swallow the exception
                 with ExitStack() as hooks:
-                    enter_hooks(hooks, self._around, self, self._warn_of_swallowed)
+                    enter_hooks(hooks, self._host.around, self, self._warn_of_swallowed)
                     hooks.enter_context(self._function_code())
                     value = self._begin()
             else:
@@ -183,10 +179,10 @@ class Run(Context):
         try:
             if self._needs_downloads():
                 await asyncio.to_thread(self._download)
-            if self._around:
+            if self._host.around:
                 value = _SWALLOWED
                 async with AsyncExitStack() as hooks:
-                    await enter_hooks_async(hooks, self._around, self, self._warn_of_swallowed)
+                    await enter_hooks_async(hooks, self._host.around, self, self._warn_of_swallowed)
                     hooks.enter_context(self._function_code())
                     value = await self._begin()
             else:
@@ -249,7 +245,7 @@ class Run(Context):
 
     def await_leases(self) -> None:
         """Call after slow preparations. Waits while the node may have taken the task back, unless it is to stop."""
-        while self._services is not None and not self.stop_reason and not self._services.holds_leases():
+        while self._host.services is not None and not self.stop_reason and not self._host.services.holds_leases():
             time.sleep(LEASE_POLL_SECONDS)
 
     def _has_files(self, report: Report) -> bool:
@@ -294,10 +290,10 @@ class Run(Context):
 
     def node_link(self) -> NodeLink:
         """The way from this attempt to its journal."""
-        assert self._services is not None
+        assert self._host.services is not None
         if self._link is None:
             with self._log_lock:
-                self._link = self._link or NodeLink(self._services, self)
+                self._link = self._link or NodeLink(self._host.services, self)
         return self._link
 
     def _new_link(self) -> Link:
@@ -379,10 +375,10 @@ class Run(Context):
 
     def _lacks_entries(self) -> bool:
         page = self._assignment.get("journal")
-        return page is not None and self._services is not None and self.node_link().must_fetch(page)
+        return page is not None and self._host.services is not None and self.node_link().must_fetch(page)
 
     def _complete_journal(self) -> None:
-        if "journal" in self._assignment and self._services is not None:
+        if "journal" in self._assignment and self._host.services is not None:
             self._assignment = {**self._assignment, "journal": self.node_link().whole(self._assignment["journal"])}
 
     def complete_assignment(self) -> Mapping[str, Any]:
@@ -558,7 +554,7 @@ class Run(Context):
             sentry.capture(self, TaskError(message) if failure is None else failure)
         with sentry.without_events():
             _log.error(template, self.describe(), message, exc_info=None if failure is None else printable(failure))
-        if self._services is None:  # in a child process, which its next task may get killed
+        if self._host.services is None:  # in a child process, which its next task may get killed
             sentry.flush(self.seconds_left)
 
     def stopped(self) -> Report:

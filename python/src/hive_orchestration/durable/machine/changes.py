@@ -8,15 +8,12 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ...messages.entries import SIGNAL, Entry, Key
-from .findings import LOST_TIMER, MARKER, UNASKED, WITHDRAWAL, Finding, described
+from .findings import LOST_TIMER, MARKER, UNASKED, UNCHANGED_ADVICE, WITHDRAWAL, Finding, described
 from .ledger import Ledger
 from .policy import HasPolicy
 
 _NAMES_TOLD = 20
-_STRICT_ADVICE = (
-    "restore the code, or guard the change with ctx.changed; if the code has not changed, sort sets, move clocks and"
-    " random numbers into steps, and do not change arguments inside steps"
-)
+_STRICT_ADVICE = f"restore the code, or guard the change with ctx.changed; {UNCHANGED_ADVICE}"
 
 
 class Changes:

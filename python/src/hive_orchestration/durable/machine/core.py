@@ -133,14 +133,6 @@ class Machine:
         if body is not None:
             self.work.add(Job(call, body, agenda, is_quiet=is_quiet or call.key.kind != STEP))
 
-    def watch(self, wait: Wait, agenda: Agenda, *, is_background: bool = False) -> None:
-        """The function begins to wait. ``is_background``: in a task that does nothing else, and that nobody awaits."""
-        self.waits.watch(wait, agenda, is_background=is_background)
-
-    def unwatch(self, wait: Wait, agenda: Agenda) -> None:
-        """The function no longer waits. The work goes on."""
-        self.waits.unwatch(wait, agenda)
-
     def cancel(self, wait: Wait, shields: Container[int] = ()) -> None:
         """Code inside ``shields`` withdraws these calls, except those in another shield. An entry closes when its work
         has ended, so the result may still be a value."""

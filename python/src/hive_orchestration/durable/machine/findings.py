@@ -10,6 +10,11 @@ UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swappe
 OUTSIDE, USAGE, EXCEPTION, RESULT = "outside", "usage", "exception", "result"
 LOST_TIMER, MODIFIED, CONDITION, WITHDRAWAL = "lost_timer", "modified", "condition", "withdrawal"
 
+UNCHANGED_ADVICE = (
+    "if the code has not changed, sort sets, move clocks and random numbers into steps, and do not change arguments"
+    " inside steps"
+)
+
 
 class Finding(NamedTuple):
     """A warning for the task's log, or a bug that ends the attempt. ``kind`` is one of this module's constants."""

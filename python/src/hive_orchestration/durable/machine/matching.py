@@ -8,14 +8,11 @@ from typing import Callable
 from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
 from ..digests import digest
 from .calls import Call
-from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, Finding, described
+from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, UNCHANGED_ADVICE, Finding, described
 from .ledger import Ledger
 from .policy import HasPolicy
 
-_MISMATCH = (
-    "was recorded with other arguments; if the code has not changed, sort sets, move clocks and random numbers into"
-    " steps, and do not change arguments inside steps"
-)
+_MISMATCH = f"was recorded with other arguments; {UNCHANGED_ADVICE}"
 _RENAME_ADVICE = "give the new call another name, or guard it with ctx.changed"
 _STRICT_ADVICE = 'with on_change="strict", the default of @workflow, the run would stop here'
 

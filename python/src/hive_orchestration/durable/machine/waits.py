@@ -65,7 +65,9 @@ class Waits:
     # ---- watching
 
     def watch(self, wait: Wait, agenda: Agenda, *, is_background: bool = False) -> None:
-        """The result gets a turn on ``agenda``, also if it was delivered before."""
+        """The result gets a turn on ``agenda``, also if it was delivered before.
+
+        ``is_background``: the function waits in a task that does nothing else, and that nobody awaits."""
         assert wait not in agenda.watched
         if is_background:
             self._background.update(filter(self.is_unawaited, wait.calls()))
