@@ -409,6 +409,19 @@ async def gather_thread(ctx, _, start=asyncio.to_thread):
     return (await asyncio.gather(job, return_exceptions=True))[0]
 
 
+class FastPool(ThreadPoolExecutor):
+    def submit(self, *call):
+        job = super().submit(*call)
+        job.exception(SECONDS)
+        return job
+
+
+async def gather_fast_job(ctx, _):
+    with FastPool() as pool:
+        job = asyncio.get_running_loop().run_in_executor(pool, lambda: [ctx.signal("paid"), ctx.signal("paid")])
+    return (await asyncio.gather(job, return_exceptions=True))[0]
+
+
 async def gather_job(ctx, branch):
     return await gather_thread(ctx, branch, lambda job: asyncio.get_running_loop().run_in_executor(None, job))
 
@@ -575,7 +588,7 @@ def test_cleanup_that_gathers_suspended_branches_is_not_cut_short(scene, in_grou
     assert scene.notes() == ["closed"]
 
 
-@pytest.mark.parametrize("join", [gather_calls, gather_thread, gather_job, *JOINS])
+@pytest.mark.parametrize("join", [gather_calls, gather_thread, gather_job, gather_fast_job, *JOINS])
 def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join):
     resources = []
 

@@ -12,6 +12,7 @@ import functools
 import itertools
 import math
 from collections.abc import Iterable
+from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, Callable
 from weakref import WeakSet
@@ -262,6 +263,15 @@ def _telling_class(base: Any) -> Any:
             activity._add_task(task)
             note_task(task, current.get(None))
             return task
+
+        def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:
+            job = base.run_in_executor(self, executor, func, *args)
+            if not isinstance(unhandled_error_of(job), Suspended):
+                return job
+            # In Python 3.14, a fast job is done at once. Its joins must first be prepared for the suspension.
+            later: Future[Any] = Future()
+            self.call_soon(later.set_exception, job.exception())
+            return asyncio.wrap_future(later, loop=self)
 
         def call_exception_handler(self, context: dict[str, Any]) -> None:
             if not isinstance(context.get("exception"), Suspended):  # a callback may let it pass, as a task does
