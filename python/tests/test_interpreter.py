@@ -220,7 +220,7 @@ async def test_a_waiting_frame_shows_its_method_and_an_object_what_it_holds():
 
 def test_the_stack_shows_whether_the_loop_has_called():
     def look():
-        seen.append((interpreter.is_loop_on_stack(), interpreter.is_called_by_asyncio()))
+        seen.append((interpreter.is_loop_on_stack(), interpreter.calling_module().startswith("asyncio.")))
 
     @on_standard_loop
     async def look_twice():

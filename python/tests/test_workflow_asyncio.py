@@ -742,11 +742,16 @@ def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(sce
 @groups
 @pytest.mark.parametrize("reads_error", [False, True])
 def test_only_a_callback_of_the_program_that_reads_a_suspension_gives_a_warning(scene, in_group, reads_error):
+    def callback(done):
+        return reads_error and done.exception()
+
+    callback.__code__ = callback.__code__.replace(co_filename="/venv/site-packages/shop.py")  # an installed application
+
     @scene.workflow
     async def function(ctx):
         async def branch():
             task = asyncio.create_task(ctx.signal("go"))
-            task.add_done_callback(lambda done: reads_error and done.exception())
+            task.add_done_callback(callback)
             await asyncio.gather(task)
 
         await in_group(branch())

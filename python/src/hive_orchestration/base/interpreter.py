@@ -13,7 +13,6 @@ import inspect
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from pathlib import Path
 from types import FrameType
 from typing import Any, Callable
 
@@ -26,7 +25,6 @@ _BLOCKING = "_asyncio_future_blocking"
 _RUN_CALLBACK = asyncio.Handle._run.__code__
 _AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _HEAP_TYPE = 1 << 9
-_OWN_FOLDERS = (Path(asyncio.__file__).parents[1], Path(__file__).parents[1])
 
 
 def waiter_of(task: object) -> Any:
@@ -147,15 +145,9 @@ def method_of(frame: FrameType) -> str:
     return f"{type(frame.f_locals.get('self')).__name__}.{frame.f_code.co_name}"
 
 
-def is_called_by_asyncio() -> bool:
-    """Whether asyncio itself has called the function that asks."""
-    return module_of(sys._getframe(2)).startswith("asyncio.")
-
-
-def is_called_by_program() -> bool:
-    """Whether the caller of the function that asks lies outside Python, this package and the installed packages."""
-    folders = Path(sys._getframe(2).f_code.co_filename).parents
-    return not any(one in _OWN_FOLDERS or one.name in ("site-packages", "dist-packages") for one in folders)
+def calling_module() -> str:
+    """The name of the module that has called the function that asks."""
+    return module_of(sys._getframe(2))
 
 
 def is_called_by_as_completed() -> bool:

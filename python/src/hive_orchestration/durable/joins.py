@@ -18,7 +18,8 @@ from collections.abc import Generator, Iterable
 from typing import Any, Callable
 
 from ..base.awaiters import awaiters_of, children_of, woken_by
-from ..base.interpreter import is_called_by_program, override, unhandled_error_of, waiter_of
+from ..base.compatibility import passes_errors_on
+from ..base.interpreter import calling_module, override, unhandled_error_of, waiter_of
 from .outcomes import Suspended
 from .pending import Pending
 from .places import branch_here, has_read_suspension
@@ -137,7 +138,7 @@ class Joins:
         error = type(future).exception(future)
         if isinstance(error, Suspended) and branch_here() is None:
             has_read_suspension.set(True)
-            if is_called_by_program():
+            if not passes_errors_on(calling_module()):
                 self._warn(_READ_BY_CALLBACK)
         self._raise_suspension_of([future])
         return error

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..base.awaiters import is_awaited
-from ..base.interpreter import callbacks_of, is_called_by_asyncio, on_ensure_future
+from ..base.interpreter import callbacks_of, calling_module, on_ensure_future
 from .branches import Branches
 from .handles import Handle, Member, Read
 from .journal import Journal
@@ -153,7 +153,7 @@ class Pending(Handle, _Future):
         if _is_done(self) or not self.journal.policy.peeks or in_step.get() is not None:
             return _is_done(self)
         # asyncio.wait asks too, and must not take a signal that has lost its race.
-        if not is_called_by_asyncio():
+        if not calling_module().startswith("asyncio."):
             with self.journal as machine:
                 if not machine.waits.is_watched(self.watched) and machine.waits.peek(self.watched):
                     self.resolve()
