@@ -68,6 +68,8 @@ class JavaScript:
 
     def tests(self, files: list[str], jobs: int, report: Path) -> Command:
         paths = sorted({path for start in files for path in self.folder.glob(f"tests/{start}*.test.ts")})
+        if not self.tool.startswith("node"):
+            paths = [path for path in paths if path.name != "interpreter.test.ts"]  # it tests Node's own internals
         options = [f"--config={HERE / 'vitest.config.mjs'}", f"--minWorkers={jobs}", f"--maxWorkers={jobs}"]
         options += ["--reporter=dot", "--reporter=junit", f"--outputFile={report}"]
         return [*self._program(), "node_modules/vitest/vitest.mjs", "run", *options, *paths] if paths else []
