@@ -153,7 +153,7 @@ class Step:
                     self._stage = _Stage.CUT_OFF
                 self.stop_flag().raise_if_canceled()
                 raise TaskStoppedError
-            if self._stage is _Stage.ENDED:
+            if self._has_ended:
                 raise FailedPreconditionError(
                     f"ctx.emit was called after the step {self.key} had ended",
                     next_step="wait for the step's threads and tasks before it returns",
@@ -187,13 +187,21 @@ class Step:
 
         Until then, its result is recorded even after a cancel or its own timeout. An async body gets CancelledError."""
         with self.journal.lock:
-            is_over = _Stop.ABANDONED in self._reasons or (_is_canceled(self) and self.journal.is_stopped)
+            is_over = _Stop.ABANDONED in self._reasons or (self._is_canceled and self.journal.is_stopped)
             return is_over and not self._is_async and not self.stop_flag()._has_seen_stop()
 
     def show_cancel(self) -> None:
         """Passes on a call of :meth:`Context.cancel`."""
         if self._stop is not None and not self.call.shield:
             self._stop.cancel()
+
+    @property
+    def _is_canceled(self) -> bool:
+        return _Stop.CANCELED in self._reasons
+
+    @property
+    def _has_ended(self) -> bool:
+        return self._stage is _Stage.ENDED
 
     def _ask_to_stop(self, reason: _Stop) -> None:
         was_asked = bool(self._reasons)
@@ -221,7 +229,7 @@ class Step:
 
     def _time_out(self) -> None:
         with self.journal.lock:
-            if self._stage is not _Stage.ENDED:
+            if not self._has_ended:
                 self._set_alarm(_ABANDON_SECONDS, self._abandon)
                 self._ask_to_stop(_Stop.TIMED_OUT)
 
@@ -313,7 +321,7 @@ class Step:
             return False
         if self._stop is not None and self._stop._has_seen_stop():
             return True
-        return _is_canceled(self) and self.journal.context._has_seen_stop()
+        return self._is_canceled and self.journal.context._has_seen_stop()
 
     def _failed(self, failure: BaseException) -> Mapping[str, Any]:
         """The end of a try that has raised. Does not raise, because the step would stay open."""
@@ -360,13 +368,13 @@ class Step:
         with journal.lock:
             if states:
                 step.changed_arguments.note_end(step.mutable, states)
-            if self._stage is _Stage.ENDED:  # it was abandoned, or has ended just before that
+            if self._has_ended:  # it was abandoned, or has ended just before that
                 return None
             self._stage = _Stage.ENDED
             self._clear_alarm()
             journal.remove_try(self.call)
             is_over = journal.machine.ending is not None
-            if _is_canceled(self) and not is_over and not any(map(_is_canceled, journal.running.values())):
+            if self._is_canceled and not is_over and not any(map(_is_canceled, journal.running.values())):
                 journal.context._forget_cancel()  # so that the steps that undo things can run
             if is_over and end["outcome"] != COMPLETED:  # the machine will not record it
                 if self._output is not None:
@@ -403,7 +411,7 @@ class Step:
     def _encode(self, end: Mapping[str, Any]) -> tuple[str, bytes]:
         """The outcome, and the JSON of the other fields. This uploads and renews the files in a result."""
         has_timed_out = end is _STOPPED and _Stop.TIMED_OUT in self._reasons
-        if has_timed_out and not (_is_canceled(self) or self.call.is_withdrawn):
+        if has_timed_out and not (self._is_canceled or self.call.is_withdrawn):
             message = f"StepTimeout: the try did not end within {self._step.timeout_seconds:g} s"
             self.journal.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
@@ -495,7 +503,7 @@ def _is_async(function: Callable[[], Any]) -> bool:
 
 
 def _is_canceled(step: object) -> bool:
-    return isinstance(step, Step) and _Stop.CANCELED in step._reasons
+    return isinstance(step, Step) and step._is_canceled
 
 
 def _final(message: str) -> Mapping[str, Any]:
