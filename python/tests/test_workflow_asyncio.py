@@ -640,7 +640,7 @@ def test_a_caught_gather_drops_the_failure_that_its_other_group_still_holds(scen
 
 @groups
 @pytest.mark.parametrize("error", [KeyError, TaskError])
-def test_a_run_does_not_complete_without_a_call_that_a_past_error_has_canceled(scene, in_group, error):
+def test_a_run_is_told_of_a_call_that_a_past_error_has_canceled(scene, in_group, error):
     @scene.workflow(backoff=0.01)
     async def function(ctx):
         async def fail_once():
@@ -652,9 +652,25 @@ def test_a_run_does_not_complete_without_a_call_that_a_past_error_has_canceled(s
 
     scene.work()
     handle = function.submit()
-    eventually(lambda: "an earlier attempt has canceled the sleep nap" in scene.wait_parked(handle), "it stays parked")
-    handle.cancel()
-    assert scene.ended(handle).state == "canceled"
+    handle.result(SECONDS)
+    assert scene.log(handle).count("an earlier attempt has canceled the sleep nap") == 1
+
+
+def test_a_retry_goes_on_without_the_branch_that_its_finally_has_canceled(scene):
+    @scene.workflow(backoff=0.01)
+    async def function(ctx):
+        reminder = asyncio.create_task(ctx.sleep("reminder", HOUR))
+        try:
+            await ctx.step("first", int)
+            if scene.count("pass") == 1:
+                raise TaskError("once")
+            return await ctx.step("second", str, "ok")
+        finally:
+            reminder.cancel()
+            await asyncio.wait([reminder])
+
+    scene.work()
+    assert function.submit().result(SECONDS) == "ok"
 
 
 @replays

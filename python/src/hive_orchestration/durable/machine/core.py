@@ -352,10 +352,8 @@ class Machine:
         is_early = stale or (self.progress.has_entries_ahead and self.changes.is_overtaking(number))
         if is_early and (pause := self._put_off(Decision.DELIVER, host)):
             return pause
-        if stale and (finding := self.changes.judge_withdrawal(stale, is_threaded=self.matcher.is_threaded)):
+        if stale and (finding := self.changes.judge_withdrawal(stale)):
             self.found(finding)
-            if finding.is_bug:
-                return None
         self.active_at = now
         if self.matcher.is_threaded and isinstance(call := agenda.ready[0][2], Call) and not call.number:
             self._threads.note_result(self.matcher.thread_of(call), number, self.progress.seen_number)
@@ -571,9 +569,7 @@ class Machine:
 
     def _finish(self) -> End:
         is_canceled = self.policy.cancel_is_final and self.ledger.canceled_number > 0
-        if self.changes.has_lost_call and self.policy.cancel_is_final and self.ledger.is_cancel_pending:
-            self.end("canceled", {})  # the cancel has let the function skip that call
-        elif self.restart_report is not None and not is_canceled:
+        if self.restart_report is not None and not is_canceled:
             self.end("restarted", self.restart_report)
         return End()
 

@@ -17,7 +17,6 @@ from .findings import (
     SWAPPED,
     UNASKED,
     USAGE,
-    WITHDRAWAL,
     Finding,
 )
 
@@ -137,7 +136,7 @@ _ROWS: dict[str, dict[str, Any]] = {
     "warn": {},
     "fail": {"bugs": _CHANGES, "allows_deadlines": False},
     "strict": {
-        "bugs": {*_CHANGES, ARGUMENTS, MODIFIED, OUTSIDE, RESULT, WITHDRAWAL},
+        "bugs": {*_CHANGES, ARGUMENTS, MODIFIED, OUTSIDE, RESULT},
         "allows_deadlines": False,
         "checks_end": True,
         "closes_for_restart": True,
