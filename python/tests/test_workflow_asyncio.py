@@ -734,27 +734,6 @@ def test_a_workflow_that_returns_before_any_call_tells_of_its_unfinished_branch(
     assert "its unfinished branches can record no calls" in scene.log(handle)
 
 
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(scene, kind):
-    async def function(ctx):
-        async def pay(who, ready):
-            await ready
-            return await ctx.step("pay", lambda: scene.note(who))
-
-        async def look_up():
-            await ctx.step("first", int)
-            for _ in range(20):  # takes more rounds of the loop than the next result
-                await asyncio.to_thread(int)
-
-        return await asyncio.gather(pay("Ann", look_up()), pay("Bob", ctx.signal("go")))
-
-    handle = getattr(scene, kind)(function).submit()
-    scene.work()
-    scene.wait_suspended(handle)
-    handle.signal("go")
-    assert handle.result(SECONDS) == scene.notes() == ["Ann", "Bob"]
-
-
 @groups
 @pytest.mark.parametrize("reads_error", [False, True])
 def test_only_a_callback_of_the_program_that_reads_a_suspension_gives_a_warning(scene, in_group, reads_error):
@@ -791,22 +770,3 @@ def test_a_function_that_goes_on_after_the_suspension_of_its_thread_gets_a_warni
     handle = function.submit()
     scene.wait_suspended(handle)
     assert ("one of its threads was suspended" in scene.log(handle)) == (method == "exception")
-
-
-@pytest.mark.parametrize("name", ["pay", "other"])
-def test_equal_calls_whose_order_a_thread_job_decides_give_a_warning(scene, name):
-    @scene.workflow
-    async def function(ctx):
-        async def early():
-            await ctx.step("pay", lambda: scene.note("early") and scene.wait_note("late"))
-
-        async def late():
-            await until_noted(scene, "early")
-            await ctx.step(name, lambda: scene.note("late"))
-
-        await asyncio.gather(early(), late())
-
-    scene.work()
-    handle = function.submit()
-    handle.result(SECONDS)
-    assert ("may swap the results" in scene.log(handle)) == (name == "pay")

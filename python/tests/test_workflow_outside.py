@@ -618,3 +618,45 @@ def test_a_due_timeout_goes_before_a_result_and_one_that_loses_in_a_replay_is_to
     handle.signal("go")
     assert (scene.ended(handle).state, scene.notes()) == ("completed", ["late", verdict])
     assert scene.log(handle).count("uses an asyncio timeout") == warnings
+
+
+@only_async
+@pytest.mark.parametrize("kind", ["task", "workflow"])
+def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(scene, kind):
+    async def function(ctx):
+        async def pay(who, ready):
+            await ready
+            return await ctx.step("pay", lambda: scene.note(who))
+
+        async def look_up():
+            await ctx.step("first", int)
+            for _ in range(20):  # takes more rounds of the loop than the next result
+                await asyncio.to_thread(int)
+
+        return await asyncio.gather(pay("Ann", look_up()), pay("Bob", ctx.signal("go")))
+
+    handle = getattr(scene, kind)(function).submit()
+    scene.work()
+    scene.wait_suspended(handle)
+    handle.signal("go")
+    assert handle.result(SECONDS) == scene.notes() == ["Ann", "Bob"]
+
+
+@only_async
+@pytest.mark.parametrize("name", ["pay", "other"])
+def test_equal_calls_whose_order_a_thread_job_decides_give_a_warning(scene, name):
+    @scene.workflow
+    async def function(ctx):
+        async def early():
+            await ctx.step("pay", lambda: scene.note("early") and scene.wait_note("late"))
+
+        async def late():
+            await asyncio.to_thread(scene.wait_note, "early")
+            await ctx.step(name, lambda: scene.note("late"))
+
+        await asyncio.gather(early(), late())
+
+    scene.work()
+    handle = function.submit()
+    handle.result(SECONDS)
+    assert ("may swap the results" in scene.log(handle)) == (name == "pay")
