@@ -95,3 +95,6 @@ long_only(cluster_integration
           "two members whose states differ" "a node whose disk is full does not stop" "are all killed at once")
 long_only(faults_integration "a leader whose data file takes nothing")
 long_only(http_integration "each part of a request to the HTTP API has its time")
+
+# Its leader must keep its term with only one healthy follower, which the load of other tests can stall for too long.
+set_matching(cluster_integration "a follower with a slow link" RUN_SERIAL TRUE)
