@@ -147,7 +147,7 @@ void replicator_state::read_piece(std::uint64_t copy, const replication::snapsho
       self->request(copies, caf::infinite, read_copy{copy, read.offset, std::min(read.bytes_max, piece_bytes_max)}),
       [this, read](copy_bytes& piece) {
         if (const auto found = offered.find(read.id); found != offered.end())
-          found->second.bytes_sent = piece.is_last ? found->second.bytes : read.offset + piece.data.size();
+          found->second.bytes_sent = read.offset + piece.data.size();
         auto data = std::make_shared<std::string>(std::move(piece.data));
         in_next_cycle([this, read, data, is_last = piece.is_last] {
           driver->snapshot_bytes(read.id, read.offset, std::move(*data), is_last);
