@@ -54,7 +54,6 @@ class row_corrector {
 
   void correct_all() {
     lmdb_context& context = file_.context();
-    found_.is_member = context.tree(core::table::log_meta).rows(rows_.transaction()) != 0;
     total_bytes_ = allocated_bytes(context.file);
     for (std::size_t i = 0; i < tree_count; ++i) {
       if (context.trees.at(i).checked.is_used) correct_tree(i);

@@ -22,7 +22,6 @@ struct damaged_row {
 };
 
 struct row_findings {
-  bool is_member = false;  // of a cluster
   std::uint64_t checked_rows = 0;
   std::vector<std::string> corrected;  // the rows' names
   std::vector<damaged_row> damaged;    // the others, in the order of the file
