@@ -17,7 +17,7 @@ const HELP = `Usage: hive-orchestration rehearse MODULE [OPTIONS]
 Replays all unfinished runs with the code in MODULE, and lists those that would warn or meet a bug. It runs no step,
 records nothing, and needs only the role reader. HIVE_URL and HIVE_TOKEN name the cluster.
 
-MODULE is a file that starts a Worker, or exports one or its task functions. The worker does not start.
+MODULE is a file that starts a Hive or a Worker, or exports one or its task functions. The worker does not start.
 For TypeScript, set NODE_OPTIONS="--import tsx".
 
   --version VERSION  Check only the runs that are pinned to this version; "" for those without a pin

@@ -6,6 +6,9 @@ import { callDirectly } from "./worker/direct_call.js";
 setDirectCaller(callDirectly);
 setCreateCheck(judgeCreate);
 
+export { Hive, type HiveOptions } from "./worker/app.js";
+export type { AppPlan } from "./authoring/app_plan.js";
+export type { AppConfig, AppFunction, AppHandle, AppKeyedHandle } from "./authoring/app_types.js";
 export type { BatchOptions } from "./authoring/batch.js";
 export type { ServeOptions } from "./authoring/entities.js";
 export type { DirectOptions } from "./authoring/direct.js";
@@ -29,7 +32,7 @@ export type { Approval } from "./durable/outcomes.js";
 export type { ErrorClass } from "./durable/typed_errors.js";
 export type { IncomingRequest } from "./durable/requests.js";
 export { Restarting } from "./durable/restarts.js";
-export type { Duration } from "./base/duration.js";
+export type { Duration, DurationText } from "./base/duration.js";
 export {
   type ErrorCode,
   HiveError,

@@ -40,7 +40,8 @@ async function instances(): Promise<object[]> {
   const handles = [client.handle("task-1"), client.plan("task-1"), client.keyed(idle, "key")];
   const services = [server, new hive.Worker({ tasks: [idle] }), new outbox.Relay("postgresql://127.0.0.1/unused")];
   const values = [idle, builder, builder.call(idle, undefined), new hive.StreamView()];
-  return [client, client.files, ...handles, ...services, ...values, ...inside];
+  const app = new hive.Hive("shop", { edition: 2027 });
+  return [app, app.plan("plan"), client, client.files, ...handles, ...services, ...values, ...inside];
 }
 
 test("every public method, function and constructor checks its arguments before it acts", async () => {

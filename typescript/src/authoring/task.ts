@@ -3,12 +3,13 @@ import {
   changes,
   checkArguments,
   checkMethods,
+  EDITION,
   optionsOf,
   promises,
   type Signature,
   takes,
 } from "../base/arguments.js";
-import { getClient } from "../client/client.js";
+import { type Client, clientOf } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import type { KeyedHandle, KeyedOptions } from "../client/keyed.js";
 import { invalid } from "../base/errors.js";
@@ -20,7 +21,7 @@ import {
   TASK_OPTIONS,
   type TaskOptions,
 } from "../base/options.js";
-import type { DurableOptions, TaskConfig, TaskRef, types } from "../base/target.js";
+import type { AppRules, DurableOptions, TaskConfig, TaskRef, types } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import type { Context } from "./context.js";
 import { DIRECT_OPTIONS, directCaller, type DirectOptions } from "./direct.js";
@@ -28,7 +29,7 @@ import { DIRECT_OPTIONS, directCaller, type DirectOptions } from "./direct.js";
 /** The code of a task. It gets the payload, and returns the result. */
 export type Handler<Input, Output> = (input: Input, ctx: Context) => Output | PromiseLike<Output>;
 
-const WORKFLOW_DEFAULTS = { onChange: "strict", onBug: "park", structured: true, keepLimits: true } as const;
+export const WORKFLOW_DEFAULTS = { onChange: "strict", onBug: "park", structured: true, keepLimits: true } as const;
 
 function checkChoice(field: keyof DurableOptions, value: unknown, choices: readonly unknown[]): void {
   if (value === undefined || choices.includes(value)) return;
@@ -45,6 +46,7 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     readonly type: string,
     config: TaskConfig<Input, Result, Parsed, Output>,
     readonly handler: Handler<Parsed, Output> | undefined,
+    readonly app?: AppRules<Client>,
   ) {
     if (typeof type !== "string" || !type) throw invalid("type", "must be a string that names the task");
     const { input, output, retryIf, onChange, onBug, structured, keepLimits, ...options } = config;
@@ -55,15 +57,19 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     this.options = options;
   }
 
+  get [EDITION](): boolean {
+    return this.app !== undefined;
+  }
+
   /** The same task with a handler. Callers then need not import the worker's code. */
   implement(handler: Handler<Parsed, Output>): TaskFunction<Input, Result, Parsed, Output> {
     const config = { ...this.config, ...this.options } as TaskConfig<Input, Result, Parsed, Output>;
-    return new TaskFunction(this.type, config, handler);
+    return new TaskFunction(this.type, config, handler, this.app);
   }
 
   /** Creates a task with the default client. Resolves once it is durable. */
   submit(input: Input, options?: TaskOptions): Promise<Handle<Result>> {
-    return getClient().submit(this, input, options);
+    return clientOf(this).submit(this, input, options);
   }
 
   /** Creates a task, and waits for its result. */
@@ -81,17 +87,17 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
 
   /** Creates an array, which runs the task once for each item. */
   submitArray(items: Items<Input>, options?: ArrayOptions): Promise<Handle<Result[]>> {
-    return getClient().submitArray(this, items, options);
+    return clientOf(this).submitArray(this, items, options);
   }
 
   /** Addresses the task that holds a unique key. The first signal or request starts one with this input. */
   keyed(key: string, input: Input, options?: KeyedOptions): KeyedHandle<Result> {
-    return getClient().keyed(this, key, input, options);
+    return clientOf(this).keyed(this, key, input, options);
   }
 
   /** Finds a task of this kind again. */
   handle(taskId: string): Handle<Result> {
-    return getClient().handle(taskId, this);
+    return clientOf(this).handle(taskId, this);
   }
 }
 

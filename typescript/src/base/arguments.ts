@@ -3,6 +3,10 @@ import { invalid } from "./errors.js";
 import { type Hazard, isDryRun, type Stray } from "./hazards.js";
 import { isRecord } from "./json.js";
 import { consoleLogger, type Logger, warnOnce } from "./logger.js";
+import { checkOptionValues } from "./option_values.js";
+
+/** This property is true on an app, and on its functions, handles and contexts. It sets `hasEdition` for their methods. */
+export const EDITION = Symbol("hive.edition");
 
 /** What a parameter does with strays. By default, each gives one warning. */
 export interface Policy {
@@ -33,6 +37,8 @@ export interface Signature {
   parameters: readonly Parameter[] | ((args: ArrayLike<unknown>) => readonly Parameter[]);
   /** Whether the call changes stored data, so that a stray request for a dry run throws. */
   isChange?: boolean;
+  /** Refuses what would otherwise give a warning, and checks the values of the options. */
+  hasEdition?: boolean;
   /** Reports a refusal as the method reports its other errors. Default: it is thrown. */
   fail?: (error: unknown) => unknown;
 }
@@ -101,6 +107,7 @@ const UNKNOWN = "is not an option here";
 interface Call {
   name: string;
   isChange?: boolean;
+  hasEdition?: boolean;
   logger(): Logger;
 }
 
@@ -132,6 +139,7 @@ function report(call: Call, stray: Stray, set: OptionSet, path: string): void {
   if (call.isChange && isDryRun(stray)) throw invalid(field, problem, `${call.name}() has no dry run`);
   // `isUrgent && options` gives false, and a method that serves as a listener gets values that are not meant for it.
   if (name ? value === undefined : !value || set.names.length === 0) return;
+  if (call.hasEdition) throw invalid(field, problem, advice);
   // Methods pass nested options on to each other, so a warning that named the method would appear once for each.
   const subject = path ? field : `${call.name}(): ${field}`;
   warnOnce(call.logger(), `${subject} ${problem}, and has no effect${advice ? `; ${advice}` : ""}`);
@@ -142,6 +150,7 @@ function checkOptions(call: Call, value: unknown, set: OptionSet, path = ""): un
   if (value === undefined || value === null) return value;
   const strays = straysIn(value, set);
   for (const stray of strays) report(call, stray, set, path);
+  if (call.hasEdition && holdsOptions(value, set)) checkOptionValues(value, path);
   const given = Object(value);
   for (const [name, inner] of Object.entries(set.nested ?? {})) {
     checkOptions(call, given[name], inner, `${path}${name}.`);
@@ -164,13 +173,13 @@ function isListCallback(args: readonly unknown[]): boolean {
 export function checkArguments(
   name: string,
   given: ArrayLike<unknown>,
-  { parameters, isChange }: Signature,
+  { parameters, isChange, hasEdition }: Signature,
   logger = () => consoleLogger,
 ): unknown[] {
   const args = Array.from(given);
   const list = typeof parameters === "function" ? parameters(args) : parameters;
   const meantCount = args.length - (isListCallback(args) ? 2 : 0);
-  const call = { name, isChange, logger };
+  const call = { name, isChange, hasEdition, logger };
   return args.map((value, place) => {
     const set = list[place] ?? surplusOf(list);
     if (typeof set === "string") return value;
@@ -201,10 +210,11 @@ export function checkMethods<Instance extends object>(
   for (const [name, signature] of Object.entries(signatures as Record<string, Signature>)) {
     const method = Reflect.get(prototype, name) as (...args: unknown[]) => unknown;
     const fullName = `${subject}.${name}`;
+    const inApp = { ...signature, hasEdition: true };
     function checked(this: Instance, ...given: unknown[]): unknown {
       let args: unknown[];
       try {
-        args = checkArguments(fullName, given, signature, () => loggerOf(this));
+        args = checkArguments(fullName, given, Object(this)[EDITION] ? inApp : signature, () => loggerOf(this));
       } catch (error) {
         if (!signature.fail) throw error;
         return signature.fail(error);

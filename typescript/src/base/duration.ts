@@ -6,6 +6,21 @@ type Part<Unit extends string> = "" | `${number}${Unit}`;
 /** Milliseconds, or a text as in plan files, such as `"30s"`, `"1.5h"` or `"1m30s"`. Larger units come first. */
 export type Duration = number | "0" | Exclude<`${Part<"d">}${Part<"h">}${Part<"m">}${Part<"s">}${Part<"ms">}`, "">;
 
+/** A duration in an app: a text with a unit, such as `"30s"` or `` `${days}d` ``, or 0. */
+export type DurationText = Exclude<Duration, number> | 0;
+
+/** The same options, whose durations have the type `Time`. */
+export type WithUnits<Options, Time = DurationText> = {
+  [Name in keyof Options]: Name extends DurationOption ? Time | Exclude<Options[Name], Duration> : Options[Name];
+};
+
+/** Each of these is a duration wherever it is an option. */
+export const DURATION_OPTIONS = [
+  "backoff", "backoffMax", "delay", "queueTimeout", "runTimeout", "totalTimeout", "submitTimeout", "timeout", "grace",
+  "lifetime", "idle", "maxWait", "quiet", "ttl", "drainTimeout", "idleExit",
+] as const;
+type DurationOption = (typeof DURATION_OPTIONS)[number];
+
 const UNIT_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 const PARTS = Object.keys(UNIT_MS).map((unit) => `(?:([\\d.]+)${unit} ?)?`);
 const TEXT = new RegExp(`^${PARTS.join("")}(?<=[a-z])$`);
@@ -28,6 +43,12 @@ export function milliseconds(duration: Duration | undefined, field: string): num
     throw invalid(field, `must be milliseconds from 0, or a text such as "30s" or "1h30m", got ${inspect(duration)}`);
   }
   return Math.max(Math.ceil(ms - 1e-6), 0); // 1.1 * 1000 is slightly more than 1100
+}
+
+/** An app refuses a bare number, because it means milliseconds here and seconds in Python. */
+export function requireUnit(duration: unknown, field: string): void {
+  if (typeof duration !== "number" || duration === 0) return;
+  throw invalid(field, "needs a unit", `write "${duration}s" or "${duration}ms"`);
 }
 
 /** Like setTimeout, but a delay of over 24 days does not fire at once. Returns a function that clears the timer. */

@@ -36,12 +36,24 @@ export interface TaskConfig<Input = unknown, Result = unknown, Parsed = Input, O
   retryIf?: (error: unknown) => boolean;
 }
 
+/** What an app decides for one of its functions. `Client` belongs to a higher layer. */
+export interface AppRules<Client = unknown> {
+  /** Whether the function's type goes before its unique keys. */
+  readonly prefixesKeys: boolean;
+  client(): Client;
+  /** How long a submit or a message may wait for a node right now. Undefined: as long as any call of the client. */
+  submitTimeoutMs(): number | undefined;
+}
+
 export declare const types: unique symbol;
 
 /** What clients, plans and workers need of a task function. */
 export interface TaskRef<Input = never, Result = unknown> {
   readonly type: string;
+  /** As they were declared. */
   readonly options: TaskOptions;
+  /** Set for a function of an app. */
+  readonly app?: AppRules;
   readonly config: Pick<TaskConfig, "input" | "output" | "retryIf" | keyof DurableOptions>;
   // biome-ignore lint/suspicious/noExplicitAny: it is a Context, which belongs to a higher layer
   readonly handler: ((input: never, ctx: any) => unknown) | undefined;
@@ -55,6 +67,11 @@ export type Target<Input, Result> = TaskRef<Input, Result> | string;
 /** Whether a task function has an option that older nodes and workers do not know. */
 export function isWorkflow({ config }: TaskRef): boolean {
   return config.onChange === "strict" || config.onBug === "park" || Boolean(config.structured || config.keepLimits);
+}
+
+/** Whether the edition's checks and rules apply to a task function. */
+export function hasEdition({ app }: TaskRef): boolean {
+  return app !== undefined;
 }
 
 /** A task function as it is, or a type as a task function without schemas and options. */

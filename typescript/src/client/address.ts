@@ -1,5 +1,6 @@
 // Where requests and reads go: to one task, or to the tasks that hold a unique key.
 import { HiveError, hasCode } from "../base/errors.js";
+import type { AppRules } from "../base/target.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type Query, type Request } from "../http/connection.js";
 
@@ -9,6 +10,8 @@ const WARN_AFTER_MS = 3000;
 
 export interface Address {
   readonly connection: Connection;
+  /** Set if an app's function has made the handle. */
+  readonly app?: AppRules;
   /** One of these two is set. */
   readonly taskId?: string;
   readonly uniqueKey?: string;

@@ -15,6 +15,7 @@ import {
 } from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
+import { optionsFor } from "../base/edition.js";
 import { hasCode, invalid, isNewerField } from "../base/errors.js";
 import { isIdempotencyKey, isPart } from "../base/hazards.js";
 import { decodeText } from "../base/text.js";
@@ -111,7 +112,9 @@ export class Client {
   /** Uploads and downloads files and folders. */
   readonly files: Files;
   readonly #connection: Connection;
-  readonly #creator: Creator;
+  readonly #direct: Connection;
+  /** By submit timeout, because the creates of a batch share theirs. */
+  readonly #creators = new Map<number | undefined, Creator>();
   readonly #waiter: Waiter;
 
   constructor(options: ClientOptions = {}) {
@@ -124,7 +127,7 @@ export class Client {
     };
     const direct = new Connection(settings, logger, nodeSender(settings.tls), renewFiles);
     this.#connection = settings.tls ? direct : new Connection(settings, logger, sendWithFetch, renewFiles);
-    this.#creator = new Creator(direct); // fetch would add about a sixth to the time until a task starts
+    this.#direct = direct; // fetch would add about a sixth to the time until a task starts
     this.#waiter = new Waiter(this.#connection);
     this.files = new Files(this.#connection);
   }
@@ -136,7 +139,7 @@ export class Client {
 
   /** For requests, published state and streams, where fetch would add to the latency. */
   [CONNECTION](): Connection {
-    return this.#creator.connection;
+    return this.#direct;
   }
 
   /** Calls any route below `/api/v1`, and logs the response's warnings. The type `Api` has the bodies. */
@@ -163,11 +166,12 @@ export class Client {
     input?: NoInfer<Input>,
     options?: TaskOptions,
   ): Promise<Handle<Result>> {
-    const { type, options: defaults, config } = refOf(target);
-    const spec = taskSpec(type, input, { ...defaults, ...options });
+    const task = refOf(target);
+    const { type, config } = task;
+    const spec = taskSpec(type, input, optionsFor(task, options));
     checkCreate(`the task ${type}`, spec.idempotency_key);
     if (config.input) await validate(config.input, roundTrip(input, "payload"), "payload");
-    return new Handle(this, (await this.#creator.create(spec)).task_id as string, config.output);
+    return this.#create(task, spec);
   }
 
   /** Creates an array: one record that runs a task for each of up to a million items. Each item is a task's input. */
@@ -176,19 +180,20 @@ export class Client {
     items: NoInfer<Items<Input>>,
     options?: ArrayOptions,
   ): Promise<Handle<Result[]>> {
-    const { type, options: defaults, config } = refOf(target);
-    const spec = arraySpec(type, ITEM_MARKER, items, { ...defaults, ...options });
+    const task = refOf(target);
+    const { type, config } = task;
+    const spec = arraySpec(type, ITEM_MARKER, items, optionsFor(task, options));
     checkCreate(`the task ${type}`, spec.idempotency_key);
     if (config.input && Array.isArray(items)) {
       const list = roundTrip(items, "items") as unknown[];
       for (const [index, item] of list.entries()) await validate(config.input, item, `items[${index}]`);
     }
-    return new Handle(this, (await this.#creator.create(spec)).task_id as string, config.output);
+    return this.#create(task, spec);
   }
 
   /** The handle of a task that exists. The task function gives the result its type. */
   handle<Result = unknown>(taskId: string, task?: TaskRef<never, Result>): Handle<Result> {
-    return new Handle(this, taskId, task?.config.output);
+    return new Handle(this, taskId, task?.config.output, task?.app);
   }
 
   /** Addresses the task that holds a unique key. The first signal or request starts one with this input. */
@@ -347,8 +352,8 @@ export class Client {
     else if ("definition" in action)
       spec.definition = { ...splitDefinition(action.definition), arguments: action.params };
     else {
-      const { type, options } = refOf(action.task);
-      spec.task = taskSpec(type, action.input, { ...options, ...action.options });
+      const task = refOf(action.task);
+      spec.task = taskSpec(task.type, action.input, optionsFor(task, action.options));
     }
     return this.request("POST", "/schedules", { body: { spec }, isRepeatable: true });
   }
@@ -439,6 +444,14 @@ export class Client {
   async publish(name: string, event: { subject: string; data?: unknown }): Promise<void> {
     const task = { name, subject: event.subject, data: encodeJson(event.data, "data") };
     await this.request("POST", "/events", { body: { task } });
+  }
+
+  async #create<Result>({ app, config }: TaskRef, spec: Api.TaskSpec): Promise<Handle<Result>> {
+    const timeoutMs = app?.submitTimeoutMs();
+    const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#direct, timeoutMs);
+    this.#creators.set(timeoutMs, creator);
+    const created = await creator.create(spec);
+    return new Handle(this, created.task_id as string, config.output, app);
   }
 
   async #startPlan(path: string, body: object): Promise<PlanHandle> {
@@ -541,6 +554,11 @@ export function getClient(): Client {
   checkArguments("getClient", arguments, takes());
   defaultClient ??= new Client();
   return defaultClient;
+}
+
+/** The client of a task function's app, or else the default one. */
+export function clientOf(task: TaskRef | undefined): Client {
+  return (task?.app?.client() as Client | undefined) ?? getClient();
 }
 
 /** Replaces the default client. `undefined` makes the next use read the environment again. */

@@ -1,6 +1,6 @@
 import { errorOf, hasCode } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
-import type { Connection } from "../http/connection.js";
+import { type Connection, SubmitTimeoutError } from "../http/connection.js";
 import { Raw, stringify } from "../base/json.js";
 import { newKey } from "../base/options.js";
 import { Queue } from "../base/queue.js";
@@ -20,7 +20,10 @@ export class Creator {
   #isSending = false;
   #lastWarning = "";
 
-  constructor(readonly connection: Connection) {}
+  constructor(
+    readonly connection: Connection,
+    readonly submitTimeoutMs?: number,
+  ) {}
 
   create(spec: Api.TaskSpec): Promise<Api.TaskResultItem> {
     spec.idempotency_key ||= newKey();
@@ -43,7 +46,8 @@ export class Creator {
   async #send(batch: Creation[]): Promise<void> {
     try {
       const body = new Raw(`[${batch.map((creation) => creation.text).join(",")}]`);
-      const request = { body, isRepeatable: true }; // every task has an idempotency key
+      const { submitTimeoutMs } = this;
+      const request = { body, submitTimeoutMs, isRepeatable: true }; // every task has an idempotency key
       const { items } = await this.connection.json<Api.CreateTasksResponse>("POST", "/tasks", request);
       for (const [index, creation] of batch.entries()) this.#settle(creation, items[index] as Api.TaskResultItem);
     } catch (error) {
@@ -53,6 +57,8 @@ export class Creator {
         await this.#send(batch.slice(batch.length >> 1));
       } else {
         for (const creation of batch) creation.reject(error);
+        // The others have been waiting for the same nodes, and a timeout for each batch would add up.
+        while (error instanceof SubmitTimeoutError && this.#line.size > 0) this.#line.shift()?.reject(error);
       }
     }
   }

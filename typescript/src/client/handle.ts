@@ -15,6 +15,7 @@ import { isBareSetting, isIdempotencyKey, isRefusal, isSelection } from "../base
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type RequestOptions } from "../http/connection.js";
 import { newKey } from "../base/options.js";
+import type { AppRules } from "../base/target.js";
 import { decode, encodeJson, type Schema, validate } from "../base/values.js";
 import type { Address } from "./address.js";
 import type { StepRef } from "./plan.js";
@@ -61,12 +62,14 @@ function answerBody({ reject, data, message }: AnswerOptions) {
 export class Handle<Result = unknown> extends Reader {
   readonly #client: TaskClient;
   readonly #output: Schema | undefined;
+  readonly #app: AppRules | undefined;
   readonly id: string;
 
-  constructor(client: TaskClient, id: string, output?: Schema) {
+  constructor(client: TaskClient, id: string, output?: Schema, app?: AppRules) {
     super();
     this.#client = client;
     this.#output = output;
+    this.#app = app;
     this.id = id;
   }
 
@@ -75,7 +78,7 @@ export class Handle<Result = unknown> extends Reader {
   }
 
   protected override get [ADDRESS](): Address {
-    return { connection: this.#client[CONNECTION](), taskId: this.id };
+    return { connection: this.#client[CONNECTION](), app: this.#app, taskId: this.id };
   }
 
   get #path(): string {
@@ -184,7 +187,8 @@ export class Handle<Result = unknown> extends Reader {
   async signal(name: string, value?: unknown, options: { idempotencyKey?: string } = {}): Promise<void> {
     checkSend(`the signal '${name}'`, options.idempotencyKey);
     const body = { value: encodeJson(value, "value"), idempotency_key: options.idempotencyKey || newKey() };
-    await this.#client.request("POST", `${this.#path}/signals/${inPath(name, "name")}`, { body, isRepeatable: true });
+    const request = { body, isRepeatable: true, submitTimeoutMs: this.#app?.submitTimeoutMs() };
+    await this.#client.request("POST", `${this.#path}/signals/${inPath(name, "name")}`, request);
   }
 
   /**
@@ -219,7 +223,7 @@ export class Handle<Result = unknown> extends Reader {
     const body = { from: options.from, keep_approvals: options.keepApprovals, idempotency_key: newKey() };
     const request = { body, isRepeatable: true };
     const created = await this.#client.request<Api.RerunTaskResponse>("POST", `${this.#path}/rerun`, request);
-    return new Handle(this.#client, created.task_id as string, this.#output);
+    return new Handle(this.#client, created.task_id as string, this.#output, this.#app);
   }
 
   protected async failureOf({ id, spec, status }: Api.Task): Promise<TaskFailedError> {

@@ -1,4 +1,5 @@
 import { changes, checkMethods } from "../base/arguments.js";
+import { optionsFor, UNIQUE_KEY_BYTES_MAX } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import { type TaskOptions, taskSpec } from "../base/options.js";
 import type { TaskRef } from "../base/target.js";
@@ -7,8 +8,6 @@ import type { KeyedAddress } from "./address.js";
 import { CONNECTION, Handle, SIGNAL_OPTIONS, type TaskClient } from "./handle.js";
 import { ADDRESS, loggerOf, Reader } from "./reader.js";
 import { ask, ASK_OPTIONS, type AskOptions, messageOf, post } from "./requests.js";
-
-const KEY_BYTES_MAX = 128;
 
 /** The options of the task that a keyed handle starts. The handle's key takes the place of the two others. */
 export type KeyedOptions = Omit<TaskOptions, "unique" | "idempotencyKey">;
@@ -26,17 +25,18 @@ export class KeyedHandle<Result = unknown> extends Reader {
 
   constructor(client: TaskClient, task: TaskRef, key: string, input: unknown, options: TaskOptions = {}) {
     super();
-    if (typeof key !== "string" || !key || !key.isWellFormed() || Buffer.byteLength(key) > KEY_BYTES_MAX) {
-      throw invalid("key", `must be a string of 1 to ${KEY_BYTES_MAX} bytes`);
+    if (typeof key !== "string" || !key || !key.isWellFormed() || Buffer.byteLength(key) > UNIQUE_KEY_BYTES_MAX) {
+      throw invalid("key", `must be a string of 1 to ${UNIQUE_KEY_BYTES_MAX} bytes`);
     }
-    const all = { ...task.options, ...options };
+    const all = optionsFor(task, options);
     for (const name of ["unique", "idempotencyKey"] as const) {
       if (all[name] !== undefined) throw invalid(name, "cannot be combined with keyed(), whose key names the task");
     }
     this.key = key;
     this.#client = client;
     this.#config = task.config;
-    this.#address = { connection: client[CONNECTION](), uniqueKey: key, start: taskSpec(task.type, input, all) };
+    const start = taskSpec(task.type, input, all);
+    this.#address = { connection: client[CONNECTION](), app: task.app, uniqueKey: key, start };
     this.#input = task.config.input && roundTrip(input, "payload");
   }
 
@@ -48,7 +48,8 @@ export class KeyedHandle<Result = unknown> extends Reader {
   async signal(name: string, value?: unknown, options: { idempotencyKey?: string } = {}): Promise<Handle<Result>> {
     const message = messageOf("signal", name, value, options.idempotencyKey);
     await this.#checkInput();
-    return new Handle(this.#client, (await post(this.#address, message)).task_id as string, this.#config.output);
+    const { task_id } = await post(this.#address, message);
+    return new Handle(this.#client, task_id as string, this.#config.output, this.#address.app);
   }
 
   /** Sends a request, and waits for the reply. Throws like the `request` of a task's handle. */

@@ -1,5 +1,7 @@
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { checkArguments, checkMethods, joined, optionsOf, takes } from "../base/arguments.js";
+import type { Duration, WithUnits } from "../base/duration.js";
+import { optionsFor } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import { isRecord, stringify } from "../base/json.js";
 import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../base/markers.js";
@@ -120,7 +122,7 @@ function asData(value: unknown): unknown {
 }
 
 /** Builds a plan: a graph of steps that the node runs. Pass it to `client.submitPlan` or `ctx.call`. */
-export class PlanBuilder {
+export class PlanBuilder<Time extends Duration = Duration> {
   readonly #head: Omit<Api.PlanDocument, "steps">;
   readonly #steps = new Map<string, Api.PlanStepSpec>();
   readonly #counts = new Map<string, number>();
@@ -138,12 +140,10 @@ export class PlanBuilder {
   call<Input = unknown, Result = unknown>(
     target: Target<Input, Result>,
     input: NoInfer<WithSteps<Input>>,
-    options: StepOptions & TaskOptions = {},
+    options: StepOptions & WithUnits<TaskOptions, Time> = {},
   ): StepRef<Result> {
-    const { type, options: defaults, config } = refOf(target);
-    const name = this.#addTask(target, stepsIn(input), options, (rest) =>
-      taskSpec(type, input, { ...defaults, ...rest }),
-    );
+    const { type, config } = refOf(target);
+    const name = this.#addTask(target, stepsIn(input), options, (all) => taskSpec(type, input, all));
     return new StepRef(name, config.output);
   }
 
@@ -151,17 +151,15 @@ export class PlanBuilder {
   map<Input = unknown, Result = unknown>(
     target: Target<Input, Result>,
     items: NoInfer<Items<Input> | StepRef<readonly Input[]>>,
-    options: StepOptions & ArrayOptions = {},
+    options: StepOptions & WithUnits<ArrayOptions, Time> = {},
   ): StepRef<Result[]> {
-    const { type, options: defaults, config } = refOf(target);
+    const { type, config } = refOf(target);
     const needs = stepsIn(items);
     const isStep = items instanceof StepRef;
     if (!isStep && needs.length > 0)
       throw invalid("items", "cannot contain steps", "pass one step that returns the list");
     const list = isStep ? items.template : options.hasTemplates ? items : asData(roundTrip(items, "items"));
-    const name = this.#addTask(target, needs, options, (rest) =>
-      arraySpec(type, ITEM_MARKER, list, { ...defaults, ...rest }),
-    );
+    const name = this.#addTask(target, needs, options, (all) => arraySpec(type, ITEM_MARKER, list, all));
     const policy = this.#steps.get(name)?.task?.cache;
     const itemOnly = typeof options.cache === "object" ? options.cache.itemOnly : undefined;
     const guess = mayReadInputs(target) ? "" : UNREAD_INPUTS;
@@ -179,17 +177,15 @@ export class PlanBuilder {
   mapItemsOf<Input = unknown, Result = unknown>(
     target: Target<Input, Result>,
     arrays: NoInfer<EarlierArrays<Input>>,
-    options: StepOptions & ArrayOptions = {},
+    options: StepOptions & WithUnits<ArrayOptions, Time> = {},
   ): StepRef<Result[]> {
-    const { type, options: defaults, config } = refOf(target);
+    const { type, config } = refOf(target);
     const input =
       arrays instanceof StepRef || !isRecord(arrays)
         ? StepRef.earlierItemOf(arrays)
         : Object.fromEntries(Object.entries(arrays).map(([key, array]) => [key, StepRef.earlierItemOf(array)]));
     const itemsOf = [...new Set(stepsIn(input))];
-    const name = this.#addTask(target, [...itemsOf], options, (rest) =>
-      arraySpec(type, input, { itemsOf }, { ...defaults, ...rest }),
-    );
+    const name = this.#addTask(target, [...itemsOf], options, (all) => arraySpec(type, input, { itemsOf }, all));
     return new StepRef(name, config.output, true);
   }
 
@@ -211,13 +207,13 @@ export class PlanBuilder {
     target: Target<never, unknown>,
     used: string[],
     options: StepOptions,
-    specOf: (rest: object) => Api.TaskSpec,
+    specOf: (all: TaskOptions) => Api.TaskSpec,
   ): string {
     const { name, needs = [], condition, trigger, allowFailure, isFinally, hasTemplates, ...more } = options;
     const { cache, sameWorkerAs, ...rest } = more;
     const placement = sameWorkerAs === undefined ? undefined : placementOf(sameWorkerAs);
     if (placement) used.push(placement.same_worker_as);
-    const task = specOf(rest);
+    const task = specOf(optionsFor(refOf(target), rest));
     if (cache) task.cache = cachePolicy(target, cache);
     const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
     for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });

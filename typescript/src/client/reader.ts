@@ -1,6 +1,6 @@
-import { checkMethods, optionsOf, promises, STRICT, yields } from "../base/arguments.js";
+import { checkMethods, EDITION, optionsOf, promises, STRICT, yields } from "../base/arguments.js";
 import type { Logger } from "../base/logger.js";
-import type { Address } from "./address.js";
+import type { Address, KeyedAddress } from "./address.js";
 import {
   PUBLISHED_OPTIONS,
   type PublishedOptions,
@@ -17,6 +17,10 @@ export const ADDRESS = Symbol("hive.address");
 /** Reads what a durable function has published and emitted. That needs no worker. */
 export abstract class Reader {
   protected abstract get [ADDRESS](): Address;
+
+  get [EDITION](): boolean {
+    return this[ADDRESS].app !== undefined;
+  }
 
   /** All published values, by name. */
   published(): Promise<Record<string, unknown>>;
@@ -46,6 +50,11 @@ export abstract class Reader {
 }
 
 const WATCH_OPTIONS = optionsOf<{ signal?: AbortSignal }>()(["signal"], STRICT);
+
+/** Where a handle's messages go. */
+export function addressOf(handle: Reader): KeyedAddress {
+  return handle[ADDRESS];
+}
 
 /** The logger of a handle's client. */
 export function loggerOf(handle: Reader): Logger {

@@ -18,6 +18,8 @@ import type { WaitOptions } from "./waiter.js";
 
 /** How long an answer may take after a request's timeout, and how long the explanation of that timeout may take. */
 const GRACE_MS = 2000;
+/** The wait for a reply adds to a submit timeout, so the first one is short. */
+const FIRST_WAIT_MS = 500;
 
 /** The options of `request`. A timeout or an abort ends only the wait: the function may still handle the request. */
 export interface AskOptions<Reply = unknown> extends WaitOptions {
@@ -44,15 +46,17 @@ export function messageOf(kind: "signal" | "request", name: string, value: unkno
 }
 
 export async function post(
-  { connection, taskId, uniqueKey, start }: KeyedAddress,
+  { connection, app, taskId, uniqueKey, start }: KeyedAddress,
   { name, ...message }: Message,
-  waitMs = 0,
+  replyWaitMs = 0,
   signal?: AbortSignal,
 ): Promise<Api.SignalTaskResponse> {
   const isKeyed = uniqueKey !== undefined;
   const path = isKeyed ? "/signals" : `/tasks/${inPath(taskId as string, "taskId")}/signals/${inPath(name, "name")}`;
   const body = isKeyed ? { ...message, name, unique_key: uniqueKey, start } : message;
-  const request = { body, query: { wait: waitText(waitMs) }, isRepeatable: true, waitMs, signal };
+  const submitTimeoutMs = app?.submitTimeoutMs();
+  const waitMs = submitTimeoutMs ? Math.min(replyWaitMs, FIRST_WAIT_MS) : replyWaitMs;
+  const request = { body, query: { wait: waitText(waitMs) }, isRepeatable: true, waitMs, submitTimeoutMs, signal };
   const response = await connection
     .json<Api.SignalTaskResponse>("POST", path, request)
     .catch((error) => rethrowForOldNode(error, message.is_request ? "a request" : "a signal with a start"));

@@ -28,6 +28,8 @@ export interface RequestOptions {
   isRepeatable?: boolean;
   /** How long the node may hold its response back, on top of the usual time. */
   waitMs?: number;
+  /** How long to wait for a node, in place of the client's `timeout`. */
+  submitTimeoutMs?: number;
   signal?: AbortSignal;
 }
 
@@ -48,13 +50,22 @@ export interface Request extends RequestOptions {
 export const REQUEST_OPTIONS = optionsOf<Request>()(
   [
     "query", "body", "isRepeatable", "waitMs", "signal", "method", "path", "callId", "headers", "onWait",
-    "allowsSlowLink",
+    "allowsSlowLink", "submitTimeoutMs",
   ],
   { hazards: [isRejectFlag, isIdempotencyKey], advice: "put the fields of the request into body" },
 );
 
 /** The request has not left this process. */
 export class NotReachedError extends HiveError {}
+
+/** No node has confirmed a request within its `submitTimeoutMs`. */
+export class SubmitTimeoutError extends HiveError {
+  constructor(timeoutMs: number, cause: HiveError) {
+    const message = `no node confirmed the call within the submitTimeout of ${timeoutMs / 1000} s: ${cause.message}`;
+    const nextStep = "it may have taken effect, so repeat it only if it has an idempotencyKey or can run twice";
+    super("unavailable", message, { cause, nextStep });
+  }
+}
 
 /** An id or a name as part of a path. */
 export function inPath(text: string, field: string): string {
@@ -226,14 +237,17 @@ export class Connection {
   }
 
   async bytes(asked: Request): Promise<Buffer> {
-    const { waitMs = 0, isRepeatable = asked.method === "GET", onWait } = asked;
+    const { waitMs = 0, isRepeatable = asked.method === "GET", onWait, submitTimeoutMs } = asked;
     const request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
     const body = this.#bodyOf(request);
     const prepared = typeof body === "string" && this.prepare?.(body, this);
     if (prepared) await prepared;
-    const endsAt = onWait ? Number.POSITIVE_INFINITY : performance.now() + this.settings.timeoutMs + waitMs;
+    const limitMs = submitTimeoutMs ?? this.settings.timeoutMs;
+    const endsAt = onWait ? Number.POSITIVE_INFINITY : performance.now() + limitMs + waitMs;
+    // A silent node must leave time to ask another.
+    const firstTryMs = submitTimeoutMs && this.settings.urls.length > 1 ? Math.min(limitMs / 2, TRY_MS) : TRY_MS;
     let warnsAt = performance.now() + WARN_AFTER_MS + waitMs;
-    for (let failures = 1, tryMs = TRY_MS; ; failures++) {
+    for (let failures = 1, tryMs = firstTryMs; ; failures++) {
       // A request on a closed connection looks like one whose response was lost, and this one cannot be sent again.
       if (!isRepeatable) await noticeClosedConnections();
       const { url } = this;
@@ -248,7 +262,7 @@ export class Connection {
         if (!mayRepeat(request, error)) throw error;
         const pauseMs = Math.max(backoffMs(failures / this.settings.urls.length), error.retryAfter);
         const now = performance.now();
-        if (now + pauseMs >= endsAt) throw error;
+        if (now + pauseMs >= endsAt) throw submitTimeoutMs ? new SubmitTimeoutError(submitTimeoutMs, error) : error;
         // The request or its response may be large for a slow link.
         if (now - sentAt >= tryMs + waitMs) tryMs = Math.min(2 * tryMs, TRY_MS_MAX);
         if (onWait) onWait(error);

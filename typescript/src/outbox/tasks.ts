@@ -3,12 +3,13 @@
 import { randomBytes } from "node:crypto";
 import { changes, checkArguments, type OptionsAt, optionsOf, promises, STRICT } from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
+import { optionsFor } from "../base/edition.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
 import { TASK_OPTIONS, type TaskOptions, taskSpec } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { outputOf, roundTrip } from "../base/values.js";
-import { type Client, getClient } from "../client/client.js";
+import { type Client, clientOf } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import type * as Api from "../generated/api.js";
 import { isPool, type Queryable, rowsOf } from "./database.js";
@@ -93,9 +94,10 @@ export async function submit<Input = unknown>(
     const nextStep = "pass the client from pool.connect() that has run BEGIN";
     throw invalid("connection", "is a pool, which would commit the row outside your transaction", nextStep);
   }
-  const { type, options: defaults, config } = refOf(target);
+  const task = refOf(target);
+  const { type, config } = task;
   if (!type) throw invalid("task", "must not be empty");
-  const spec = taskSpec(type, input, { ...defaults, ...options });
+  const spec = taskSpec(type, input, optionsFor(task, options));
   checkCreate(`the task ${type}`, spec.idempotency_key);
   // Without the prefix, the node would take the key for a client's temporary one, and purge it early.
   const key = spec.idempotency_key || `outbox-${randomBytes(16).toString("hex")}`;
@@ -125,7 +127,7 @@ export async function find<Result = unknown>(
   connection: Queryable,
   key: string,
   task?: TaskRef<never, Result>,
-  { client = getClient() }: { client?: Client } = {},
+  { client = clientOf(task) }: { client?: Client } = {},
 ): Promise<Handle<Result> | undefined> {
   checkArguments("outbox.find", arguments, promises("connection", "key", "task", FIND_OPTIONS));
   checkKey(key, "key");

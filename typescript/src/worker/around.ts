@@ -1,4 +1,5 @@
 import type { Context } from "../authoring/context.js";
+import { EDITION } from "../base/arguments.js";
 import type { Logger } from "../http/settings.js";
 import { failureOf } from "../reports/failures.js";
 import { describe } from "./failure_log.js";
@@ -12,7 +13,7 @@ interface Hooked {
   completesWith(value: unknown): boolean;
 }
 
-/** Calls a handler within the worker's `around` hook, and warns if the hook swallows its error. */
+/** Calls a handler within the worker's `around` hook, which can swallow its error only outside an app. */
 export async function callWithin(around: Around, { context, logger, call, completesWith }: Hooked): Promise<unknown> {
   let thrown: { error: unknown } | undefined;
   const value = await around(context, () => {
@@ -23,6 +24,7 @@ export async function callWithin(around: Around, { context, logger, call, comple
     });
   });
   if (thrown && completesWith(value)) {
+    if (Reflect.get(context, EDITION)) throw thrown.error;
     const text = `the around hook swallowed an error, so the task completes ${describe(context)}`;
     logger.warn(`${text}: ${failureOf(thrown.error).message}; throw it again to fail the task`);
   }

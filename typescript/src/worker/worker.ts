@@ -2,12 +2,21 @@
 import { randomBytes, randomInt } from "node:crypto";
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
-import { changes, checkArguments, checkMethods, optionsOf, promises, STRICT, takes } from "../base/arguments.js";
+import {
+  changes,
+  checkArguments,
+  checkMethods,
+  EDITION,
+  optionsOf,
+  promises,
+  STRICT,
+  takes,
+} from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { amountTexts } from "../base/options.js";
-import { isWorkflow, type TaskRef } from "../base/target.js";
-import { Client, getClient } from "../client/client.js";
+import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
+import { Client, clientOf } from "../client/client.js";
 import { JOURNAL_LEVEL } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import { Connection } from "../http/connection.js";
@@ -25,6 +34,7 @@ import { RUNNING_MAX } from "./session_protocol.js";
 const FIRST_PID_NAMESPACE = 0xeffffffc;
 const VERSION_BYTES_MAX = 64;
 const WORKFLOWS_MAX = 256;
+const IMPORT_ADVICE = "import the modules that define the app's functions before you call run() or start()";
 
 /**
  * The command `rehearse` stores a function here, which gets each worker instead of letting it start. It is global,
@@ -32,6 +42,10 @@ const WORKFLOWS_MAX = 256;
  */
 export const INTERCEPT = Symbol.for("hive-orchestration.intercept");
 export type Intercepting = { [INTERCEPT]?: (worker: Worker) => Promise<never> };
+
+/** For `Hive`. These are symbols, because a program's subclass of `Worker` may use any other name. */
+export const ADD = Symbol("hive.add");
+export const CLIENT = Symbol("hive.client");
 
 export interface WorkerOptions {
   /** The task functions to run. Each needs a handler. */
@@ -45,7 +59,7 @@ export interface WorkerOptions {
    * that version, until it is moved or restarts.
    */
   version?: string;
-  /** Gives the nodes, the credentials and the logger. Default: `getClient()` at the start. */
+  /** Gives the nodes, the credentials and the logger. Default: that of the tasks' app, or `getClient()` at the start. */
   client?: Client;
   /** Takes tasks of these queues only. Default: of all. */
   queues?: readonly string[];
@@ -76,7 +90,7 @@ export interface WorkerOptions {
   replayAlways?: boolean;
 }
 
-const WORKER_OPTIONS = optionsOf<WorkerOptions>()(
+export const WORKER_OPTIONS = optionsOf<WorkerOptions>()(
   [
     "tasks", "slots", "name", "version", "client", "queues", "capabilities", "labels", "resources", "drainTimeout",
     "idleExit", "lifetime", "grace", "prefetchMax", "journalCacheBytes", "around", "onFailure", "outbox",
@@ -117,7 +131,8 @@ function byType(tasks: readonly TaskRef[]): Map<string, TaskRef> {
     if (found.has(task.type)) throw invalid(`tasks[${index}]`, `repeats the type ${task.type}`);
     found.set(task.type, task);
   }
-  return found;
+  if (tasks.filter(isWorkflow).length <= WORKFLOWS_MAX) return found;
+  throw invalid("tasks", `must list at most ${WORKFLOWS_MAX} workflows`);
 }
 
 function checkVersion(version: string | undefined): string | undefined {
@@ -130,7 +145,6 @@ function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefine
   const types = tasks
     .filter(isWorkflow)
     .map(({ type, config }) => ({ type, is_structured: config.structured, keeps_limits: config.keepLimits }));
-  if (types.length > WORKFLOWS_MAX) throw invalid("tasks", `must list at most ${WORKFLOWS_MAX} workflows`);
   return types.length > 0 ? types : undefined;
 }
 
@@ -138,8 +152,10 @@ function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefine
 export class Worker implements AsyncDisposable {
   readonly name: string;
   readonly #client: Client | undefined;
-  readonly #options: Omit<EngineOptions, "connection">;
-  readonly #relay: Relay | undefined;
+  readonly #tasks: TaskRef[];
+  readonly #options: Omit<EngineOptions, "connection" | "tasks">;
+  readonly #newRelay: (client?: Client) => Relay | undefined;
+  #isRunning = false;
   #engine: Engine | undefined;
   /** Settles like the engine's `done`, once the relay has stopped too. */
   #done: Promise<void> | undefined;
@@ -148,17 +164,19 @@ export class Worker implements AsyncDisposable {
     checkArguments("new Worker", arguments, takes(WORKER_OPTIONS));
     const { tasks, slots = 1, name, client, queues = [], capabilities = [], labels, resources } = options;
     const { drainTimeout, idleExit, lifetime, grace, prefetchMax = 1000, journalCacheBytes } = options;
-    const { around, onFailure, replayAlways, version, outbox, submitterToken } = options;
+    const { around, onFailure, replayAlways, version } = options;
+    const { outbox, submitterToken = process.env.HIVE_SUBMITTER_TOKEN } = options;
     if (onFailure && typeof onFailure !== "function") throw invalid("onFailure", "must be a function");
-    const functions = byType(tasks);
-    this.#relay = outbox === undefined ? undefined : new Relay(outbox, { client, submitterToken });
+    if (!this[EDITION] || tasks.length !== 0) byType(tasks); // an app gets its functions later
+    this.#tasks = tasks.slice();
+    this.#newRelay = (client) => (outbox === undefined ? undefined : new Relay(outbox, { client, submitterToken }));
+    this.#newRelay(); // checks its options
     this.name = name ?? defaultName();
     this.#client = client;
     this.#options = {
       spec: {
         name: this.name,
         slots: inRange(slots, "slots", 1, RUNNING_MAX),
-        task_types: [...functions.keys()],
         queues: queues.slice(),
         capabilities: capabilities.slice(),
         labels,
@@ -166,12 +184,9 @@ export class Worker implements AsyncDisposable {
         grace_ms: milliseconds(grace, "grace"),
         supports_files: true,
         features: ["folder_parts", "output_globs"],
-        incarnation: randomInt(1, 2 ** 48),
         journal_level: JOURNAL_LEVEL,
         version: checkVersion(version),
-        workflows: workflowTypes(tasks),
       },
-      tasks: functions,
       around,
       onFailure,
       replaysAlways: replayAlways ?? false,
@@ -181,6 +196,27 @@ export class Worker implements AsyncDisposable {
       idleExitMs: milliseconds(idleExit ?? 0, "idleExit"),
       lifetimeMs: milliseconds(lifetime ?? 0, "lifetime"),
     };
+  }
+
+  get [EDITION](): boolean {
+    return false;
+  }
+
+  protected get [CLIENT](): Client {
+    return this.#client ?? clientOf(this.#tasks.find(hasEdition));
+  }
+
+  protected [ADD](task: TaskRef): void {
+    if (this.#isRunning) {
+      const message = `${task?.type} is defined while the worker is running`;
+      throw new HiveError("failed_precondition", message, { nextStep: IMPORT_ADVICE });
+    }
+    this.#tasks.push(task);
+  }
+
+  #functions(): Map<string, TaskRef> {
+    if (this.#tasks.length > 0) return byType(this.#tasks);
+    throw new HiveError("failed_precondition", "the app has no function with a handler", { nextStep: IMPORT_ADVICE });
   }
 
   /**
@@ -215,9 +251,9 @@ export class Worker implements AsyncDisposable {
    * Replays the journals of all unfinished runs of this worker's types with its code, and returns those that would warn
    * or meet a bug. It runs no step, records nothing, and needs only the role `reader`.
    */
-  rehearse(options: RehearseOptions = {}): Promise<Rehearsal> {
-    const { tasks, around } = this.#options;
-    return rehearse({ client: this.#client ?? getClient(), tasks: [...tasks.values()], around }, options);
+  async rehearse(options: RehearseOptions = {}): Promise<Rehearsal> {
+    const tasks = [...this.#functions().values()];
+    return rehearse({ client: this[CLIENT], tasks, around: this.#options.around }, options);
   }
 
   /** Resolves when the started worker has ended, for example after `idleExit`. Rejects if it could not go on. */
@@ -242,12 +278,25 @@ export class Worker implements AsyncDisposable {
   }
 
   #launch(): Engine {
-    if (this.#engine) throw new HiveError("failed_precondition", "a worker can be started only once");
-    const { settings, logger } = Client.connectionOf(this.#client ?? getClient());
+    // An app is a module's constant, so each test must be able to start it again.
+    if (this.#engine && !this[EDITION]) throw new HiveError("failed_precondition", "a worker can be started only once");
+    if (this.#isRunning) throw new HiveError("failed_precondition", "the app's worker is already running");
+    const tasks = this.#functions();
+    const spec = {
+      ...this.#options.spec,
+      task_types: [...tasks.keys()],
+      incarnation: randomInt(1, 2 ** 48),
+      workflows: workflowTypes(this.#tasks),
+    };
+    const { settings, logger } = Client.connectionOf(this[CLIENT]);
     const connection = new Connection(settings, logger, nodeSender(settings.tls));
-    this.#engine = new Engine({ ...this.#options, connection });
-    const relay = this.#relay?.start();
-    this.#done = this.#engine.done.finally(() => relay?.stop());
+    this.#engine = new Engine({ ...this.#options, spec, tasks, connection });
+    const relay = this.#newRelay(this[CLIENT])?.start();
+    this.#isRunning = true;
+    this.#done = this.#engine.done.finally(() => {
+      this.#isRunning = false;
+      return relay?.stop();
+    });
     return this.#engine;
   }
 }

@@ -1,0 +1,28 @@
+import { changes, checkMethods, EDITION } from "../base/arguments.js";
+import type { DurationText } from "../base/duration.js";
+import type { Client, PlanOptions } from "../client/client.js";
+import type { PlanHandle } from "../client/handle.js";
+import { PlanBuilder } from "../client/plan.js";
+
+export type AppPlanFields = ConstructorParameters<typeof PlanBuilder>[1];
+
+/** What `app.plan` returns: a strict {@link PlanBuilder} that can submit itself. */
+export class AppPlan extends PlanBuilder<DurationText> {
+  readonly #app: { readonly client: Client };
+
+  constructor(app: { readonly client: Client }, name: string, fields: AppPlanFields) {
+    super(name, { ...fields, strict: fields?.strict ?? true });
+    this.#app = app;
+  }
+
+  get [EDITION](): boolean {
+    return true;
+  }
+
+  /** Starts the plan with the app's client. */
+  async submit(options?: PlanOptions): Promise<PlanHandle> {
+    return this.#app.client.submitPlan(this, options);
+  }
+}
+
+checkMethods("builder", AppPlan, { submit: changes("options") });

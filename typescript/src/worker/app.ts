@@ -1,0 +1,175 @@
+// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
+import { inspect } from "node:util";
+import { AppPlan, type AppPlanFields } from "../authoring/app_plan.js";
+import type { AppConfig, AppFunction, AppHandler, Sendable } from "../authoring/app_types.js";
+import type { Context as TaskContext, Context as WorkflowContext } from "../authoring/context.js";
+import { type Handler, TaskFunction, WORKFLOW_DEFAULTS } from "../authoring/task.js";
+import { checkArguments, checkMethods, EDITION, optionsOf, type Signature, takes } from "../base/arguments.js";
+import { type DurationText, milliseconds, type WithUnits } from "../base/duration.js";
+import { invalid } from "../base/errors.js";
+import { TASK_OPTIONS } from "../base/options.js";
+import type { TaskRef } from "../base/target.js";
+import type { Stored } from "../base/values.js";
+import { Client, getClient } from "../client/client.js";
+import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
+import { isExecuting } from "./executing.js";
+import { ADD, CLIENT, Worker, WORKER_OPTIONS, type WorkerOptions } from "./worker.js";
+
+/** The options of an app: its edition, and those of its worker and its client. */
+export interface HiveOptions extends WithUnits<Omit<WorkerOptions, "name" | "tasks">>, Omit<ClientOptions, "timeout"> {
+  /** The set of defaults and checks that the app is written for. A released edition never changes. */
+  edition: 2027;
+  /** More functions to run. Those from `task()` and `workflow()` keep their types, keys and behavior. */
+  tasks?: readonly TaskRef[];
+  /** The worker's `name`, which is unique in the cluster. */
+  workerName?: string;
+  /**
+   * How long a submit or a message waits for a node. Default: 5 s, but the client's timeout while this process is
+   * running a task.
+   */
+  submitTimeout?: DurationText;
+}
+
+const HIVE_OPTIONS = optionsOf<HiveOptions>()(
+  [
+    "edition", "workerName", "submitTimeout",
+    ...WORKER_OPTIONS.names.filter((name) => name !== "name"),
+    ...CLIENT_OPTIONS.names.filter((name) => name !== "timeout"),
+  ],
+  CLIENT_OPTIONS,
+);
+const SUBMIT_TIMEOUT_MS = 5000;
+
+type Definition = [name: string, second?: AppConfig | Handler<never, unknown>, third?: Handler<never, unknown>];
+
+function checkIdentity(name: string, edition: unknown): void {
+  if (typeof name !== "string" || !/^[\w-]{1,64}$/.test(name)) {
+    const problem = `must be 1 to 64 letters, digits, "-" or "_", got ${inspect(name)}`;
+    throw invalid("name", problem, 'write new Hive("shop", { edition: 2027 })');
+  }
+  if (edition === 2027) return;
+  const nextStep = `write new Hive("${name}", { edition: 2027 }); a later edition needs a newer package`;
+  throw invalid("edition", `must be 2027, got ${inspect(edition)}`, nextStep);
+}
+
+/**
+ * An application: its tasks and workflows with safe defaults, the client that submits them, and the worker that runs
+ * them. Nothing connects before the first submit or `run()`, so any process can import it.
+ *
+ *     export const app = new Hive("shop", { edition: 2027 });
+ *     export const ship = app.task("ship", (item: string) => `${item} is on its way`);
+ *
+ *     await app.run(); // in the worker
+ *     await ship.run("a book"); // in any process
+ */
+export class Hive extends Worker {
+  /** The prefix of the app's task types. `name` is the name of its worker. */
+  readonly appName: string;
+  readonly #clientOptions: ClientOptions | undefined;
+  readonly #submitTimeoutMs: number | undefined;
+  #client: Client | undefined;
+
+  constructor(name: string, options: HiveOptions) {
+    checkArguments("new Hive", arguments, { ...takes("name", HIVE_OPTIONS), hasEdition: true });
+    checkIdentity(name, options?.edition);
+    const { edition: _, workerName, submitTimeout, client, url, token, tokenFile, tls, logger, ...others } = options;
+    const clientOptions = { url, token, tokenFile, tls, logger };
+    const [given] = Object.entries(clientOptions).find(([, value]) => value !== undefined) ?? [];
+    if (given && client) throw invalid(given, "cannot be combined with client", "pass it to new Client()");
+    super({ ...others, tasks: others.tasks ?? [], name: workerName });
+    this.appName = name;
+    this.#client = client;
+    this.#clientOptions = given ? clientOptions : undefined;
+    this.#submitTimeoutMs = milliseconds(submitTimeout, "submitTimeout");
+  }
+
+  /**
+   * The client of the app's functions and worker. It is `getClient()`, unless the app has client options of its own.
+   * A test can assign another: `app.client = server.client`.
+   */
+  get client(): Client {
+    if (this.#clientOptions) this.#client ??= new Client(this.#clientOptions);
+    return this.#client ?? getClient();
+  }
+
+  set client(client: Client | undefined) {
+    this.#client = client;
+  }
+
+  protected override get [CLIENT](): Client {
+    return this.client;
+  }
+
+  override get [EDITION](): boolean {
+    return true;
+  }
+
+  /**
+   * Defines the task `APP.NAME`. It gets 10 attempts over about 4 minutes unless it names a queue, so it must be safe
+   * to repeat. Its unique keys cannot clash with those of other types. For steps and waits, use {@link workflow}.
+   */
+  task<Input = void, Output = void>(
+    name: string,
+    handler: AppHandler<Input, Output, TaskContext>,
+  ): AppFunction<Sendable<Input>, Stored<Output>, Input, Output, TaskContext>;
+  /** The same with schemas and options. Without a handler, it declares a task that is implemented elsewhere. */
+  task<Parsed = void, Output = void, Input = Sendable<Parsed>, Result = Stored<Output>>(
+    name: string,
+    config?: AppConfig<Input, Result, Parsed, Output>,
+    handler?: AppHandler<Parsed, Output, TaskContext>,
+  ): AppFunction<Input, Result, Parsed, Output, TaskContext>;
+  task(...definition: unknown[]): unknown {
+    return this.#define("task", definition as Definition);
+  }
+
+  /**
+   * Defines the workflow `APP.NAME`: a function that records its steps, and continues after a crash, a deployment or a
+   * long wait. Put every effect into `ctx.step`. A workflow that calls `ctx.serve` is an entity.
+   */
+  workflow<Input = void, Output = void>(
+    name: string,
+    handler: AppHandler<Input, Output, WorkflowContext>,
+  ): AppFunction<Sendable<Input>, Stored<Output>, Input, Output, WorkflowContext>;
+  /** The same with schemas and options. Without a handler, it declares a workflow that is implemented elsewhere. */
+  workflow<Parsed = void, Output = void, Input = Sendable<Parsed>, Result = Stored<Output>>(
+    name: string,
+    config?: AppConfig<Input, Result, Parsed, Output>,
+    handler?: AppHandler<Parsed, Output, WorkflowContext>,
+  ): AppFunction<Input, Result, Parsed, Output, WorkflowContext>;
+  workflow(...definition: unknown[]): unknown {
+    return this.#define("workflow", definition as Definition);
+  }
+
+  /** Makes the worker also run this function, such as the result of `implement` or a library's task. */
+  add(task: TaskRef): void {
+    this[ADD](task);
+  }
+
+  /** Begins a strict plan. Add steps with `call` and `map`, and start it with `submit`. */
+  plan(name: string, fields?: AppPlanFields): AppPlan {
+    return new AppPlan(this, name, fields);
+  }
+
+  #define(kind: "task" | "workflow", [name, second, third]: Definition): TaskRef {
+    const [given, handler] = typeof second === "function" ? [{}, second] : [second ?? {}, third];
+    const { prefix = true, ...config }: AppConfig = given;
+    if (typeof name !== "string" || !name) throw invalid("name", `must be a string that names the ${kind}`);
+    if (typeof prefix !== "boolean") throw invalid("prefix", "must be true or false");
+    const type = prefix ? `${this.appName}.${name}` : name;
+    const defaults = kind === "workflow" ? WORKFLOW_DEFAULTS : {};
+    const task = new TaskFunction(type, { ...defaults, ...config }, handler as Handler<unknown, unknown>, {
+      prefixesKeys: prefix && kind === "task",
+      client: () => this.client,
+      submitTimeoutMs: () => this.#submitTimeoutMs ?? (isExecuting() ? undefined : SUBMIT_TIMEOUT_MS),
+    });
+    if (handler !== undefined) this[ADD](task);
+    return task;
+  }
+}
+
+const CONFIG = optionsOf<AppConfig>()([...TASK_OPTIONS.names, "input", "output", "retryIf", "prefix"], TASK_OPTIONS);
+const DEFINITION: Signature = {
+  parameters: (args) => (typeof args[1] === "function" ? ["name", "handler"] : ["name", CONFIG, "handler"]),
+};
+
+checkMethods("app", Hive, { task: DEFINITION, workflow: DEFINITION, add: takes("task"), plan: takes("name", "fields") });
