@@ -1,4 +1,4 @@
-"""Every duration of the public API can be a timedelta. The tests find the parameters by their annotations."""
+"""Every duration of the public API can be a timedelta or a text. The tests find the parameters by their annotations."""
 
 import asyncio
 import dataclasses
@@ -83,7 +83,7 @@ def test_a_client_sends_the_same_request_as_for_seconds(sent_by, method, name):
     given.update(ARGUMENTS.get(method, {}))
     for seconds in (90_000.5, 0) if name != "every" else (90_000.5,):
         as_number, as_timedelta = (sent_by(call, **{**given, name: one}) for one in (seconds, timedelta(0, seconds)))
-        assert as_timedelta == as_number
+        assert as_timedelta == as_number == sent_by(call, **{**given, name: f"{seconds}s" if seconds else 0})
 
 
 def test_durations_inside_other_values(sent_by):
@@ -100,11 +100,24 @@ def test_durations_inside_other_values(sent_by):
             hive.Client(timeout=duration).settings.timeout,
         )
 
-    assert requests(timedelta(minutes=1), timedelta(minutes=1)) == requests(60, 60_000)
+    assert requests(timedelta(minutes=1), timedelta(minutes=1)) == requests(60, 60_000) == requests("1m", "1m")
 
 
-def test_every_wait_ends_after_a_timedelta(hive_server):
-    moment, function, plan = timedelta(milliseconds=10), hive.task("a")(lambda x: x), hive.PlanBuilder()
+@pytest.mark.parametrize(("text", "ms"), [("250ms", 250), ("1.1s", 1100), ("1h 30m", 5_400_000), ("1d1ms", 86_400_001)])
+def test_a_text_has_the_units_of_plan_files(text, ms):
+    assert hive.PlanBuilder(deadline=text)._head["deadline_ms"] == ms
+
+
+@pytest.mark.parametrize("text", ["30", "s", "-1s", "1s1m", "1.2.3s", "2 weeks"])
+def test_a_text_that_is_no_duration_names_its_option(text):
+    for field, call in (("deadline", hive.PlanBuilder), ("drain_timeout", hive.Worker)):
+        with pytest.raises(hive.InvalidArgumentError, match=f"{field}: .*needs a unit"):
+            call(**{field: text})
+
+
+@pytest.mark.parametrize("moment", [timedelta(milliseconds=10), "10ms"])
+def test_every_wait_ends_after_its_duration(hive_server, moment):
+    function, plan = hive.task("a")(lambda x: x), hive.PlanBuilder()
     plan.call(function, 1)
     handle, created, executor = function.submit(1), plan.submit(), hive.HiveExecutor()
     for wait in (

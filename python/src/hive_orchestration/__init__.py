@@ -96,6 +96,7 @@ from .operations import get_execution_plan_status_cached, mark_plan_execution_st
 from .values.step_refs import StepRef, StepResult
 from .version import __version__ as __version__  # noqa: PLC0414
 from .worker import Worker
+from .worker.app import Hive
 
 
 def _new_local_front(*arguments: Any) -> Any:
@@ -148,6 +149,7 @@ __all__ = [
     "FailedPreconditionError",
     "File",
     "Handle",
+    "Hive",
     "HiveError",
     "HiveExecutor",
     "Id",

@@ -19,7 +19,7 @@ from .errors import HiveError, InvalidArgumentError
 from .outbox.commands import add_commands as add_outbox_commands
 from .worker import Worker
 
-_MODULE_HELP = "module or file with a Worker or with @task functions, such as app.tasks; MODULE:NAME selects a Worker"
+_MODULE_HELP = "module or file with a Hive, a Worker or task functions, such as app.tasks; MODULE:NAME selects one"
 
 
 def main(arguments: Sequence[str]) -> int:

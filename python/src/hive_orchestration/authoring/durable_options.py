@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from typing import Any
 
 from ..errors import InvalidArgumentError
@@ -21,6 +21,8 @@ class DurableOptions:
     on_bug: str = "fail"
     structured: bool = False
     keep_limits: bool = False
+    has_edition: bool = False
+    """Whether the function belongs to an app. This is the flag behind all errors of the edition, and is no option."""
 
     def __post_init__(self) -> None:
         if self.on_change not in ("warn", "fail", "strict"):
@@ -32,9 +34,9 @@ class DurableOptions:
                 raise InvalidArgumentError(f"must be True or False, got {getattr(self, name)!r}", field=name)
 
     @classmethod
-    def among(cls, options: Mapping[str, Any]) -> DurableOptions:
+    def among(cls, options: Mapping[str, Any], *, has_edition: bool = False) -> DurableOptions:
         """Picks these options from all that a decorator got."""
-        return cls(**{name: options[name] for name in DURABLE_OPTIONS & options.keys()})
+        return cls(**{name: options[name] for name in DURABLE_OPTIONS & options.keys()}, has_edition=has_edition)
 
     @property
     def is_workflow(self) -> bool:
@@ -42,5 +44,10 @@ class DurableOptions:
         return self.on_change == "strict" or self.on_bug == "park" or self.structured or self.keep_limits
 
 
-DURABLE_OPTIONS = frozenset(one.name for one in fields(DurableOptions))
-WORKFLOW_DEFAULTS: Mapping[str, Any] = vars(DurableOptions("strict", "park", structured=True, keep_limits=True))
+WORKFLOW_DEFAULTS: Mapping[str, Any] = {
+    "on_change": "strict",
+    "on_bug": "park",
+    "structured": True,
+    "keep_limits": True,
+}
+DURABLE_OPTIONS = frozenset(WORKFLOW_DEFAULTS)

@@ -25,6 +25,8 @@ from ..values.step_refs import (
     with_markers,
     without_templates,
 )
+from .app_link import AppLink
+from .edition import check_options
 from .need_sources import digest_of, with_item_only_prefix, with_need_sources, with_unread_inputs_prefix
 from .tasks import TaskFunction
 
@@ -56,6 +58,7 @@ class PlanBuilder:
         them: ``parameters``, ``arguments``, ``targets``, ``result``, ``max_parallel``, ``finally_timeout_ms``,
         ``description``, ``labels``, ``outputs``. ``strict``: shell code stops at its first failing command, values in
         it are literal, and warnings about wrong results are errors."""
+        self._app: Optional[AppLink] = document.pop("_app", None)
         self._head: Dict[str, Any] = {
             "name": name,
             "failure_policy": failure_policy,
@@ -72,7 +75,7 @@ class PlanBuilder:
 
     def __setstate__(self, state: Dict[str, Any]) -> None:
         """A pickle of release 1.1.0 lacks the newer attributes."""
-        vars(self).update({"_modules": {}, "_sources": {}, "_sorted_payloads": {}, **state})
+        vars(self).update({"_app": None, "_modules": {}, "_sources": {}, "_sorted_payloads": {}, **state})
 
     def step(
         self,
@@ -90,6 +93,8 @@ class PlanBuilder:
         if name in self._names:
             raise InvalidArgumentError(f"duplicate step name {name!r}", field="name")
         check_plain_payload(payload)
+        if self._app is not None:
+            check_options(options)
         needed = _names_of(needs)
         if options.get("items") is not None:
             options["items"] = _with_expressions(options["items"], needed)
@@ -121,7 +126,7 @@ class PlanBuilder:
             if not function._source.may_read_inputs(context.name if context else None):
                 options["cache"] = with_unread_inputs_prefix(options["cache"])
         needs = [*steps_in(payload), *needs, *_names_of(options.pop("needs", ()))]
-        first_name = function.call_name or function.task_type
+        first_name = function.call_name or function._name
         count = self._names.get(first_name, 0) + 1
         name = first_name if count == 1 else f"{first_name}-{count}"
         step = self.step(name, function.task_type, payload, needs=dict.fromkeys(needs), **options)
@@ -206,7 +211,8 @@ class PlanBuilder:
         """Hands the plan to the node, under a task that exists or one of its own. Blocks, or is awaited in ``async
         def``."""
         parent = {"parent_task_id": text_of(parent_task_id, "parent_task_id")} if parent_task_id else {}
-        return (client or get_client())._submit(parent, self._document_with_modules(), "", dict(self._codecs))
+        client = client or (self._app.client() if self._app else get_client())
+        return client._submit(parent, self._document_with_modules(), "", dict(self._codecs))
 
 
 def _names_of(needs: Any) -> List[str]:

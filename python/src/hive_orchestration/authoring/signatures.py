@@ -18,6 +18,7 @@ from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Set, Tuple
 from ..context import Context
 from ..errors import InvalidArgumentError
 from ..values.codec import Codec
+from ..values.dict_keys import check_keys
 from ..values.hints import Hints, signature_of, text_of_annotation
 from ..values.set_order import with_sorted_sets
 from ..values.step_refs import ITEM, incomplete_values, with_values
@@ -41,12 +42,13 @@ class Signature:
     With ``is_strict``, plain JSON values are checked against their annotations too.
     """
 
-    def __init__(self, function: Callable[..., Any], is_strict: bool = False) -> None:
+    def __init__(self, function: Callable[..., Any], is_strict: bool = False, *, has_edition: bool = False) -> None:
         signature = signature_of(function)
         self._function = function
         self._hints = Hints(function)
         self._warned: Set[FrozenSet[str]] = set()
         self._is_strict = is_strict
+        self._has_edition = has_edition
         self._name: str = getattr(function, "__name__", "")
         parameters = list(signature.parameters.values())
         self._context = next((one for place, one in enumerate(parameters) if self._is_context(place, one)), None)
@@ -78,8 +80,7 @@ class Signature:
         """The payload of a call. Raises TypeError as the call itself would, and InvalidArgumentError for an argument
         that does not fit its annotation."""
         fields = self._fields_of(self._bind(args, kwargs))
-        if self._codecs:
-            fields = {name: self.encode(name, value, is_step=is_step) for name, value in fields.items()}
+        fields = {name: self.encode(name, value, is_step=is_step) for name, value in fields.items()}
         return fields.get(_WHOLE) if self.is_whole else fields
 
     def sorted_payload(self, payload: Any, args: Tuple[Any, ...], kwargs: Mapping[str, Any]) -> Any:
@@ -115,6 +116,7 @@ class Signature:
     def encode(self, name: str, value: Any, *, is_step: bool = False) -> Any:
         """The JSON form of one argument."""
         codec = self._codec_of(name)
+        self._check_keys(value, _WHOLE if self.is_whole else f"payload.{name}", codec)
         if codec is None or value is ITEM_MARKER or (self.is_whole and isinstance(value, (bytes, bytearray))):
             return value
         return codec.encode(value, may_have_steps=is_step)
@@ -157,6 +159,7 @@ class Signature:
     def encode_result(self, value: Any) -> Any:
         """The JSON form of what the function returned; bytes stay bytes. Raises InvalidArgumentError."""
         codec = self.result_codec
+        self._check_keys(value, "result", codec)
         if codec is None or (isinstance(value, (bytes, bytearray)) and (codec.is_binary or not self._is_strict)):
             return value
         return codec.encode_result(value)
@@ -193,6 +196,10 @@ class Signature:
         """Whether the function's own code names the context's item."""
         code = getattr(inspect.unwrap(self._function), "__code__", None)
         return code is not None and _names_item(code)
+
+    def _check_keys(self, value: Any, field: str, codec: Optional[Codec]) -> None:
+        if isinstance(value, (dict, list, tuple)):
+            check_keys(value, field, self._name, is_error=self._has_edition, rebuild=codec.received if codec else None)
 
     def _codec_for(self, hint: Any, field: str) -> Optional[Codec]:
         return Codec.of(hint, field, is_strict=self._is_strict, function=self._name)

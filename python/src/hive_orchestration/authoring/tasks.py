@@ -41,6 +41,9 @@ from ..messages.entries import check_name
 from ..messages.specs import Spec
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from ..values.set_order import with_sorted_sets
+from . import edition
+from .app_link import AppLink
+from .declared import Declared
 from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
 from .function_source import FunctionSource
 from .schedule_options import ScheduleOptions
@@ -97,17 +100,24 @@ class TaskFunction(Generic[P, Returned, Result]):
         functools.update_wrapper(self, function)
         self.function = function
         self._source = FunctionSource(function, options.get("cache"))
-        self.task_type = task_type or function.__name__
+        self._app: Optional[AppLink] = options.pop("_app", None)
+        self._has_prefix = self._app is not None and _checked_prefix(options.pop("prefix", True))
+        if has_edition := self._app is not None:
+            edition.check_options(options)
+            options = {**edition.FUNCTION_DEFAULTS, **options}
+        self._name: str = task_type or function.__name__
+        self.task_type = f"{self._app.name}.{self._name}" if self._app and self._has_prefix else self._name
         self.is_default_type = not task_type
         self.type_module = "" if task_type else _module_of(function)
         """The module that tells this function from others of its name; empty if it matches any."""
         self.submit_timeout = checked_timeout(options.pop("submit_timeout", None), "submit_timeout")
         """In seconds; None for the default."""
         self.options, self._own_options = split_options(options)
-        self.durable = DurableOptions.among(self._own_options)
+        self.durable = DurableOptions.among(self._own_options, has_edition=has_edition)
+        self.declared = Declared(self.options if has_edition else {})
         self.schedule = ScheduleOptions.among(self._own_options)
         """The schedule that it declares, if any."""
-        self.signature = Signature(function, self._own_options.get("strict", False))
+        self.signature = Signature(function, self._own_options.get("strict", False), has_edition=has_edition)
         self.no_retry_on = self._own_options.get("no_retry_on", ())
         self.has_used_journal = False
         """Whether a worker in this process has seen the function make a journal call."""
@@ -147,7 +157,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         """Creates a task that :meth:`spec_of` has prepared. ``clock`` has counted the time of its uploads."""
         if submit_hook is not None:
             return submit_hook(self, spec)
-        client = self._client or get_client()
+        client = self._sender()
         with clock or SubmitClock(self.submit_timeout):
             return self.handle(client.blocking_creator.create(spec).task_id, client)
 
@@ -155,7 +165,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         """The same for ``async def``."""
         if submit_hook_async is not None:
             return await submit_hook_async(self, spec)
-        client = self._client or get_client()
+        client = self._sender()
         with clock or SubmitClock(self.submit_timeout):
             return self.handle((await client.here().creator.create(spec)).task_id, client)
 
@@ -165,7 +175,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         specs = self._specs(iterables, clock)
         if submit_hook is not None:
             return [submit_hook(self, spec) for spec in specs]
-        client = self._client or get_client()
+        client = self._sender()
         with clock:
             return client.blocking.run(handles_of(specs, client, self.signature.result_codec))
 
@@ -175,13 +185,13 @@ class TaskFunction(Generic[P, Returned, Result]):
         specs = self._specs(iterables, clock)
         if submit_hook_async is not None:
             return [await submit_hook_async(self, spec) for spec in specs]
-        client = self._client or get_client()
+        client = self._sender()
         with clock:
             return await client.here().run(handles_of(specs, client, self.signature.result_codec))
 
     def handle(self, task_id: str, client: Optional[Client] = None) -> Handle[Result]:
         """The handle of an existing task of this function, whose result has the annotated type."""
-        return Handle(task_id, client or self._client or get_client(), self.signature.result_codec)
+        return Handle(task_id, client or self._sender(), self.signature.result_codec)
 
     def keyed(self, key: str, /, *args: P.args, **kwargs: P.kwargs) -> KeyedHandle:
         """The handle of whichever task holds the unique ``key``. This call sends nothing.
@@ -192,7 +202,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         check_start_options(self.options)
         self._refuse_call_name()
         new_spec = functools.partial(self._spec, args, kwargs)
-        return KeyedHandle(key, self._client or get_client(), new_spec, self.submit_timeout)
+        return KeyedHandle(key, self._sender(), new_spec, self.submit_timeout)
 
     def with_options(
         self, *, client: Optional[Client] = None, name: Optional[str] = None, **options: Any
@@ -209,6 +219,9 @@ class TaskFunction(Generic[P, Returned, Result]):
                 field=min(own),
                 next_step="pass it to @task",
             )
+        if self.durable.has_edition:
+            edition.check_options(options)
+            self.declared.check_attempts(options)
         other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
         vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
         other.submit_timeout = submit_timeout
@@ -229,6 +242,9 @@ class TaskFunction(Generic[P, Returned, Result]):
         check_create(f"the task {self.task_type}", self.options.get("idempotency_key"))
         return self._spec(args, kwargs)
 
+    def _sender(self) -> Client:
+        return self._client or (self._app.client() if self._app else get_client())
+
     def _note_journal_use(self) -> None:
         self.has_used_journal = self.may_use_journal = True
 
@@ -247,6 +263,10 @@ class TaskFunction(Generic[P, Returned, Result]):
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
         options, items = self.options, self.options.get("items")
+        if self.durable.has_edition:
+            # Anybody can send a workflow a message by its key, so that key must stay as its senders know it.
+            prefixes_key = self._has_prefix and not self.durable.is_workflow
+            options = edition.options_of_call(options, f"{self.task_type}:" if prefixes_key else "")
         if is_step and options.get("cache"):
             options = {**options, "cache": self._source.cache_option(options["cache"], self.task_type) or True}
         is_array = items is not None or options.get("items_of")
@@ -271,20 +291,29 @@ class TaskFunction(Generic[P, Returned, Result]):
         if named is self:
             return self.__qualname__
         source = named if isinstance(named, TaskFunction) and named.function is self.function else self.function
-        task_type = "" if self.is_default_type else self.task_type
+        task_type = "" if self.is_default_type else self._name
         urls = self._client.settings.urls if self._client else ()
         state = {name: vars(self)[name] for name in ("call_name", "submit_timeout") if vars(self)[name]} or None
-        return _unpickled, (source, task_type, {**self.options, **self._own_options}, urls), state
+        of_app = {"_app": self._app, "prefix": self._has_prefix} if self._app else {}
+        return _unpickled, (source, task_type, {**self.options, **self._own_options, **of_app}, urls), state
 
     def __copy__(self) -> TaskFunction[P, Returned, Result]:
         return self.with_options()
 
     def _specs(self, iterables: Iterable[Iterable[Any]], clock: SubmitClock) -> List[Spec]:
-        specs = []
+        specs: List[Spec] = []
         for args in zip(*iterables):  # The caller's generators run outside the time limit.
+            if len(specs) == 1 and self.durable.has_edition:
+                edition.check_map(self.options)
             with clock:
                 specs.append(self.spec_of(args, {}))
         return specs
+
+
+def _checked_prefix(prefix: object) -> bool:
+    if not isinstance(prefix, bool):
+        raise InvalidArgumentError(f"must be True or False, got {prefix!r:.200}", field="prefix")
+    return prefix
 
 
 def _module_of(function: Callable[..., Any]) -> str:
@@ -300,6 +329,7 @@ def _unpickled(
     made: TaskFunction[Any, Any, Any] = TaskFunction(function, task_type, **options)
     if isinstance(source, TaskFunction):
         made._source = source._source  # a version from with_options is not the declared one
+        made._app, made.declared = source._app, source.declared
     return made.with_options(client=client_at(urls)) if urls else made
 
 

@@ -155,4 +155,4 @@ class ClusterCalls(Calls):
 def _patient(path: str, body: Any, wait: Duration) -> Request:
     """A request that is sent once, since the node may need long for it."""
     query = query_text({"timeout": seconds_text(wait, "wait")} if wait else {})
-    return Request("POST", API + path + query, encode(body), wait=seconds_of(wait))
+    return Request("POST", API + path + query, encode(body), wait=seconds_of(wait, "wait"))

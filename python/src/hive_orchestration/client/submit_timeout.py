@@ -6,6 +6,7 @@ import time
 from types import TracebackType
 
 from ..base.time_limit import time_limit
+from ..context import current
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, NotLeaderError, UnavailableError
 from ..messages.durations import Duration, seconds_of
 
@@ -15,6 +16,11 @@ _MAY_EXIST = "the task may have been created, so submit it again only if it has 
 
 _default: float | None = None
 _is_default_chosen = False
+
+
+class OutsideTasks(float):
+    """A timeout that gives way to :func:`set_submit_timeout`. It does not apply in a task, which should rather wait for
+    a restart of the node than spend an attempt."""
 
 
 def set_submit_timeout(timeout: Duration | None) -> None:
@@ -37,7 +43,7 @@ def suggest_submit_timeout(seconds: float | None) -> None:
 
 def checked_timeout(timeout: Duration | None, field: str) -> float | None:
     """The timeout in seconds. Raises InvalidArgumentError."""
-    seconds = seconds_of(timeout)
+    seconds = seconds_of(timeout, field)
     if seconds is None:
         return None
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not 0 < seconds <= _SECONDS_MAX:
@@ -51,6 +57,8 @@ def checked_timeout(timeout: Duration | None, field: str) -> float | None:
 
 def or_default(seconds: float | None) -> float | None:
     """``seconds``, or else the process's default."""
+    if isinstance(seconds, OutsideTasks) and (_is_default_chosen or current.get(None) is not None):
+        return _default
     return _default if seconds is None else seconds
 
 

@@ -64,6 +64,7 @@ def _split(target: str) -> tuple[str, str]:
 
 def _combine(found: Sequence[tuple[ModuleType, Worker | None]], more_functions: Iterable[Function]) -> Worker:
     homes = {worker: module.__name__ for module, worker in found if worker is not None}
+    homes = homes or _apps_of(module for module, _ in found)
     if len(homes) > 1:
         raise InvalidArgumentError(
             f"{' and '.join(homes.values())} have different workers",
@@ -79,6 +80,12 @@ def _combine(found: Sequence[tuple[ModuleType, Worker | None]], more_functions: 
             worker.add(function)
     worker._import_in_children(module.__name__ for module, _ in found)
     return worker
+
+
+def _apps_of(modules: Iterable[ModuleType]) -> dict[Worker, str]:
+    """The apps of the modules' functions, with their names. A module need not have its app in a variable."""
+    links = (function._app for module in modules for function in functions_of(module))
+    return {link.worker: link.name for link in links if link is not None and isinstance(link.worker, Worker)}
 
 
 def _worker_in(module: ModuleType, name: str, attribute: str) -> Worker | None:

@@ -97,7 +97,7 @@ def get(
     path: str, query: Optional[Mapping[str, QueryValue]] = None, wait: Duration = 0.0, ends_at: float = math.inf
 ) -> Request:
     """A read of ``path`` below the API. Empty values of ``query`` are left out."""
-    wait = seconds_of(wait)
+    wait = seconds_of(wait, "wait")
     return Request("GET", API + path + query_text(query or {}), is_repeatable=True, wait=wait, ends_at=ends_at)
 
 
@@ -169,7 +169,7 @@ def once(request: Request) -> Steps[Any]:
 
 def milliseconds(seconds: Duration, field: str) -> int:
     """A duration for a node. What is more than nothing does not become nothing, which has a meaning of its own."""
-    seconds = seconds_of(seconds)
+    seconds = seconds_of(seconds, field)
     if not isinstance(seconds, (int, float)) or not math.isfinite(seconds):
         raise InvalidArgumentError(
             f"must be a number of seconds, got {seconds!r}",
@@ -180,10 +180,12 @@ def milliseconds(seconds: Duration, field: str) -> int:
 
 
 def with_milliseconds(fields: Mapping[str, Any]) -> Dict[str, Any]:
-    """A copy of fields in the API's own form, in which durations such as ``every_ms`` may be a ``timedelta``."""
+    """A copy of fields in the API's own form, in which durations such as ``every_ms`` may be a ``timedelta`` or a
+    text with a unit."""
     converted = dict(fields)
     for name, value in converted.items():
-        if isinstance(value, timedelta) and name.endswith("_ms") and not name.endswith("_unix_ms"):
+        has_unit = isinstance(value, timedelta) or (isinstance(value, str) and value[-1:].isalpha())
+        if has_unit and name.endswith("_ms") and not name.endswith("_unix_ms"):
             converted[name] = milliseconds(value, name)
     return converted
 

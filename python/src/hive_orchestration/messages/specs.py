@@ -66,6 +66,13 @@ def _put_retry(spec: Spec, take: _Take) -> None:
         spec["retry"] = _retry(max_attempts, *backoff)
 
 
+def retry_policy(options: Mapping[str, Any]) -> Dict[str, int]:
+    """The fields of a RetryPolicy that these options set."""
+    spec: Spec = {}
+    _put_retry(spec, options.get)
+    return dict(spec.get("retry", {}))
+
+
 def _put_times(spec: Spec, take: _Take) -> None:
     if start_at := take("start_at", None):
         spec["not_before_at"] = _time_text(start_at, "start_at")

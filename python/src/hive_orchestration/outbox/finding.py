@@ -32,7 +32,7 @@ def find(
     """
     if _is_waiting(key, execute(connection, _ROW_OF_KEY, key=checked_key(key, "key"))):
         return None
-    client = client or get_client()
+    client = client or (function._sender() if function else get_client())
     return client.blocking.run(_search(key, function, client))
 
 
@@ -42,7 +42,7 @@ async def find_async(
     """:func:`find` for an asynchronous connection."""
     if _is_waiting(key, await execute_async(connection, _ROW_OF_KEY, key=checked_key(key, "key"))):
         return None
-    client = client or get_client()
+    client = client or (function._sender() if function else get_client())
     return await client.here().run(_search(key, function, client))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import traceback
-from datetime import timedelta
+from contextlib import suppress
 from types import FrameType
 from typing import Any, Dict, Optional
 
@@ -17,6 +17,7 @@ from ..errors import (
     NotFoundError,
     PermissionDeniedError,
 )
+from ..messages.durations import seconds_of
 
 _MESSAGE_MAX = 4000
 _CAUSES_MAX = 8  # a chain can be circular
@@ -103,8 +104,8 @@ def _is_own(frame: FrameType) -> bool:
 
 def _seconds(value: Any) -> float:
     """NaN for a value that is no duration."""
-    if isinstance(value, timedelta):
-        return value.total_seconds()
+    with suppress(InvalidArgumentError):  # digits without a unit, as in the header Retry-After
+        value = seconds_of(value)
     try:
         return 0.0 if value is None else float(value)
     except (TypeError, ValueError, OverflowError):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import dataclasses
+import json
 import logging
 from contextlib import suppress
 from functools import cached_property, lru_cache
@@ -87,6 +88,10 @@ class Codec:
         with suppress(Exception):  # The receiver warns about a result that does not fit.
             self._report(self._differences(value, self._from_plain(self._to_plain(data))), self._field, None)
         return data
+
+    def received(self, value: Any) -> Any:
+        """The value as its receiver would get it."""
+        return self.decode(json.loads(json.dumps(self._to_plain(value))))
 
     def check_none(self) -> None:
         """Raises InvalidArgumentError if the annotation is supported and rules out None."""

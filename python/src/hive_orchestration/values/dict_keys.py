@@ -1,16 +1,21 @@
-"""Restores the keys of dicts that JSON has turned into strings, for the annotations that msgspec does not cover."""
+"""JSON turns the keys of dicts into strings. This restores them for the annotations that msgspec does not cover, and
+reports those that no annotation restores."""
 
 from __future__ import annotations
 
 import json
 from collections import Counter, abc
 from contextlib import suppress
-from typing import Annotated, Any, Literal, get_args, get_origin
+from typing import Annotated, Any, Callable, Literal, get_args, get_origin
 
+from ..errors import InvalidArgumentError
+from .change_warnings import warn_of_change
 from .value_types import is_union
 
 _NONE = type(None)
 _KEY_TYPES = frozenset((int, float, bool, _NONE))
+_TEXT = frozenset((str,))
+_SCALARS = _KEY_TYPES | _TEXT
 
 
 def has_scalar_keys(hint: Any) -> bool:
@@ -36,6 +41,38 @@ def with_scalar_keys(value: Any, hint: Any) -> Any:
         hints = members if len(members) == len(value) and ... not in members else members[:1] * len(value)
         return type(value)(map(with_scalar_keys, value, hints))
     return value
+
+
+def check_keys(
+    value: Any, field: str, function: str, *, is_error: bool, rebuild: Callable[[Any], Any] | None = None
+) -> None:
+    """Warns once, or raises InvalidArgumentError, if a key in the value's dicts and lists would arrive as a string.
+    ``rebuild`` gives the value that arrives, if it has an annotation."""
+    try:
+        lost = _count_other_keys(value)
+        if lost and rebuild is not None:
+            lost -= _count_other_keys(rebuild(value))
+    except Exception:  # The value cannot be sent at all, and its encoding will say why.
+        return
+    if lost <= 0:
+        return
+    problem = "a dict has a key that is no string, and that would arrive as one"
+    advice = "use strings as keys, or annotate the type, as in dict[int, str]"
+    if is_error:
+        raise InvalidArgumentError(problem, field=field, next_step=advice)
+    warn_of_change((function, field), field, function, problem, advice)
+
+
+def _count_other_keys(value: Any) -> int:
+    """How many keys are no strings, at any depth."""
+    count = 0
+    if isinstance(value, dict):
+        if not _TEXT.issuperset(map(type, value)):
+            count = sum(not isinstance(key, str) for key in value)
+        value = value.values()
+    elif not isinstance(value, (list, tuple)):
+        return 0
+    return count if _SCALARS.issuperset(map(type, value)) else count + sum(map(_count_other_keys, value))
 
 
 def _key_types(hint: Any) -> frozenset[type]:

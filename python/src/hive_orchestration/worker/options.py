@@ -73,7 +73,7 @@ class WorkerOptions:
             if not isinstance(value, (int, float)) or not 0 <= value < math.inf:
                 raise InvalidArgumentError(f"must be a number from 0, got {value!r}", field=name)
         check_version(self.version)
-        _check_app(self.app)
+        check_app(self.app, "app")
         if not isinstance(self.schedules, bool):
             raise InvalidArgumentError(
                 "must be True or False", field="schedules", next_step="declare schedules with @task(cron=...)"
@@ -154,10 +154,11 @@ def _check_system_has_processes() -> None:
         raise InvalidArgumentError("needs a build of Python that has select.poll", field="processes", next_step=advice)
 
 
-def _check_app(app: str) -> None:
+def check_app(app: str, field: str) -> None:
+    """Raises InvalidArgumentError unless ``app`` is empty, or can be the name of an application."""
     if not isinstance(app, str) or not re.fullmatch(r"[\w-]*", app, re.ASCII) or len(app) > _APP_LENGTH_MAX:
         raise InvalidArgumentError(
-            f"must be at most {_APP_LENGTH_MAX} letters, digits, '-' and '_', got {app!r:.200}", field="app"
+            f"must be at most {_APP_LENGTH_MAX} letters, digits, '-' and '_', got {app!r:.200}", field=field
         )
 
 

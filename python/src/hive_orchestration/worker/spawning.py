@@ -89,6 +89,7 @@ class Recipe:
             worker: Any = getattr(importlib.import_module(module), name, None)
             # The program may have created or changed the worker in code that an import does not run.
             if hasattr(worker, "_hooks") and _outline_of(worker._functions, worker._hooks) == self._outline:
+                worker._override(url=self._options.url)  # An app's functions submit to the nodes of its worker.
                 return worker._functions, worker._hooks
         if not self._pickled:
             raise _out_of_reach(self._obstacle)

@@ -110,7 +110,8 @@ def schedule_name(function: Function, app: str) -> str:
     """The name of the function's schedule; empty if it declares none."""
     if function.schedule is None:
         return ""
-    name = function.schedule.name or function.task_type
+    name = function.schedule.name or function._name
+    app = function._app.name if function._app else app
     return f"{app}.{name}" if app else name
 
 

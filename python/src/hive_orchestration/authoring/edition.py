@@ -1,0 +1,85 @@
+"""Edition 2027: the values that it chooses for options, and the values that it refuses. A released edition is frozen."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any
+
+from ..client.submit_timeout import OutsideTasks
+from ..errors import InvalidArgumentError
+from ..messages.durations import seconds_of
+
+EDITION = 2027
+
+FUNCTION_DEFAULTS: Mapping[str, Any] = {"strict": True, "submit_timeout": OutsideTasks(5.0)}
+WORKER_DEFAULTS: Mapping[str, Any] = {"check_modules": True}
+START_METHOD = "spawn"
+
+_MAX_ATTEMPTS = 10  # about four minutes with the node's default backoff
+_KEY_BYTES_MAX = 128
+_ZERO_MEANS_DEFAULT = ("max_attempts", "backoff", "backoff_max", "backoff_multiplier")
+_TIME_WITH_ZONE = re.compile(r":[\d.]+ ?(Z|[+-][\d:]+)$", re.IGNORECASE)
+
+
+def check_edition(edition: object) -> None:
+    """Raises InvalidArgumentError for an edition that this package does not have."""
+    if edition != EDITION:
+        raise InvalidArgumentError(
+            f"must be {EDITION}, got {edition!r:.200}",
+            field="edition",
+            next_step=f'write Hive("shop", edition={EDITION}); a later edition needs a newer package',
+        )
+
+
+def check_options(options: Mapping[str, Any]) -> None:
+    """Raises InvalidArgumentError for a value that would not mean what it says."""
+    for name in _ZERO_MEANS_DEFAULT:
+        value = options.get(name)
+        if (seconds_of(value, name) if name in ("backoff", "backoff_max") else value) == 0:
+            raise InvalidArgumentError("must be more than 0", field=name, next_step="omit it for the default")
+    if _lacks_zone(options.get("start_at")):
+        raise InvalidArgumentError(
+            "has no time zone",
+            field="start_at",
+            next_step='pass a datetime with tzinfo, or a text such as "2030-01-31T09:00:00Z"',
+        )
+
+
+def check_map(options: Mapping[str, Any]) -> None:
+    """Raises InvalidArgumentError if several calls with these options would all become one task."""
+    for name in ("unique", "idempotency_key"):
+        if options.get(name):
+            raise InvalidArgumentError(
+                "would give all calls of map the same task", field=name, next_step="submit each call with its own key"
+            )
+
+
+def options_of_call(options: Mapping[str, Any], key_prefix: str) -> dict[str, Any]:
+    """The options with the edition's retries, and with ``key_prefix`` before the unique key."""
+    chosen = dict(options)
+    has_retries = any(options.get(name) is not None for name in ("max_attempts", "max_retries"))
+    if not has_retries and not options.get("queue"):  # Retries that are sent would override those of the queue.
+        chosen["max_attempts"] = _MAX_ATTEMPTS
+    if unique := options.get("unique"):
+        chosen["unique"] = _unique_of(unique if isinstance(unique, Mapping) else {"key": unique}, key_prefix)
+    return chosen
+
+
+def _unique_of(unique: Mapping[str, Any], key_prefix: str) -> Mapping[str, Any]:
+    key = unique.get("key", "")
+    if not isinstance(key, str):
+        raise InvalidArgumentError(f"must be a string, got {key!r:.200}", field="unique", next_step="pass str(key)")
+    if not key or not key_prefix:
+        return unique
+    whole = (key_prefix + key).encode(errors="surrogatepass")
+    is_hashed = len(whole) > _KEY_BYTES_MAX and "${{" not in key  # The node must be able to read a template.
+    return {**unique, "key": hashlib.sha256(whole).hexdigest() if is_hashed else key_prefix + key}
+
+
+def _lacks_zone(time: object) -> bool:
+    if isinstance(time, datetime):
+        return time.utcoffset() is None
+    return isinstance(time, str) and bool(time) and not _TIME_WITH_ZONE.search(time)

@@ -1,0 +1,188 @@
+"""``Hive``: an application, whose functions all have the defaults of one edition."""
+
+from __future__ import annotations
+
+from collections.abc import Coroutine, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, overload
+
+from ..authoring.app_link import AppLink
+from ..authoring.edition import START_METHOD, WORKER_DEFAULTS, check_edition
+from ..authoring.plan_builder import PlanBuilder
+from ..authoring.tasks import TaskFunction, TaskMaker
+from ..client import Client
+from ..context import Context
+from ..errors import InvalidArgumentError
+from ..messages.durations import Duration
+from ..messages.specs import Limits
+from . import Worker
+from .options import check_app
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
+Result = TypeVar("Result")
+
+
+class Hive(Worker):
+    """An application: its tasks and workflows, the client that submits them, and the worker that runs them.
+
+    ::
+
+        app = Hive("shop", edition=2027)
+
+        @app.task
+        def ship(item: str) -> str: ...
+
+        ship.submit("a book").result()  # in any process
+
+    Creating an app starts nothing, so a web server can import it. Run its worker with
+    ``python -m hive_orchestration worker MODULE``, with :meth:`run`, or in a test inside ``with app:``.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        edition: Literal[2027],
+        url: str | Sequence[str] | None = None,
+        token: str | None = None,
+        slots: int = 1,
+        processes: int = 0,
+        queues: Iterable[str] = (),
+        worker_name: str = "",
+        **options: Any,
+    ) -> None:
+        """``name`` begins the names of the app's task types and schedules, as in ``shop.ship``. It has 1 to 64 letters,
+        digits, ``-`` and ``_``. ``edition`` chooses the defaults, which later releases do not change.
+
+        ``url`` and ``token`` serve both the worker and :attr:`client`; default: ``HIVE_URL`` and ``HIVE_TOKEN``.
+        ``worker_name`` is the ``name`` of a :class:`Worker`, which describes all other options. An app has
+        ``check_modules=True``, and with ``processes`` it has ``start_method="spawn"``."""
+        check_edition(edition)
+        if not name:
+            raise InvalidArgumentError("must not be empty", field="name", next_step='name the app, as in "shop"')
+        check_app(name, "name")
+        self._link = AppLink(name, worker=self)
+        self._start_method = options.get("start_method", START_METHOD)
+        options.update(url=url, token=token, slots=slots, processes=processes, queues=queues)
+        super().__init__(worker_name, **self._completed({**WORKER_DEFAULTS, **options}))
+        self._point_link()
+
+    @property
+    def client(self) -> Client:
+        """The client through which the app's functions and plans are submitted. It is that of :func:`get_client`,
+        unless the app has its own ``url``, ``token`` or ``submitter_token``."""
+        return self._link.client()
+
+    @overload  # type: ignore[override]
+    def task(  # type: ignore
+        self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def task(self, function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def task(  # type: ignore
+        self, function: Callable[P, Coroutine[Any, Any, Result]], /
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def task(self, function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def task(
+        self,
+        name: str = "",
+        /,
+        *,
+        max_attempts: int = ...,
+        backoff: Duration = ...,
+        run_timeout: Duration = ...,
+        total_timeout: Duration = ...,
+        queue: str = ...,
+        limits: Limits = ...,
+        cron: str | Sequence[str] | None = ...,
+        every: Duration | None = ...,
+        prefix: bool = True,
+        **options: Any,
+    ) -> TaskMaker: ...
+    def task(self, name: Any = "", /, **options: Any) -> Any:
+        """Makes a function a task of this app: ``@app.task``, or ``@app.task("resize", run_timeout="5m")``.
+
+        Its type is ``APP.NAME``, where the name is the function's unless given. Arguments and results must fit their
+        annotations. A task can run more than once. It gets 10 attempts over about four minutes, unless it has
+        ``max_attempts`` or a ``queue``; ``TaskError(message, is_retryable=False)`` fails it at once. A ``unique`` key
+        is sent as ``TYPE:KEY``. For ``ctx.step`` and other journal calls, use :meth:`workflow`.
+
+        With ``prefix=False``, a function that moves into the app keeps its type and its keys. The other options are
+        those of :func:`hive_orchestration.task`."""
+        return super().task(name, **options, _app=self._link)
+
+    @overload  # type: ignore[override]
+    def workflow(  # type: ignore
+        self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def workflow(self, function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def workflow(  # type: ignore
+        self, function: Callable[P, Coroutine[Any, Any, Result]], /
+    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
+    @overload
+    def workflow(self, function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
+    @overload
+    def workflow(
+        self,
+        name: str = "",
+        /,
+        *,
+        max_attempts: int = ...,
+        backoff: Duration = ...,
+        run_timeout: Duration = ...,
+        total_timeout: Duration = ...,
+        queue: str = ...,
+        limits: Limits = ...,
+        cron: str | Sequence[str] | None = ...,
+        every: Duration | None = ...,
+        prefix: bool = True,
+        **options: Any,
+    ) -> TaskMaker: ...
+    def workflow(self, name: Any = "", /, **options: Any) -> Any:
+        """Makes a function a workflow of this app. It records its steps, and continues after a crash or a long wait.
+
+        Put every effect into ``ctx.step``, and every compensation into ``ctx.undo``. The options are those of
+        :meth:`task`. The retry options apply to each step, and a unique key gets no prefix.
+
+        A workflow that calls ``ctx.serve`` is an entity; reach it with ``function.keyed(key)``. An existing entity that
+        moves into the app needs ``prefix=False``, because its runs keep their type."""
+        return super().workflow(name, **options)
+
+    def add(self, *functions: Callable[..., Any]) -> None:
+        """Lets the app's worker run more functions. A plain function becomes a :meth:`task`. A task function, such as
+        a library's, keeps its type and its defaults."""
+        for function in functions:
+            super().add(function if isinstance(function, TaskFunction) else TaskFunction(function, _app=self._link))
+
+    def plan(self, name: str = "", **options: Any) -> PlanBuilder:
+        """A strict :class:`PlanBuilder` with these options, which submits through :attr:`client`."""
+        options.setdefault("strict", True)
+        return PlanBuilder(name, **options, _app=self._link)
+
+    def __enter__(self) -> Hive:
+        super().__enter__()
+        return self
+
+    def _override(self, **options: Any) -> None:
+        super()._override(**self._completed(options))
+        self._point_link()
+
+    def _completed(self, options: dict[str, Any]) -> dict[str, Any]:
+        """The worker's options with those that follow from them, or from the app's name."""
+        name = self._link.name
+        if options.get("app", name) != name:
+            raise InvalidArgumentError(f"cannot rename the app {name!r}", field="app", next_step="omit it")
+        if "processes" in options:
+            options = {"start_method": self._start_method if options["processes"] else "fork", **options}
+        return {**options, "app": name}
+
+    def _point_link(self) -> None:
+        options = self._options
+        self._link.point_to(options.url, options.submitter_token or options.token)
