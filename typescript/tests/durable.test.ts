@@ -264,7 +264,7 @@ test.each([
 });
 
 test.each([
-  ["the first step's context", true, [expect.stringContaining("step a more than once, and never in that of b")]],
+  ["the first step's context", true, [expect.stringContaining("step a, which has read it before")]],
   ["their own contexts", false, null],
 ])("concurrent steps that read their keys in %s: a warning is %s", async (_, isShared, warnings) => {
   const paying = task("paying", async (_, ctx) => {
@@ -273,7 +273,7 @@ test.each([
     const pay = async () => {
       if (queue) both.open();
       if (!queue || !isShared) queue = new AsyncResource("queue");
-      await queue.runInAsyncScope(() => both.opened.then(() => [ctx.stepKey, ctx.stepKey]));
+      await queue.runInAsyncScope(() => both.opened.then(() => ctx.stepKey));
     };
     await ctx.all([ctx.step("a", pay), ctx.step("b", pay)]);
     await ctx.step("without a key", () => 1);

@@ -147,15 +147,15 @@ test("a write to an unreferenced connection does not put off a suspension", asyn
   expect([next, socket.bytesRead, socket.readable]).toEqual([["never"], 0, true]);
 });
 
-test("a connection that never answers stops putting off suspensions", async () => {
+test("a request counts however long its connection has been silent", async () => {
   const socket = (await sharedConnection()).on("data", () => {});
-  await runWithoutTimeLimit(() => socket.write("GET /"));
+  await runWithoutTimeLimit(() => socket.write("GET /api/v1/whoami HTTP/1.1\r\n"));
   setClock(() => 10_000);
-  const flow = workflow("logging", (_, ctx) => {
-    socket.write("more");
-    return ctx.signal("never");
+  const flow = workflow("patient", (_, ctx) => {
+    socket.write("host: 127.0.0.1\r\n\r\n");
+    return Promise.race([once(socket, "data").then(() => ctx.signal("answered")), ctx.signal("never")]);
   });
-  expect([(await replay(flow, [])).next, socket.bytesRead, socket.readable]).toEqual([["never"], 0, true]);
+  expect((await replay(flow, [])).next).toEqual(["never", "answered"]);
 });
 
 test("console output that nobody reads does not put off a suspension", async () => {
@@ -206,6 +206,34 @@ test("in a replay, a result does not overtake the outside work that it followed"
   await reaches(run, "suspended");
   await run.signal("go");
   expect(await run.result()).toEqual(["Ann", "Bob"]);
+});
+
+test("a cancel that comes while a replayed result is held back keeps the order, and reaches the cleanup", async () => {
+  const [held, canceled] = [gate(), gate()];
+  const run = await startAlone("held", async (ctx) => {
+    const paid: string[] = [];
+    const pay = (who: string) => async () => paid.push(`${who} for ${await ctx.step("pay", () => who)}`);
+    const lookUp = async () => {
+      const child = spawn("cat");
+      if (ctx.attempt > 1) held.open();
+      if (ctx.attempt > 1) await canceled.opened;
+      child.stdin.end();
+      await once(child, "close");
+    };
+    try {
+      await Promise.all([lookUp().then(pay("Ann")), ctx.signal("go").then(pay("Bob")), ctx.signal("never")]);
+    } finally {
+      await ctx.shield(() => ctx.step("refund", () => paid));
+    }
+  });
+  await reaches(run, "suspended");
+  await run.signal("go");
+  await held.opened;
+  await run.cancel();
+  canceled.open();
+  expect((await run.ended()).status.state).toBe("canceled");
+  const refund = (await run.journal()).find(({ key }) => key.name === "refund");
+  expect(refund?.value).toEqual(["Ann for Ann"]);
 });
 
 test("an unreferenced timer does not put off a suspension", async () => {

@@ -45,6 +45,13 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
       ctx.step("late", () => once(ctx.abortSignal, "abort").then(() => ++runs), { timeout: 1 }),
     );
     expect(await run.result()).toBe(1);
+    expect(await run.logs()).toContain("the step late has returned a value after ctx.abortSignal aborted");
+  });
+
+  test("a step that overruns its timeout without reading its signal keeps its result, with a warning", async () => {
+    const outlast = () => once(AbortSignal.timeout(1), "abort").then(() => "whole"); // equal timers fire in order
+    const run = await start((ctx) => ctx.step("deaf", outlast, { timeout: 1 }));
+    expect([await run.result(), await run.logs()]).toEqual(["whole", expect.stringContaining("exceeded its timeout")]);
   });
 
   test("a call that is canceled at once never starts, and an uncaught withdrawal fails the task", async () => {

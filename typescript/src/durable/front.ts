@@ -22,7 +22,7 @@ import { type Call, type CallSpec, Group, MARK, type RecordBody, RUN } from "./m
 import type { Policy } from "./machine/policy.js";
 import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome } from "./outcomes.js";
 import { Pending } from "./pending.js";
-import type { Activity, StepTry } from "./places.js";
+import { type Activity, currentScope, type StepTry } from "./places.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
 import { Restarting } from "./restarts.js";
 import { requireLevel } from "./rules.js";
@@ -51,8 +51,6 @@ export interface CallSource {
   /** Returns the journal, and marks the task type as a durable function. */
   useJournal(): Journal;
   readonly activity: Activity;
-  readonly isReplaying: boolean;
-  log(message: string): void;
   /** The step whose body runs here. */
   readonly stepTry: StepTry | undefined;
 }
@@ -114,8 +112,10 @@ export class Front {
    * empty in a plain task.
    */
   get stepKey(): string {
-    const { activity, policy } = this.#source;
-    const key = activity.readStepKey();
+    const { activity, policy, stepTry } = this.#source;
+    const reader = currentScope()?.step;
+    if (reader && activity.isFollowed && activity.owner.isDurable) this.#source.journal.steps.checkKeyRead(reader);
+    const key = stepTry?.stepKey;
     if (key || !policy.needsStepForKey) return key ?? "";
     const advice = "read it inside the step's function, as in ctx.step(name, () => pay(ctx.stepKey))";
     throw new HiveError("failed_precondition", `ctx.stepKey has no value outside a step; ${advice}`);
@@ -395,8 +395,9 @@ export class Front {
   /** The members of a list for `all` or `first`, with promises in place of handles. */
   #promisesOf(list: readonly unknown[]): unknown[] {
     if (!Array.isArray(list)) throw invalid("list", "must be an array of calls or handles");
-    if (list.some((member) => typeof member === "function") && !this.#source.isReplaying) {
-      this.#source.log("ctx.all and ctx.first do not call a function in their list; call it, or pass it to ctx.start");
+    if (list.some((member) => typeof member === "function")) {
+      const problem = "ctx.all and ctx.first do not call a function in their list";
+      this.#source.journal.findInCode("uncalled", `${problem}; call it, or pass it to ctx.start`);
     }
     return list.map((member) => (member instanceof Started ? member.result() : member));
   }
@@ -406,8 +407,8 @@ export class Front {
     const journal = this.#journal;
     const callsBefore = journal.callCount;
     const check = () => {
-      if (journal.callCount === callsBefore || this.#source.isReplaying) return;
-      this.#source.log("ctx.first awaits a lazy thenable twice, which repeats its calls; wrap it in Promise.resolve");
+      const problem = "ctx.first awaits a lazy thenable twice, which repeats its calls";
+      if (journal.callCount > callsBefore) journal.findInCode("repeated", `${problem}; wrap it in Promise.resolve`);
     };
     secondWait.then(check, check);
     return secondWait;

@@ -23,6 +23,7 @@ export class FunctionEnd {
   constructor(
     private readonly link: Link,
     private readonly machine: Machine,
+    private readonly onHiddenError: (message: string) => void,
   ) {}
 
   /** Call this at each rest. Returns true if it has ended the function, because a branch's signal must be rejected. */
@@ -108,7 +109,7 @@ export class FunctionEnd {
     const shown = new Set([this.thrown?.error, ...this.link.activity.unhandled.values()]);
     const hidden = [...this.#shieldErrors].filter((error) => !shown.has(error));
     for (const error of hidden.slice(-ERRORS_MAX)) {
-      this.link.log(`shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
+      this.onHiddenError(`shielded work has failed with ${failureOf(error).message}; ${RACE_ADVICE}`);
     }
     if (hidden.length > ERRORS_MAX) this.link.log(`these are the last ${ERRORS_MAX} of ${hidden.length} such errors`);
   }

@@ -9,8 +9,9 @@ import { FunctionEnd } from "./function_end.js";
 import type { Link } from "./link.js";
 import { type Branch, Call, type CallSpec, type Wait } from "./machine/calls.js";
 import { Machine } from "./machine/core.js";
-import { misuse } from "./machine/findings.js";
+import type { FindingKind } from "./machine/findings.js";
 import type { Page } from "./machine/ledger.js";
+import { findingOf } from "./machine/policy.js";
 import type { Action, End, Exit, Host, Idle, Send } from "./machine/protocol.js";
 import type { Thrown } from "./outcomes.js";
 import { OutsideWork } from "./outside.js";
@@ -32,6 +33,7 @@ export class Journal {
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
   readonly #resumers = new Map<Wait, () => void>();
+  readonly #foundKinds = new Set<FindingKind>();
   #onEnd: (() => void) | undefined;
   #onSuspension: (() => void) | undefined;
   #calledAt = 0;
@@ -45,8 +47,8 @@ export class Journal {
   constructor(readonly link: Link) {
     this.machine = new Machine(link.assignment.journal ?? {}, link.policy, performance.now());
     this.steps = new Steps(this);
-    this.functionEnd = new FunctionEnd(link, this.machine);
-    this.outside = new OutsideWork(link);
+    this.functionEnd = new FunctionEnd(link, this.machine, (message) => this.find("hidden_error", message));
+    this.outside = new OutsideWork(link, (kind, message) => this.findOnce(kind, message));
     this.#host = {
       isDraining: () => link.services.isDraining(),
       isFull: () => link.services.isFull(),
@@ -114,7 +116,24 @@ export class Journal {
   }
 
   bug(message: string): void {
-    this.tell((machine) => machine.found(misuse(message)));
+    this.find("usage", message);
+  }
+
+  /** Warns, or ends the attempt if the policy counts this kind as a bug. */
+  find(kind: FindingKind, message: string): void {
+    this.tell((machine) => machine.found(findingOf(machine.policy, kind, message)));
+  }
+
+  /** The same, once in an attempt. */
+  findOnce(kind: FindingKind, message: string): void {
+    if (this.#foundKinds.has(kind)) return;
+    this.#foundKinds.add(kind);
+    this.find(kind, message);
+  }
+
+  /** The same as `find` for a mistake that every attempt makes. A replay repeats the bug, but not the warning. */
+  findInCode(kind: FindingKind, message: string): void {
+    if (!this.machine.isReplaying || this.machine.policy.bugs.includes(kind)) this.find(kind, message);
   }
 
   /** Sets the one listener that is called if the function is suspended with nothing left to do. */

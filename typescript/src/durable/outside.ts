@@ -2,17 +2,19 @@
 import type { Key } from "./entries.js";
 import type { Link } from "./link.js";
 import { STEP_ADVICE } from "./machine/changes.js";
-import type { Finding } from "./machine/findings.js";
+import type { Finding, FindingKind } from "./machine/findings.js";
+import { findingOf } from "./machine/policy.js";
 import type { Decision, Objection, RivalTimers } from "./machine/protocol.js";
-import { type Job, UNKNOWN_WAIT_MS } from "./outside_waits.js";
+import type { Job } from "./outside_waits.js";
 
 const LOOK_MS = 5;
+const UNKNOWN_WAIT_MS = 5000;
 const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
 /** While these are put off, the function's calls cannot proceed, so they would miss a deadline of its own. */
 const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
 /** An attempt gets one warning about each. */
-type Subject = "known" | "unknown" | "order";
+type Subject = "known" | "unknown";
 
 function endsBefore(job: Job, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
@@ -46,7 +48,10 @@ export class OutsideWork {
   /** The timers that were pending when the divergence showed. */
   #rivals: Set<Job> | undefined;
 
-  constructor(private readonly link: Link) {
+  constructor(
+    private readonly link: Link,
+    private readonly findOnce: (kind: FindingKind, message: string) => void,
+  ) {
     this.#isBug = link.policy.bugs.includes("outside");
   }
 
@@ -58,7 +63,8 @@ export class OutsideWork {
     const jobs = this.link.activity.outsideWaits.pending();
     if (jobs.length > 0 && this.#waitsForKnown(jobs, isBrief)) return { ms: LOOK_MS };
     this.#known.reset();
-    return { finding: jobs[0] && this.#leave(jobs[0]), ms: this.#waitsForUnknown(isBrief) ? LOOK_MS : 0 };
+    const unknown = this.#objectionOfUnknown(isBrief);
+    return { ms: unknown.ms, finding: (jobs[0] && this.#leave(jobs[0])) ?? unknown.finding };
   }
 
   /** A timer that is set again and again has not decided a race. */
@@ -78,7 +84,8 @@ export class OutsideWork {
 
   /** An unreferenced timer has settled a promise during a journal call. */
   noteHiddenTimer(): void {
-    this.#warnOfUnknown("a timer outside steps has fired during a journal call, and may not in a replay");
+    const problem = "a timer outside steps has fired during a journal call, and may not in a replay";
+    this.findOnce("hidden_timer", `${problem}; ${STEP_ADVICE}`);
   }
 
   /** A step is known by its name and count. Outside work may give the counts to other branches in a replay. */
@@ -86,7 +93,7 @@ export class OutsideWork {
     if (followsOutsideWork) this.#unorderedNames.add(name);
     if (ordinal <= 1 || !this.#unorderedNames.has(name)) return;
     const problem = `work outside steps has decided the order of the steps ${name}, so a replay may swap their results`;
-    if (this.#isFirst("order")) this.link.log(`${problem}; give each its own name`);
+    this.findOnce("order", `${problem}; give each its own name`);
   }
 
   /** The function runs on after its suspension, so it was waiting for something that nothing has shown. */
@@ -125,18 +132,15 @@ export class OutsideWork {
     return this.#finding(`${what} outside steps is still pending, and the function goes on without it; ${STEP_ADVICE}`);
   }
 
-  /** The function may not be waiting for such work at all, so the wait is short, and its end is never a bug. */
-  #waitsForUnknown(isBrief: boolean): boolean {
+  /** The function may not be waiting for such work at all, so the wait is short. */
+  #objectionOfUnknown(isBrief: boolean): Objection {
     const { activity, policy } = this.link;
     const [job] = policy.awaitsUnknownWork ? activity.outsideWaits.unknown() : [];
-    if (!job) return false;
-    if (this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return true;
-    this.#warnOfUnknown(`${job.what} outside steps is still open, and the function goes on without it`);
-    return false;
-  }
-
-  #warnOfUnknown(message: string): void {
-    if (this.#isFirst("unknown")) this.link.log(`${message}; ${STEP_ADVICE}`);
+    if (!job) return {};
+    if (this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
+    if (!this.#isFirst("unknown")) return {};
+    const problem = `${job.what} outside steps is still open, and the function goes on without it`;
+    return { finding: findingOf(policy, "unknown_wait", `${problem}; ${STEP_ADVICE}`) };
   }
 
   #isFirst(subject: Subject): boolean {
@@ -146,6 +150,6 @@ export class OutsideWork {
   }
 
   #finding(message: string): Finding {
-    return { kind: "outside", message, isBug: this.#isBug };
+    return findingOf(this.link.policy, "outside", message);
   }
 }

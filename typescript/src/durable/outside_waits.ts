@@ -5,7 +5,6 @@ import type { Socket } from "node:net";
 import * as internals from "../base/interpreter.js";
 import type { Resource } from "../base/interpreter.js";
 
-export const UNKNOWN_WAIT_MS = 5000;
 const PRUNE_SIZE_MIN = 256;
 
 export interface Job {
@@ -45,16 +44,6 @@ function watchCallbacks(): void {
 
 function forget(asyncId: number): void {
   if (uncalled.delete(asyncId) && uncalled.size === 0) callbacks?.disable();
-}
-
-const firstWrites = new WeakMap<Socket, number>();
-
-/** Notes a write. Returns true if no data has ever come, and the wait for the first answer is over. */
-function isOneWay(socket: Socket): boolean {
-  if (socket.bytesRead > 0) return false;
-  const firstAt = firstWrites.get(socket) ?? performance.now();
-  firstWrites.set(socket, firstAt);
-  return performance.now() - firstAt >= UNKNOWN_WAIT_MS;
 }
 
 /** The outside work of one attempt. */
@@ -115,7 +104,7 @@ export class OutsideWaits {
 
   /** Function code writes to a connection, which may be a pool's. If that has a reader, an answer may be on its way. */
   addWrite(socket: Socket): void {
-    if (!socket.readable || isOneWay(socket)) return;
+    if (!socket.readable) return;
     const { bytesRead } = socket;
     const hasReader = () => socket.listenerCount("data") + socket.listenerCount("readable") > 0;
     const isOpen = () => socket.readable && socket.bytesRead === bytesRead && hasReader();

@@ -11,7 +11,6 @@ import type { Branch, Place } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
 import { OutsideWaits } from "./outside_waits.js";
 import { Restarting } from "./restarts.js";
-import { KeyReads } from "./step_keys.js";
 
 const SCOPE = Symbol("hive.scope");
 const IDLE_MS = 1000; // switching the hook for every attempt would cost more than it saves
@@ -189,7 +188,6 @@ export function suspects(): Activity[] {
 export class Activity {
   readonly root: Scope = new Scope(this);
   readonly outsideWaits = new OutsideWaits(() => this.owner.noteHiddenTimer());
-  readonly keyReads = new KeyReads((message) => this.owner.warn(message));
   readonly #unhandled = new Map<object, unknown>();
   isFollowed = false;
   #hasEnded = false;
@@ -219,13 +217,6 @@ export class Activity {
   get scope(): Scope {
     const scope = currentScope();
     return scope?.activity === this ? scope : this.root;
-  }
-
-  readStepKey(): string | undefined {
-    const step = currentScope()?.step;
-    const own = this.scope.step;
-    if (step && !this.#hasEnded) this.keyReads.note(step, { isOfThisAttempt: step === own });
-    return own?.stepKey;
   }
 
   /** The errors of branches that nobody has handled so far, by their promises. */

@@ -7,10 +7,10 @@ import { type Thrown, withdrawal } from "./outcomes.js";
 
 /** What a restart needs of its journal. The class Journal describes these members. */
 interface RestartJournal {
-  readonly link: { warn(message: string): void };
   readonly machine: Machine;
   tell(input: (machine: Machine) => void): void;
   noteExit(exit: Exit): void;
+  find(kind: "skipped", message: string): void;
   bug(message: string): void;
 }
 
@@ -64,7 +64,7 @@ export class Restart {
   force(why: string): void {
     const report = this.#take();
     if (!report) return;
-    this.journal.link.warn(`${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
+    this.journal.find("skipped", `${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
     this.journal.noteExit(restartExit(report));
   }
 

@@ -13,7 +13,7 @@ function isThenable(value: unknown): boolean {
 
 /** Any result but a promise is returned untouched, because its `then` may start work, as in a query builder. */
 export function runShielded<Value>(journal: Journal, run: () => Value): Value {
-  const { machine, functionEnd, link } = journal;
+  const { machine, functionEnd } = journal;
   const outer = journal.scopeForNew("ctx.shield");
   const shield = new Scope(outer.activity, outer, { isShield: true });
   const rethrow = (error: unknown): never => {
@@ -30,7 +30,7 @@ export function runShielded<Value>(journal: Journal, run: () => Value): Value {
     }
     const hasActed = journal.callCount > callsBefore || journal.restart.report;
     if (value instanceof Pending) value.noteShield();
-    else if (!hasActed && !machine.isReplaying && isThenable(value)) link.log(LAZY_WARNING);
+    else if (!hasActed && isThenable(value)) journal.findInCode("lazy_shield", LAZY_WARNING);
     return value;
   } catch (error) {
     return rethrow(error);

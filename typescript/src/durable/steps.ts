@@ -1,7 +1,7 @@
 // The bodies of steps: their tries, timeouts and interruptions.
 import type { AsyncResource } from "node:async_hooks";
 import { startTimer } from "../base/duration.js";
-import { TaskStoppedError } from "../base/errors.js";
+import { HiveError, TaskStoppedError } from "../base/errors.js";
 import { encodeResult } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import type { Answer } from "../reports/advice.js";
@@ -10,6 +10,7 @@ import type { Key } from "./entries.js";
 import type { Link } from "./link.js";
 import type { Call, StepEnd } from "./machine/calls.js";
 import type { Machine } from "./machine/core.js";
+import type { FindingKind } from "./machine/findings.js";
 import type { RunStep, StopStep } from "./machine/protocol.js";
 import { type Thrown, withdrawal } from "./outcomes.js";
 import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./places.js";
@@ -17,6 +18,7 @@ import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
 import { type ErrorClass, errorFields } from "./typed_errors.js";
 
 const ABANDON_MS = 5000;
+const KEY_ADVICE = "a queued callback can get a wrong key, so read the key once, at the start of the step's function";
 
 /** How a body has ended. Undefined if it was abandoned. */
 type Outcome = { value: unknown } | Thrown | undefined;
@@ -26,6 +28,8 @@ interface StepJournal {
   readonly link: Link;
   readonly machine: Machine;
   tell(input: (machine: Machine) => void): void;
+  find(kind: FindingKind, message: string): void;
+  findOnce(kind: FindingKind, message: string): void;
 }
 
 export interface Body {
@@ -45,6 +49,9 @@ class StepTimeout extends Error {
 /** One run of a step's body. */
 class Step implements StepTry {
   isRunning = true;
+  /** Whether the body has come to its first `await`. From then on, other code can run in its context. */
+  hasYielded = false;
+  keyReads = 0;
   /** Why the body was asked to stop. The first reason counts. */
   reason: Error | undefined;
   /** Whether the task's cancel or the attempt's end has reached it. */
@@ -137,6 +144,7 @@ class Step implements StepTry {
           (value) => end({ value }),
           (error) => end({ error }),
         );
+      this.hasYielded = true;
     });
   }
 }
@@ -176,22 +184,21 @@ export class Steps {
     const onTimeout = () => one.interruptFirmly(new StepTimeout(`the try has exceeded its timeout of ${timeoutMs} ms`));
     const clearTimer = timeoutMs > 0 ? startTimer(timeoutMs, onTimeout) : undefined;
     this.#running.set(call, one);
-    const checkKey = this.link.activity.keyReads.follow(one);
     const outcome = await context.runInAsyncScope(() => one.run(run));
     clearTimer?.();
-    const hasNoticed = one.hasNoticed; // a cancel during the wait below comes too late
+    const { hasNoticed, reason } = one; // a cancel during the wait below comes too late
     if (one.output) await one.output.drain();
     const failed = (error: unknown) => this.#failed(call, body, one, error);
     let end: StepEnd;
     if (!outcome) {
       const why = `it has ignored ctx.abortSignal for ${ABANDON_MS / 1000} s`;
       const effect = "it may still be running, and its result will be dropped";
-      this.link.warn(`the step ${call.key} is abandoned, because ${why}; ${effect}`);
+      this.journal.find("abandoned", `the step ${call.key} is abandoned, because ${why}; ${effect}`);
       end = failed(one.reason);
     } else if ("error" in outcome || one.streamError || (outcome.value === undefined && hasNoticed)) {
       end = failed("error" in outcome ? outcome.error : one.reason);
     } else {
-      checkKey();
+      if (reason) this.#noteLateValue(one, hasNoticed);
       end = completed(outcome.value);
       const renewal = this.link.renewFiles(end.value);
       if (renewal) end = await renewal.then(() => end, failed);
@@ -199,6 +206,23 @@ export class Steps {
     this.#running.delete(call);
     if (one.isStopped && --this.#stopped === 0 && !this.journal.machine.ending) this.link.renewAbortSignal();
     this.#report(call, end);
+  }
+
+  /**
+   * `ctx.stepKey` is read in the context of this try. A queue may call one step's callback in the context of another,
+   * and nothing shows whose callback it is. But running steps can share a key only if it is handed out twice.
+   */
+  checkKeyRead(reader: StepTry): void {
+    const own = reader instanceof Step && reader.steps === this ? reader : undefined;
+    const describe = (fact: string) =>
+      `ctx.stepKey is read in the context of the step ${reader.name}, which ${fact}; ${KEY_ADVICE}`;
+    if (!own?.isRunning) {
+      const message = describe(own ? "has ended" : "belongs to another attempt");
+      this.journal.findOnce("foreign_key", message);
+      if (this.link.policy.bugs.includes("foreign_key")) throw new HiveError("failed_precondition", message);
+    } else if (++own.keyReads > 1 && own.hasYielded && this.#running.size > 1) {
+      this.journal.findOnce("shared_key", describe("has read it before, while other steps are running"));
+    }
   }
 
   stop({ call, isWithdrawal }: StopStep): void {
@@ -225,6 +249,17 @@ export class Steps {
   close(): void {
     if (!this.#stopReason || this.link.policy.ownsWork) return;
     for (const one of this.listening) if (!one.isShielded) one.interrupt(this.#stopReason);
+  }
+
+  /** A try that was asked to stop has returned a value. A body that has not read its signal has done all its work. */
+  #noteLateValue({ name, reason }: Step, hasNoticed: boolean): void {
+    if (hasNoticed) {
+      const problem = `the step ${name} has returned a value after ctx.abortSignal aborted, which counts as its result`;
+      this.journal.find("partial", `${problem}; if its work is incomplete, call ctx.abortSignal.throwIfAborted()`);
+    } else if (reason instanceof StepTimeout) {
+      const problem = `the step ${name} has exceeded its timeout, but has finished, so its result is kept`;
+      this.journal.find("overrun", `${problem}; to stop it in time, pass ctx.abortSignal to its work`);
+    }
   }
 
   #stepKeyOf({ name, ordinal }: Key): string {

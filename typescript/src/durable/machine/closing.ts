@@ -1,11 +1,12 @@
 // Which unfinished calls a function's end awaits, and which it cancels.
 import type { Entry, Key } from "../entries.js";
 import { type Call, Group, type Wait } from "./calls.js";
+import type { Finding } from "./findings.js";
 import type { Ledger } from "./ledger.js";
 import type { Matcher } from "./matching.js";
-import type { Policy } from "./policy.js";
+import { findingOf, type Policy } from "./policy.js";
 import type { Progress } from "./progress.js";
-import type { Action, Exit } from "./protocol.js";
+import type { Exit } from "./protocol.js";
 import { countByName, type Signals } from "./signals.js";
 import type { Waits } from "./waits.js";
 
@@ -26,7 +27,7 @@ interface Parts {
   readonly signals: Signals;
   readonly waits: Waits;
   readonly matcher: Matcher;
-  readonly actions: { push(action: Action): void };
+  found(finding: Finding): void;
   cancel(call: Call): void;
 }
 
@@ -227,6 +228,6 @@ export class Closing {
   }
 
   #warn(message: string): void {
-    this.machine.actions.push({ type: "warn", message });
+    this.machine.found(findingOf(this.machine.policy, "leftover", message));
   }
 }

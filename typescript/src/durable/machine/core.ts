@@ -10,7 +10,7 @@ import type { Body } from "../../reports/reporter.js";
 import { Branch, Call, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
 import { Changes } from "./changes.js";
 import { Closing } from "./closing.js";
-import { type Finding, type FindingKind, misuse } from "./findings.js";
+import { type Finding, type FindingKind, isRemark, misuse } from "./findings.js";
 import { Ledger, type Page } from "./ledger.js";
 import { Matcher } from "./matching.js";
 import { bugReport, type Policy } from "./policy.js";
@@ -261,7 +261,7 @@ export class Machine {
     const count = this.#warnings.get(finding.kind) ?? 0;
     if (!finding.isBug && count >= WARNINGS_MAX) return;
     this.#warnings.set(finding.kind, count + 1);
-    this.actions.push({ type: "found", finding });
+    this.actions.push(isRemark(finding) ? { type: "warn", message: finding.message } : { type: "found", finding });
     if (finding.isBug) this.end(bugReport(this.policy, finding.message));
   }
 

@@ -2,11 +2,29 @@
 
 export const CHANGES = ["unasked", "marker", "swapped", "ambiguous", "lost_timer"] as const;
 
+/** Unless they are bugs, these only go to the task's log, so a saved journal that passed a dry run still does. */
+const REMARKS = [
+  "hidden_error", // shielded work has failed, and the function may not have seen that
+  "hidden_timer", // an unreferenced timer has fired during a call
+  "lazy_shield", // a shield returns a thenable whose calls it would not cover
+  "leftover", // the function's end drops a signal, a cancel or unfinished work
+  "order", // outside work has decided which of two equal steps came first
+  "overrun", // a step has finished after its timeout
+  "partial", // a step that was asked to stop has returned a value
+  "repeated", // ctx.first has started a thenable twice
+  "uncalled", // a group has a function as a member
+  "unknown_wait", // the function goes on while a resource is open
+] as const;
+
 export type FindingKind =
   | (typeof CHANGES)[number]
+  | (typeof REMARKS)[number]
+  | "abandoned"
   | "arguments"
+  | "foreign_key"
   | "missed_wait"
   | "outside"
+  | "shared_key"
   | "skipped"
   | "stall"
   | "usage";
@@ -21,4 +39,9 @@ export interface Finding {
 /** The function does what no replay could repeat. */
 export function misuse(message: string): Finding {
   return { kind: "usage", message, isBug: true };
+}
+
+/** Whether a finding only goes to the task's log. */
+export function isRemark({ kind, isBug }: Finding): boolean {
+  return !isBug && (REMARKS as readonly FindingKind[]).includes(kind);
 }

@@ -113,11 +113,15 @@ export function policyOf(traits: Partial<Record<Trait, boolean>>): Policy {
   return policy;
 }
 
-/** A sign of changed code: a bug or a warning, as the policy has it. */
+/** A bug or a warning, as the policy has it. */
+export function findingOf(policy: Policy, kind: FindingKind, message: string): Finding {
+  return { kind, message, isBug: policy.bugs.includes(kind) };
+}
+
+/** The same for a sign of changed code. */
 export function changeFinding(policy: Policy, kind: FindingKind, message: string): Finding {
   const advice = 'with onChange: "strict", the default of workflow(), the run would stop here';
-  const isBug = policy.bugs.includes(kind);
-  return { kind, isBug, message: isBug ? message : `${message}; ${advice}` };
+  return findingOf(policy, kind, policy.bugs.includes(kind) ? message : `${message}; ${advice}`);
 }
 
 export function bugReport(policy: Policy, message: string): Body {

@@ -2,7 +2,7 @@
 import type { Branch, Call, DropCause } from "./calls.js";
 import { type Closing, REFUSALS_MAX } from "./closing.js";
 import { type Finding, misuse } from "./findings.js";
-import type { Policy } from "./policy.js";
+import { findingOf, type Policy } from "./policy.js";
 import type { Progress } from "./progress.js";
 import { type Action, Phase } from "./protocol.js";
 
@@ -53,7 +53,7 @@ export class Refusals {
   #skip(call: Call, closing: Closing): void {
     if (this.machine.policy.restartCleansUp || !closing.isImposed || this.#count("skip") > 1) return;
     const message = `${call.title} is skipped, because it comes after ctx.restart`;
-    this.machine.found({ kind: "skipped", message, isBug: false });
+    this.machine.found(findingOf(this.machine.policy, "skipped", message));
   }
 
   #drop(call: Call, cause: DropCause, branch?: Branch): void {
