@@ -11,7 +11,7 @@ from contextlib import ExitStack
 import pytest
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Worker, task
+from hive_orchestration import Hive, Worker, task
 from hive_orchestration.authoring.durable_options import WORKFLOW_DEFAULTS
 
 MODES = ["plain", "async"]
@@ -25,6 +25,7 @@ def _sampled(modes):
 in_all_modes = pytest.mark.parametrize("scene", _sampled(ALL_MODES), indirect=True)
 only_async = pytest.mark.parametrize("scene", ["async"], indirect=True)
 only_plain = pytest.mark.parametrize("scene", ["plain"], indirect=True)
+editions = pytest.mark.parametrize("edition", [False, True])
 
 
 def as_plain(generator):
@@ -74,13 +75,14 @@ class Scene:
         self._record.touch()
         self._stack = stack
 
-    def task(self, function=None, **options):
+    def task(self, function=None, *, edition=False, **options):
         """Decorator. A later function of the same name is the next version of the code."""
         if function is None:
-            return functools.partial(self.task, **options)
+            return functools.partial(self.task, edition=edition, **options)
         if inspect.isgeneratorfunction(function):
             function = (as_async if self.mode.startswith("async") else as_plain)(function)
-        made = task(function, **{"backoff": 0.005, **options})
+        declare = functools.partial(Hive("app", edition=2027).task, prefix=False) if edition else task
+        made = declare(function, **{"backoff": 0.005, **options})
         self.functions[made.task_type] = made
         return made
 
@@ -117,6 +119,13 @@ class Scene:
     def wait_parked(self, handle):
         """Returns the bug."""
         return eventually(lambda: self.client.get_task(handle.task_id).parking, "the task is parked")["message"]
+
+    def finding(self, handle, *, is_bug):
+        """The bug that parks the run, or else the log of the completed run."""
+        if is_bug:
+            return self.wait_parked(handle)
+        handle.result(SECONDS)
+        return self.log(handle)
 
     def log(self, handle):
         return self.client.get_task_logs(handle.task_id)

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import anyio
 import pytest
-from durable_scene import only_async, outcomes, scene  # noqa: F401
+from durable_scene import editions, only_async, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import StepFailed, TaskError
@@ -189,22 +189,27 @@ def test_as_completed_gives_each_branch_its_own_child_and_step(scene):
     assert function.submit().result(SECONDS) == "aAbBcCdDeEfF"
 
 
-@pytest.mark.parametrize(("are_tasks", "keys", "warnings"), [(False, "aaa", 1), (False, "abc", 0), (True, "aaa", 0)])
-def test_equal_calls_in_the_coroutines_of_as_completed_give_a_warning(scene, are_tasks, keys, warnings):
-    @scene.workflow
+async def as_completed(*branches):
+    for one in asyncio.as_completed(branches):
+        await one
+
+
+@editions
+@pytest.mark.parametrize(
+    ("join", "keys", "findings"), [(as_completed, "aaa", 1), (as_completed, "abc", 0), (asyncio.gather, "aaa", 0)]
+)
+def test_equal_calls_of_unordered_branches_are_a_finding(scene, edition, join, keys, findings):
+    @scene.workflow(edition=edition)
     async def function(ctx):
         async def branch(key):
             await ctx.step("upper", str.upper, key)
+            await ctx.step("ordered", int)
 
-        for one in asyncio.as_completed(
-            [asyncio.create_task(branch(key)) if are_tasks else branch(key) for key in keys]
-        ):
-            await one
+        await ctx.step("first", int)
+        await join(*map(branch, keys))
 
     scene.work()
-    handle = function.submit()
-    handle.result(SECONDS)
-    assert scene.log(handle).count("may swap the results of the step 'upper'") == warnings
+    assert scene.finding(function.submit(), is_bug=edition and findings).count("may swap the results") == findings
 
 
 def test_wait_takes_ensured_calls_and_leaves_a_losing_signal(scene):
@@ -526,8 +531,13 @@ def test_the_cleanup_after_a_join_runs_when_a_branch_has_restarted(scene, join):
     assert (scene.ended(function.submit()).state, scene.notes()) == ("completed", ["flushed"])
 
 
-def test_a_done_callback_runs_at_a_suspension_but_creates_no_task_for_it(scene, caplog):
-    @scene.workflow
+@editions
+def test_only_the_edition_keeps_a_done_callback_from_creating_a_task_at_a_suspension(scene, caplog, edition):
+    @scene.task
+    def reversal():
+        pass
+
+    @scene.workflow(edition=edition)
     async def function(ctx):
         def release(task):
             if not task.cancelled():
@@ -536,8 +546,7 @@ def test_a_done_callback_runs_at_a_suspension_but_creates_no_task_for_it(scene, 
 
         def reverse(task):
             if task.exception():
-                scene.client.create_task("reverse", idempotency_key="once")
-                scene.note("reversed")
+                reversal.with_options(idempotency_key="once").submit()
 
         payment = asyncio.create_task(ctx.signal("paid"))
         payment.add_done_callback(release)
@@ -545,8 +554,9 @@ def test_a_done_callback_runs_at_a_suspension_but_creates_no_task_for_it(scene, 
         await payment
 
     scene.work()
-    scene.wait_suspended(function.submit())
-    assert (scene.notes(), list(scene.client.list_tasks(task_type="reverse"))) == (["released"], [])
+    scene.wait_suspended(handle := function.submit())
+    assert (scene.notes(), len(scene.client.list_tasks(task_type="reversal"))) == (["released"], 0 if edition else 1)
+    assert "creates the task reversal after its suspension" in scene.log(handle)
     assert [record for record in caplog.records if record.name == "asyncio"] == []
 
 
@@ -589,10 +599,11 @@ def test_cleanup_that_gathers_suspended_branches_is_not_cut_short(scene, in_grou
 
 
 @pytest.mark.parametrize("join", [gather_calls, gather_thread, gather_job, gather_fast_job, *JOINS])
-def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join):
+@editions
+def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join, edition):
     resources = []
 
-    @scene.workflow
+    @scene.workflow(edition=edition)
     async def function(ctx):
         async def branch():
             resources.append("open")
@@ -640,8 +651,9 @@ def test_a_caught_gather_drops_the_failure_that_its_other_group_still_holds(scen
 
 @groups
 @pytest.mark.parametrize("error", [KeyError, TaskError])
-def test_a_run_is_told_of_a_call_that_a_past_error_has_canceled(scene, in_group, error):
-    @scene.workflow(backoff=0.01)
+@editions
+def test_a_run_is_told_of_a_call_that_a_past_error_has_canceled(scene, in_group, error, edition):
+    @scene.workflow(edition=edition, backoff=0.01)
     async def function(ctx):
         async def fail_once():
             await ctx.step("first", int)
@@ -652,8 +664,10 @@ def test_a_run_is_told_of_a_call_that_a_past_error_has_canceled(scene, in_group,
 
     scene.work()
     handle = function.submit()
-    handle.result(SECONDS)
-    assert scene.log(handle).count("an earlier attempt has canceled the sleep nap") == 1
+    eventually(lambda: scene.finding(handle, is_bug=edition).count("has canceled the sleep nap") == 1, "it is told")
+    if edition:
+        handle.cancel()
+        assert scene.ended(handle).state == "canceled"
 
 
 def test_a_retry_goes_on_without_the_branch_that_its_finally_has_canceled(scene):
@@ -706,21 +720,21 @@ def test_a_stopped_step_tells_of_its_unfinished_thread_job(scene):
     assert "the step charge was stopped, but its thread job runs on" in scene.log(handle)
 
 
-def test_a_shield_that_a_generator_leaves_open_gives_a_warning(scene):
-    @scene.workflow
+@editions
+def test_a_shield_that_a_generator_leaves_open_is_a_finding(scene, edition):
+    @scene.workflow(edition=edition)
     async def function(ctx):
         async def pages():
             with ctx.shield():
                 yield 1
 
+        await ctx.step("before", int)
         async for _ in pages():
             break
         await ctx.step("after", int)
 
     scene.work()
-    handle = function.submit()
-    handle.result(SECONDS)
-    assert "its own task stays shielded" in scene.log(handle)
+    assert "its own task stays shielded" in scene.finding(function.submit(), is_bug=edition)
 
 
 def test_a_workflow_that_returns_before_any_call_tells_of_its_unfinished_branch(scene):
@@ -734,27 +748,19 @@ def test_a_workflow_that_returns_before_any_call_tells_of_its_unfinished_branch(
     assert "its unfinished branches can record no calls" in scene.log(handle)
 
 
-@groups
-@pytest.mark.parametrize("reads_error", [False, True])
-def test_only_a_callback_of_the_program_that_reads_a_suspension_gives_a_warning(scene, in_group, reads_error):
-    def callback(done):
-        return reads_error and done.exception()
-
-    callback.__code__ = callback.__code__.replace(co_filename="/venv/site-packages/shop.py")  # an installed application
-
-    @scene.workflow
+@editions
+@pytest.mark.parametrize(
+    "join", [lambda one: asyncio.gather(one, return_exceptions=True), lambda one: asyncio.wait([one])]
+)
+def test_the_code_after_a_suspended_join_runs_only_without_the_edition(scene, join, edition):
+    @scene.workflow(edition=edition)
     async def function(ctx):
-        async def branch():
-            task = asyncio.create_task(ctx.signal("go"))
-            task.add_done_callback(callback)
-            await asyncio.gather(task)
-
-        await in_group(branch())
+        await join(asyncio.create_task(ctx.signal("go")))
+        scene.note("released")
 
     scene.work()
-    handle = function.submit()
-    scene.wait_suspended(handle)
-    assert ("a done callback has got a suspension" in scene.log(handle)) == reads_error
+    scene.wait_suspended(function.submit())
+    assert scene.notes() == ([] if edition else ["released"])
 
 
 @pytest.mark.parametrize(("method", "makes_call"), [("exception", False), ("exception", True), ("result", True)])

@@ -18,8 +18,7 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Worker, current_context
 from hive_orchestration.base.interpreter import handles_of, waiter_of
-from hive_orchestration.durable import activity, outside, rules, stalls, turns
-from hive_orchestration.durable.machine.policy import policy_of
+from hive_orchestration.durable import activity, outside, stalls, turns
 from hive_orchestration.durable.outside_waits import OutsideWait, OutsideWaits
 from hive_orchestration.worker import run
 
@@ -475,11 +474,10 @@ def test_timeouts_only_give_warnings_on_another_loop_than_asyncios(scene, monkey
 
 
 @only_async
-def test_a_policy_can_give_every_loop_the_rules_of_asyncios(scene, monkeypatch):
+def test_the_edition_gives_every_loop_the_rules_of_asyncios(scene, monkeypatch):
     monkeypatch.setattr(outside, "is_standard_loop", lambda: False)
-    monkeypatch.setattr(rules, "policy_of", lambda *traits: policy_of(*traits)._replace(spares_other_loops=False))
 
-    @scene.workflow
+    @scene.workflow(edition=True)
     async def function(ctx):
         await ctx.step("first", int)
         await asyncio.wait_for(ctx.signal("reply"), HOUR)
@@ -660,3 +658,14 @@ def test_equal_calls_whose_order_a_thread_job_decides_give_a_warning(scene, name
     handle = function.submit()
     handle.result(SECONDS)
     assert ("may swap the results" in scene.log(handle)) == (name == "pay")
+
+
+@only_async
+def test_the_edition_parks_a_run_whose_timer_loses_against_a_recorded_result(scene):
+    @scene.workflow(edition=True)
+    async def function(ctx):
+        payment = asyncio.ensure_future(ctx.step("pay", int))
+        await asyncio.wait([payment], timeout=None if ctx.attempt == 1 else HOUR)
+
+    scene.work(replay_always=True)
+    assert "uses an asyncio timeout" in scene.wait_parked(function.submit())

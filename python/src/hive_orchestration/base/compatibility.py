@@ -55,11 +55,6 @@ def is_join_callback(callback: Any) -> bool:
     return (getattr(function, "__module__", None) or "").startswith(("asyncio.", "anyio."))
 
 
-def passes_errors_on(module: str) -> bool:
-    """Whether the done callbacks of this module read an error only to hand it to whoever waits."""
-    return module.startswith(("asyncio.", "anyio.", "hive_orchestration.", *_PER_CALL_MODULES))
-
-
 def host_of(group: object) -> Any:
     """The task that has entered a task group."""
     return parent_task_of(group) or getattr(getattr(group, "cancel_scope", None), "_host_task", None)

@@ -106,6 +106,11 @@ def is_observer(callback: object) -> bool:
     return asyncio_name_of(callback).startswith(("_wait.", "shield."))
 
 
+def is_in_unordered_join(task: object) -> bool:
+    """Whether ``asyncio.as_completed`` awaits it, which starts coroutines in a set's order."""
+    return any(asyncio_name_of(one).startswith(("as_completed.", "_AsCompleted")) for one, _ in callbacks_of(task))
+
+
 def is_thread_job(future: object) -> bool:
     """Whether ``run_in_executor`` or ``wrap_future`` has made the future."""
     return any(asyncio_name_of(one).endswith("_call_check_cancel") for one, _ in callbacks_of(future))
@@ -148,16 +153,6 @@ def method_of(frame: FrameType) -> str:
 def calling_module() -> str:
     """The name of the module that has called the function that asks."""
     return module_of(sys._getframe(2))
-
-
-def is_called_by_as_completed() -> bool:
-    """Whether ``asyncio.as_completed`` has called the function that asks. It starts coroutines in a set's order."""
-    frame: FrameType | None = sys._getframe(2)
-    while frame is not None and module_of(frame) == "asyncio.tasks":
-        if frame.f_code.co_name == "as_completed":
-            return True
-        frame = frame.f_back
-    return False
 
 
 def is_loop_on_stack() -> bool:

@@ -19,10 +19,10 @@ from weakref import WeakSet
 
 from ..base.awaiters import variables_of
 from ..base.forks import lock_of_module
-from ..base.interpreter import bound_to, handles_of, is_called_by_as_completed, is_timeout, unhandled_error_of
+from ..base.interpreter import bound_to, handles_of, is_timeout, unhandled_error_of
 from ..context import current
 from .outcomes import Suspended
-from .places import in_hook, in_step, in_unordered_branch, note_task
+from .places import in_hook, in_step, note_task
 
 _KEPT_MIN = 64
 
@@ -254,10 +254,6 @@ def _telling_class(base: Any) -> Any:
                 return base.create_task(self, coro, **options)
             if isinstance(coro, asyncio.Future):  # a journal call, which a task factory's wrapper would hide
                 task = asyncio.Task(coro, loop=self, **options)  # type: ignore[arg-type, var-annotated]
-            elif is_called_by_as_completed():
-                variables = contextvars.copy_context()
-                variables.run(in_unordered_branch.set, object())
-                task = variables.run(base.create_task, self, coro, **options)
             else:
                 task = base.create_task(self, coro, **options)
             activity._add_task(task)

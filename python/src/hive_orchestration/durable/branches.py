@@ -6,7 +6,7 @@ import asyncio
 from typing import Any, Callable
 
 from ..base.awaiters import awaited_by, chain_of, is_awaited
-from ..base.interpreter import gathered_by, unhandled_error_of
+from ..base.interpreter import gathered_by, is_in_unordered_join, unhandled_error_of
 from ..reports.failures import traceback_of
 from .activity import Activity
 from .bugs import is_mistake, text_of
@@ -46,6 +46,12 @@ class Branches:
             if (shield := shield_here(self._journal.machine)) is not None:
                 self.held_cancels.adopt(task, shield)
         return task
+
+    def is_caller_unordered(self) -> bool:
+        """Whether the calling branch makes its first call, and a replay may start it at another place among its
+        siblings. The journal orders its later calls."""
+        task = asyncio.current_task()
+        return task is not self.main and task not in self.callers and any(map(is_in_unordered_join, chain_of(task)))
 
     def note_end(self) -> None:
         """The function has ended, in the current task."""

@@ -25,11 +25,11 @@ from .journal import Journal
 from .looping import LoopDriver
 from .machine.calls import Call, CancelReached, Group, Wait
 from .machine.core import WARNINGS_MAX
-from .machine.findings import USAGE, named
+from .machine.findings import ORDER, USAGE, named
 from .machine.protocol import Phase
 from .outcomes import Restarted, Suspended
 from .pending import PendingCall
-from .places import branch_here, in_scope, in_step, in_unordered_branch
+from .places import branch_here, in_scope, in_step
 from .restarts import Restart
 from .shields import Shield, shield_here
 from .values import Outcome, result_of
@@ -53,8 +53,6 @@ class Caller:
         self._reads: dict[Call, Read] = {}
         self._late_calls: Counter[object] = Counter()
         self._skipped_calls = 0
-        self._first_branches: dict[object, object] = {}  # of the calls in unordered branches
-        self._has_warned_of_order = False
         journal.before_unwinding(self._prepare_unwinding)
 
     def driver(self) -> LoopDriver | None:
@@ -107,9 +105,9 @@ class Caller:
             if Phase.CLOSING <= machine.phase < Phase.ENDED and journal.policy.owns_work:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
-        journal.raise_if_over()
-        if driver is not None and (driver.is_idle or in_unordered_branch.get() is not None):
+        if driver is not None and driver.listeners.awaited:
             self._check_order(driver, call)
+        journal.raise_if_over()
         return needs_body
 
     def give(
@@ -253,23 +251,14 @@ class Caller:
 
     def _check_order(self, driver: LoopDriver, call: Call) -> None:
         """Equal calls are told apart only by their order."""
-        if self._has_warned_of_order or call.is_marker or not call.is_own_work:
+        if call.is_marker or not call.is_own_work:
             return
-        branch = in_unordered_branch.get()
-        if (
-            branch is not None
-            and self._first_branches.setdefault((call.key[:2], call.fingerprint), branch) is not branch
-        ):
-            cause, remedy = "asyncio.as_completed starts coroutines in no fixed order", "pass it a list of tasks"
-        elif driver.is_idle and driver.listeners.has_twin(call):
-            cause, remedy = "work outside steps decides the order of branches", "move that work into a step"
-        else:
-            return
-        self._has_warned_of_order = True
-        self.journal.warn(
-            f"{cause}, so a replay may swap the results of the {named(call.key)}; {remedy}, or give the calls distinct"
-            " names or arguments"
-        )
+        if (driver.is_idle or driver.branches.is_caller_unordered()) and driver.listeners.has_twin(call):
+            self.journal.note(
+                ORDER,
+                "asyncio.as_completed or work outside steps decides the order of branches, so a replay may swap the"
+                f" results of the {named(call.key)}; give the calls distinct names or arguments",
+            )
 
     def _note_late_call(self, key: Key) -> None:
         """Unwinds a branch that keeps swallowing the cancel of the function's end."""

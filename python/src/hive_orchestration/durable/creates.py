@@ -9,9 +9,8 @@ from ..authoring.durable_options import DurableOptions
 from ..context import Context
 from ..context.creates import create_check
 from .journal import Journal
-from .machine.findings import USAGE, Finding
-from .places import has_read_suspension
-from .rules import Rules
+from .machine.findings import UNWOUND, USAGE, Finding
+from .rules import local_policy
 
 _UNWINDING_ADVICE = "which it may have taken for a failure; move the call into ctx.step"
 
@@ -20,12 +19,11 @@ class FunctionCode:
     """Encloses the call of a task's function. A create or send outside steps is then a bug in a workflow. A plain
     task that has a journal only gets a warning, because release 1.1.0 allows such calls."""
 
-    __slots__ = ("_context", "_has_warned", "_options", "_outer")
+    __slots__ = ("_context", "_options", "_outer")
 
     def __init__(self, context: Context, options: DurableOptions) -> None:
         self._context = context
         self._options = options
-        self._has_warned = False
 
     def __enter__(self) -> None:
         self._outer = create_check.get()
@@ -35,7 +33,7 @@ class FunctionCode:
         create_check.set(self._outer)  # a token would fail if the garbage collector closes a coroutine
 
     def _check(self, act: str, repeat: str) -> None:
-        is_bug = bool(repeat) and Rules.local(self._options, ()).policy.needs_step_for_creates
+        is_bug = bool(repeat) and local_policy(self._options).needs_step_for_creates
         if not is_bug and self._context._durable is None:
             return
         front: Any = self._context._front()
@@ -44,17 +42,13 @@ class FunctionCode:
         journal, mistake = front.journal, f"{act} outside a step, so each replay would {repeat}"
         if is_bug:
             journal.note(USAGE, f"the workflow {mistake}")
-        if is_bug or has_read_suspension.get():
+        if _has_passed_unwinding(journal) and not is_bug and not self._context._is_forked():
+            journal.warn_once(f"the function {act} after its suspension or restart, {_UNWINDING_ADVICE}")
+        if is_bug or UNWOUND in journal.policy.bugs:
             journal.raise_if_over()
-        if _has_passed_unwinding(journal) and not self._has_warned and not self._context._is_forked():
-            self._has_warned = True
-            journal.warn(f"the function {act} after its suspension or restart, {_UNWINDING_ADVICE}")
-            journal.log_warnings()
         if repeat:
-            warning = Finding(f"the function {mistake}", is_bug=False, kind=USAGE)
             with journal as machine:
-                if warning not in machine.findings:
-                    machine.found(warning)
+                machine.found(Finding(f"the function {mistake}", is_bug=False, kind=USAGE))
             journal.log_warnings()
 
 

@@ -20,12 +20,14 @@ from .front import Front
 from .journal import Journal
 from .link import Answer, Item, in_background
 from .local import LocalLink
-from .machine.findings import EXCEPTION, Finding
+from .machine.findings import EXCEPTION, ORDER, RACE, SHIELD, STRAY, THREADS, Finding
 from .machine.protocol import OWN_END, Fate
 from .places import in_step
 from .rules import Rules
 
 Arguments = tuple[Sequence[Any], Mapping[str, Any]]
+
+_UNRELATED_WARNINGS = (ORDER, RACE, SHIELD, STRAY, THREADS)  # they do not show whether the code fits the journal
 
 
 @dataclass(frozen=True)
@@ -104,7 +106,7 @@ def dry_run(
     in_background("hive-replay", run)  # this thread may be running an event loop
     result, failure = attempt.result()
     kind, body, *_ = journal.machine.ending or OWN_END
-    findings = list(journal.machine.findings)
+    findings = [one for one in journal.machine.findings if one.is_bug or one.kind not in _UNRELATED_WARNINGS]
     if kind != OWN_END.kind:
         result = failure = None
     elif failure is not None and is_bug(failure, function.no_retry_on):

@@ -294,7 +294,7 @@ class Front:
         self.journal.require_level("ctx.shield()")
         driver = self.caller.driver()
         with self.journal as machine:
-            return Shield(machine, None if driver is None else driver.branches.held_cancels, self.journal.warn)
+            return Shield(machine, None if driver is None else driver.branches.held_cancels, self.journal.note)
 
     def all(self, handles: Sequence[Any], *, return_exceptions: bool) -> Any:
         """See :meth:`Context.all`."""

@@ -1,8 +1,9 @@
 """Keeps a suspension from reaching a function as a value.
 
 ``asyncio.wait``, ``gather`` with ``return_exceptions``, and a task's ``exception()`` hand over errors without raising
-them. They raise a suspension instead, but only when they would have returned, so that their members can clean up.
-Code that is already being unwound is exempt, because its cleanup must not be cut short.
+them. Reading a suspension from them raises it instead. The joins themselves still return, because released programs
+free a shared lock after them. If the policy has them raise, they do so when they would have returned, so that their
+members can clean up. Code that is already being unwound is exempt, because its cleanup must not be cut short.
 
 The event loop cannot do this. It hears nothing when a task reads or awaits a future that is already done, and does not
 see whether a task is in its cleanup. A task factory chooses the class of its tasks. So this module replaces methods of
@@ -14,27 +15,55 @@ from __future__ import annotations
 import asyncio
 import functools
 import sys
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Iterator
 from typing import Any, Callable
 
 from ..base.awaiters import awaiters_of, children_of, woken_by
-from ..base.compatibility import passes_errors_on
-from ..base.interpreter import calling_module, override, unhandled_error_of, waiter_of
+from ..base.interpreter import override, unhandled_error_of, waiter_of
 from .outcomes import Suspended
 from .pending import Pending
-from .places import branch_here, has_read_suspension
+from .places import branch_here
 
-_READ_BY_CALLBACK = (
-    "a done callback has got a suspension from exception(), and may take it for a failure; handle errors inside the"
-    " task instead"
-)
+
+def _reading(method: Callable[..., Any]) -> Callable[..., Any]:
+    """A method of ``list`` that looks at all items without iterating."""
+
+    def read(results: _Results, *args: Any) -> Any:
+        return method(list(results), *args)
+
+    return read
+
+
+class _Results(list[Any]):
+    """The results of a ``gather``. Each passes through ``check`` when the function reads it."""
+
+    def __init__(self, results: Iterable[Any], check: Callable[[Any], Any]) -> None:
+        super().__init__(results)
+        self._check = check
+
+    def __iter__(self) -> Iterator[Any]:
+        return map(self._check, super().__iter__())
+
+    def __getitem__(self, index: Any) -> Any:
+        part = super().__getitem__(index)
+        return _Results(part, self._check) if isinstance(index, slice) else self._check(part)
+
+    def __radd__(self, other: list[Any]) -> list[Any]:
+        return [*other, *self]
+
+    def pop(self, index: Any = -1) -> Any:
+        return self._check(super().pop(index))
+
+
+for _name in ("__add__", "__contains__", "__eq__", "__ne__", "__repr__", "__reversed__", "copy", "count", "index"):
+    setattr(_Results, _name, _reading(getattr(list, _name)))
 
 
 class Joins:
     """For one attempt on one event loop. Make it there, before its ending is first raised."""
 
-    def __init__(self, tasks: Iterable[asyncio.Task[Any]], warn: Callable[[str], None]) -> None:
-        self._warn = warn
+    def __init__(self, tasks: Iterable[asyncio.Task[Any]], *, raises: bool) -> None:
+        self._raises = raises
         self._first_waiters: dict[object, Any] = {task: waiter_of(task) for task in tasks}
         self._unwound: set[object] = set()
         self._members: dict[asyncio.Future[Any], list[asyncio.Future[Any]]] = {}
@@ -87,10 +116,11 @@ class Joins:
         errors = (unhandled_error_of(one) or type(one).exception(one) for one in ended)
         return next((error for error in errors if isinstance(error, Suspended)), None)
 
-    def _raise_suspension_of(self, futures: Iterable[asyncio.Future[Any]]) -> None:
-        if (suspension := self._suspension_of(futures)) is not None and not self._is_caller_exempt():
+    def _checked(self, value: Any) -> Any:
+        if isinstance(value, Suspended) and not self._is_caller_exempt():
             self.exempt_caller()
-            raise suspension
+            raise value
+        return value
 
     def _cover(self, awaiters: Iterable[asyncio.Future[Any]], member: asyncio.Future[Any]) -> None:
         for join in awaiters:
@@ -110,10 +140,14 @@ class Joins:
 
         def wait(_: object) -> Generator[Any, None, Any]:
             results = yield from asyncio.Future.__await__(join)
-            self._raise_suspension_of(self._members[join])
-            return results
+            if self._raises:
+                self._checked(self._suspension_of(self._members[join]))
+            return self._guarded(results)
 
         join.__class__ = type(type(join).__name__, (type(join),), {"__await__": wait})
+
+    def _guarded(self, result: Any) -> Any:
+        return _Results(result, self._checked) if type(result) is list else result
 
     # ---- the replaced methods
 
@@ -136,18 +170,14 @@ class Joins:
     def _exception(self, future: asyncio.Future[Any]) -> BaseException | None:
         """A done callback must run to its end, because it may release a lock or pass the suspension on."""
         error = type(future).exception(future)
-        if isinstance(error, Suspended) and branch_here() is None:
-            has_read_suspension.set(True)
-            if not passes_errors_on(calling_module()):
-                self._warn(_READ_BY_CALLBACK)
-        self._raise_suspension_of([future])
+        self._checked(error)
         return error
 
     def _set_result(self, join: asyncio.Future[Any], result: Any) -> None:
-        if (suspension := self._suspension_of(children_of(join) or self._members[join])) is None:
-            type(join).set_result(join, result)
-        else:
+        if self._raises and (suspension := self._suspension_of(children_of(join) or self._members[join])):
             join.set_exception(suspension)
+        else:
+            type(join).set_result(join, self._guarded(result))
 
 
 def _is_done(future: asyncio.Future[Any]) -> bool:

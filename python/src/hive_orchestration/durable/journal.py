@@ -341,7 +341,7 @@ class Journal:
     def note(self, kind: str, message: str) -> None:
         """Reports a finding. The policy says whether it ends the attempt; ``USAGE`` always does."""
         with self as machine:
-            machine.found(self.policy.finding(kind, message))
+            machine.note(kind, message)
 
     def refuse_timeout(self) -> bool:
         """An exception has interrupted a blocking call. Returns whether that counts as a timeout, and is a bug."""

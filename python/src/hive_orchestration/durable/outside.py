@@ -16,7 +16,8 @@ from ..base.interpreter import callbacks_of, gathered_by, is_timeout
 from . import stalls
 from .activity import Activity, Timer, is_standard_loop
 from .bugs import TIMEOUT_ADVICE
-from .machine.findings import OUTSIDE, UNASKED, USAGE, Finding
+from .machine.findings import OUTSIDE, OVERLOOKED, RACE, UNASKED, USAGE, Finding
+from .machine.policy import Policy
 from .machine.protocol import Decision, Objection
 from .outside_waits import OutsideWait, OutsideWaits
 from .pending import Listeners
@@ -30,7 +31,8 @@ _READ_PER_RESULT = 100  # so that the replay of a function with very many tasks 
 class _Patience:
     """The time limit for one kind of outside work. Once a wait has used it up, that kind is no longer waited for."""
 
-    def __init__(self, alternative: str) -> None:
+    def __init__(self, policy: Policy, alternative: str) -> None:
+        self._policy = policy
         self._alternative = alternative
         self._began_at = 0.0
         self._has_given_up = self._has_warned = False
@@ -39,7 +41,7 @@ class _Patience:
         """There is no such work now."""
         self._began_at = 0.0
 
-    def objection(self, what: str, limit: float, *, ends_in: float = 0.0, is_bug: bool = False) -> Objection | None:
+    def objection(self, what: str, limit: float, *, ends_in: float = 0.0, kind: str = OVERLOOKED) -> Objection | None:
         """``ends_in``: the work lasts at least so many more seconds."""
         if self._has_given_up:
             return None
@@ -55,7 +57,7 @@ class _Patience:
             f"the function has {what} outside steps that does not end within {limit:g} s, and a replay or a suspension"
             f" does not wait for it: move it into a step, or use {self._alternative}"
         )
-        return Objection(0.0, [Finding(message, is_bug, OUTSIDE)])
+        return Objection(0.0, [self._policy.finding(kind, message)])
 
 
 class OutsideWork:
@@ -65,10 +67,12 @@ class OutsideWork:
         self._listeners = listeners
         self._machine = listeners.journal.machine
         self._activity = activity
-        self._known, self._unknown = _Patience("ctx.sleep"), _Patience("an asyncio.Event between branches")
-        self._tolerated_timers = _Patience("ctx.sleep")
-        self._order = _Patience("distinct names for the calls of each branch")
-        self._enforces_timers = is_standard_loop() or not self._machine.policy.spares_other_loops
+        policy = self._machine.policy
+        self._known = _Patience(policy, "ctx.sleep")
+        self._unknown = _Patience(policy, "an asyncio.Event between branches")
+        self._tolerated_timers = _Patience(policy, "ctx.sleep")
+        self._order = _Patience(policy, "distinct names for the calls of each branch")
+        self._enforces_timers = is_standard_loop() or not policy.spares_other_loops
         self._has_told_of_timer = self._has_warned_of_race = False
         self._call_count = 0
         self._held_after = 0  # the last result before the one that is held back
@@ -132,17 +136,18 @@ class OutsideWork:
             self._tolerated_timers.reset()
         elif delays_calls and policy.allows_deadlines:
             timers = list(filter(_is_pause, timers))
-        is_bug = OUTSIDE in policy.bugs
         limit = stalls.STRICT_WAIT_SECONDS if policy.waits_longer else stalls.WAIT_SECONDS
         if kind := next((kind for kind in OutsideWait if kind in kinds), None):
-            return self._known.objection(kind.value, limit, is_bug=is_bug and kind is not OutsideWait.CONNECTION)
+            return self._known.objection(
+                kind.value, limit, kind=OVERLOOKED if kind is OutsideWait.CONNECTION else OUTSIDE
+            )
         if not timers:
             return None
         ends_in = max(min(timer.when for timer in timers) - asyncio.get_running_loop().time(), 0.0)
         if self._enforces_timers:
-            return self._known.objection("a timer", limit, ends_in=ends_in, is_bug=is_bug)
+            return self._known.objection("a timer", limit, ends_in=ends_in, kind=OUTSIDE)
         if any(_sleeper_of(timer) and not is_timeout(timer.callback) for timer in timers):
-            return self._known.objection("a timer", limit, is_bug=is_bug)
+            return self._known.objection("a timer", limit, kind=OUTSIDE)
         self._known.reset()
         return self._tolerated_timers.objection("a timer", UNKNOWN_WAIT_SECONDS, ends_in=ends_in)
 
@@ -169,14 +174,15 @@ class OutsideWork:
         this sees a timer that was already due in the first attempt, or whose bug a replay has passed."""
         if not self._has_warned_of_race and (finding := self._forbidden_timer(due_after=-math.inf)):
             self._has_warned_of_race = True
-            self._listeners.journal.warn(finding.message)
+            self._listeners.journal.note(RACE, finding.message)
 
     def _check_timers(self) -> Objection | None:
         """A timer that is due is as good as over."""
         if (finding := self._forbidden_timer(due_after=asyncio.get_running_loop().time())) is None:
             return None
         self._has_told_of_timer = True
-        return Objection(0.0, [finding if self._enforces_timers else Finding(finding.message, False, OUTSIDE)])
+        kind = finding.kind if self._enforces_timers else OVERLOOKED
+        return Objection(0.0, [self._machine.policy.finding(kind, finding.message)])
 
     def _forbidden_timer(self, due_after: float) -> Finding | None:
         """Finds a timer that a function must not have while it awaits a journal call."""

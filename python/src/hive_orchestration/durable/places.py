@@ -19,12 +19,6 @@ step_jobs: contextvars.ContextVar[set[object] | None] = contextvars.ContextVar("
 in_hook: contextvars.ContextVar[bool] = contextvars.ContextVar("hive_hook", default=False)
 """True for what an ``around_task`` hook starts."""
 
-has_read_suspension: contextvars.ContextVar[bool] = contextvars.ContextVar("hive_suspension", default=False)
-"""True in a done callback that has got a suspension from ``exception()``, and in the tasks that it then starts."""
-
-in_unordered_branch: contextvars.ContextVar[object] = contextvars.ContextVar("hive_unordered", default=None)
-"""Identifies a branch that a replay may start in another order among its siblings."""
-
 in_scope: contextvars.ContextVar[Scope | None] = contextvars.ContextVar("hive_scope", default=None)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -38,9 +39,15 @@ class Rules(NamedTuple):
     @classmethod
     def local(cls, options: DurableOptions, foreseen: Foreseen, key_prefix: str = "") -> Rules:
         """The rules without a node."""
-        return cls(_policy_of(options, structured=options.structured, local=True), key_prefix, foreseen)
+        return cls(local_policy(options), key_prefix, foreseen)
+
+
+@functools.cache
+def local_policy(options: DurableOptions) -> Policy:
+    """What a function's options mean by themselves."""
+    return _policy_of(options, structured=options.structured, local=True)
 
 
 def _policy_of(options: DurableOptions, **traits: object) -> Policy:
-    traits["workflow"] = options.is_workflow
+    traits.update(workflow=options.is_workflow, edition=options.has_edition)
     return policy_of(options.on_change, *(trait for trait, applies in traits.items() if applies))

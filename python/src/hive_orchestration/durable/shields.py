@@ -8,6 +8,7 @@ from typing import Any, Callable
 
 from ..base.interpreter import override
 from .machine.core import Machine
+from .machine.findings import SHIELD
 
 _in_shield: contextvars.ContextVar[Shield | None] = contextvars.ContextVar("hive_shield", default=None)
 
@@ -30,14 +31,14 @@ def shields_here(machine: Machine) -> list[int]:
 class Shield:
     """One ``with ctx.shield():`` block."""
 
-    def __init__(self, machine: Machine, cancels: HeldCancels | None, warn: Callable[[str], None]) -> None:
+    def __init__(self, machine: Machine, cancels: HeldCancels | None, note: Callable[[str, str], None]) -> None:
         self.machine = machine
         self.id = machine.new_shield()
         self.outer: Shield | None = None
         self.is_cut = False
         """The block has called ``ctx.restart``, or began after that call, so it must make no more calls."""
         self._cancels = cancels
-        self._warn = warn
+        self._note = note
         self._hold: _Hold | None = None
 
     def __enter__(self) -> None:
@@ -53,7 +54,9 @@ class Shield:
         try:
             _in_shield.reset(self._token)
         except ValueError:  # the garbage collector closes a coroutine or a generator in any context
-            self._warn("ctx.shield() has ended in another task, so its own task stays shielded; do not yield inside it")
+            if self.machine.ending is None:
+                problem = "ctx.shield() has ended in another task, so its own task stays shielded"
+                self._note(SHIELD, f"{problem}; do not yield inside it")
 
     def cut(self) -> None:
         """Sets ``is_cut``, also for the blocks around this one."""

@@ -32,7 +32,7 @@ from .digests import fingerprint
 from .journal import Chore, Journal
 from .link import in_background
 from .machine.calls import Call
-from .machine.findings import MODIFIED, USAGE
+from .machine.findings import MODIFIED, STRAY, USAGE
 from .places import in_step, step_jobs
 from .renames import remark_on
 from .streaming import TryOutput
@@ -108,7 +108,8 @@ class Step:
 
     _stage = _Stage.RUNNING
     _reasons: frozenset[_Stop] = frozenset()  # empty unless it was asked to stop
-    _is_async = _has_own_thread = False
+    _is_async = _has_own_thread = _was_interrupted = False
+    _due_at = 0.0
     _task: asyncio.Future[Any] | None = None
     _stop: Context | None = None
     _alarm: Any = None
@@ -214,7 +215,11 @@ class Step:
             self._stop.cancel()
         if (task := self._task) is not None:
             with suppress(RuntimeError):  # the loop is closed
-                task.get_loop().call_soon_threadsafe(task.cancel)
+                task.get_loop().call_soon_threadsafe(self._interrupt, task)
+
+    def _interrupt(self, task: asyncio.Future[Any]) -> None:
+        self._was_interrupted = True
+        task.cancel()
 
     def _set_alarm(self, seconds: float, action: Callable[[], None]) -> None:
         self._clear_alarm()
@@ -283,6 +288,7 @@ class Step:
             if step.mutable:
                 step.changed_arguments.note_start(step.mutable)
             if step.timeout_seconds:
+                self._due_at = time.monotonic() + step.timeout_seconds
                 self._set_alarm(step.timeout_seconds, self._time_out)
         return True
 
@@ -305,6 +311,8 @@ class Step:
     def _completed(self, value: Any) -> Mapping[str, Any]:
         if self._stage is not _Stage.RUNNING or (value is None and self.has_seen_stop()):
             return _STOPPED
+        if (self._reasons or self._due_at) and not self._keeps_value():
+            return _STOPPED
         try:
             end = {"outcome": COMPLETED, **encoded(value, self._step.codec)}
         except InvalidArgumentError as failure:
@@ -314,6 +322,19 @@ class Step:
         if self._step.codec is not None and self.journal.policy.checks_renames:
             end.update(remark_on(end.get("value"), self._step.codec))
         return end
+
+    def _keeps_value(self) -> bool:
+        """A body that has not noticed its stop or its timeout has done all its work. Any other may not have."""
+        journal = self.journal
+        if self._was_interrupted or self.has_seen_stop():
+            if journal.policy.drops_stopped_values:
+                return False
+            problem = "was stopped, but has returned a value, which counts as its result; raise if that is incomplete"
+            journal.warn_once(f"the step {self.key.name!r} {problem}")
+        elif 0 < self._due_at < time.monotonic():
+            problem = "has overrun its step_timeout without noticing, and its result counts"
+            journal.note(STRAY, f"the step {self.key.name!r} {problem}; give its blocking calls timeouts of their own")
+        return True
 
     def has_seen_stop(self) -> bool:
         """Whether it was asked to stop, and its code has noticed."""

@@ -36,7 +36,7 @@ class Unwinding:
             if self._branches.main is None and not self._activity.is_told:
                 return  # the tasks may be those of a direct call's caller
             tasks = self._branches.unfinished()
-            self._joins = Joins(tasks, self._journal.warn_once)
+            self._joins = Joins(tasks, raises=self._journal.policy.joins_raise)
             self._activity.report_tasks(self._joins.follow_new)
             jobs = [future for task in tasks for future in awaited_by(task) if is_thread_job(future)]
             for future in (*self._branches.others(), *self._listeners.awaited.values(), *jobs):

@@ -22,7 +22,8 @@ class Changes:
     def __init__(self, ledger: Ledger, unasked: Mapping[Key, Entry], page: Mapping[str, Any], owner: HasPolicy) -> None:
         self.is_judged = False
         """The code has been compared with the journal, which happens once, before its first new work."""
-        self._has_lost_call = False
+        self.has_lost_call = False
+        """The function has met a withdrawal that it has not made."""
         self._has_lost_timer = False
         self._markers: list[Key] = []  # those that were started, and may not have closed
         self._ignores_copies = False
@@ -115,19 +116,21 @@ class Changes:
             message += f"; {_STRICT_ADVICE}"
         return self._owner.policy.finding(UNASKED, message), names
 
-    def judge_withdrawal(self, entry: Entry) -> Finding | None:
+    def judge_withdrawal(self, entry: Entry, *, is_threaded: bool) -> Finding | None:
         """What is wrong with receiving a withdrawal that this attempt has not made. An error that is gone now may have
         canceled the call on its way out. Making the call again could repeat its effects under other keys.
 
-        It is no bug, because released programs go on without such a call, as after ``finally: task.cancel()``."""
-        if self._has_lost_call:
-            return None
-        self._has_lost_call = True
+        It is no bug if the run has gone on since, if another thread may still cancel, or if cleanup must run."""
+        is_first, self.has_lost_call = not self.has_lost_call, True
         message = (
             f"an earlier attempt has canceled {described(entry.key)}, but this one has not; the call stays canceled,"
             " so the rest of its branch may be skipped"
         )
-        return Finding(message, is_bug=False, kind=WITHDRAWAL)
+        has_gone_on = entry.number <= max(self.suspended_position, self._lost_after_number)
+        finding = self._owner.policy.finding(WITHDRAWAL, f"{message}; cancel this run, and rerun it")
+        if finding.is_bug and not (has_gone_on or is_threaded or self._ledger.has_cancel):
+            return finding
+        return Finding(message, is_bug=False, kind=WITHDRAWAL) if is_first else None
 
     def before_end(self, act: str) -> Finding | None:
         """What is wrong with a return, a restart or a final failure now."""

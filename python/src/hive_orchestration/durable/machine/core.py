@@ -7,12 +7,12 @@ from collections import deque
 from collections.abc import Container, Mapping
 from typing import Any
 
-from ...messages.entries import APPROVAL, COMPLETED, STEP, Key
+from ...messages.entries import APPROVAL, CALL, COMPLETED, FAILED, STEP, Key
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
 from .calls import Call, CancelReached, Wait
 from .changes import Changes
 from .closing import Closing
-from .findings import USAGE, Finding, kind_text, named
+from .findings import STRAY, THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
 from .ledger import Ledger
 from .matching import Matcher
 from .policy import Policy
@@ -77,7 +77,7 @@ class Machine:
         self.waits = Waits(self.ledger.closed, self.signals, self.progress, self.actions)
         self.published = Published()
         self._records = Records(self.ledger, self.signals, self.actions)
-        self._threads = ThreadOrder(self.ledger.known_number, self.actions)
+        self._threads = ThreadOrder(self.ledger.known_number, lambda message: self.note(THREADS, message))
         self.work = Work(self, self.ledger, self.changes, self._records, self.actions)
 
         self.shield_count = 0
@@ -101,7 +101,7 @@ class Machine:
             self._admit(named(key))
         if not is_own_name:
             name = f"{kind_text(key.kind)} name {key.name!r}"
-            self.found(self.policy.finding(USAGE, f"two threads use the {name}, so a replay could swap their results"))
+            self.note(USAGE, f"two threads use the {name}, so a replay could swap their results")
         if self.ending is not None:
             return False
         if self.signals.misfit is not None:
@@ -250,8 +250,8 @@ class Machine:
         self.actions.append(WAKE)
 
     def found(self, finding: Finding) -> None:
-        """Ends the attempt for a bug, and otherwise warns."""
-        if self.ending is not None:
+        """Ends the attempt for a bug, and otherwise warns, once for each text."""
+        if self.ending is not None or finding in self.findings[:WARNINGS_MAX]:
             return
         self.findings.append(finding)
         if finding.is_bug:
@@ -259,6 +259,10 @@ class Machine:
             self.end("parked" if self.policy.parks else "failed", body, is_bug=True)
         elif len(self.findings) <= WARNINGS_MAX:
             self.actions.append(Warn(finding.message))
+
+    def note(self, kind: str, message: str) -> None:
+        """The same for a finding that the policy is to judge."""
+        self.found(self.policy.finding(kind, message))
 
     def end(self, kind: str, body: Mapping[str, Any], *, is_bug: bool = False) -> None:
         """Decides how the attempt ends; the first decision counts. Only ``stopped`` stops the running steps, even
@@ -352,8 +356,10 @@ class Machine:
         is_early = stale or (self.progress.has_entries_ahead and self.changes.is_overtaking(number))
         if is_early and (pause := self._put_off(Decision.DELIVER, host)):
             return pause
-        if stale and (finding := self.changes.judge_withdrawal(stale)):
+        if stale and (finding := self.changes.judge_withdrawal(stale, is_threaded=self.matcher.is_threaded)):
             self.found(finding)
+            if finding.is_bug:
+                return None
         self.active_at = now
         if self.matcher.is_threaded and isinstance(call := agenda.ready[0][2], Call) and not call.number:
             self._threads.note_result(self.matcher.thread_of(call), number, self.progress.seen_number)
@@ -553,6 +559,10 @@ class Machine:
     def _take_over_loose_calls(self, closing: Closing) -> None:
         self.match_deferred()
         calls, self._loose = [call for call in self._loose if not call.number], []
+        for call in filter(self.waits.is_unawaited, calls if closing.returns_uncanceled else ()):
+            entry = self.ledger.closed.get(call.key)
+            if call.key.kind == CALL and not call.is_detached and entry is not None and entry.outcome == FAILED:
+                self.note(STRAY, f"{described(call.key)} has failed, but the function has returned without awaiting it")
         duties = closing.take_over(calls, self.waits.is_unawaited, self.ledger.closed)
         if duties.members:
             self.waits.watch(duties, closing.agenda)
@@ -569,7 +579,9 @@ class Machine:
 
     def _finish(self) -> End:
         is_canceled = self.policy.cancel_is_final and self.ledger.canceled_number > 0
-        if self.restart_report is not None and not is_canceled:
+        if self.changes.has_lost_call and WITHDRAWAL in self.policy.bugs and self.ledger.is_cancel_pending:
+            self.end("canceled", {})  # only the cancel has let the function skip that call
+        elif self.restart_report is not None and not is_canceled:
             self.end("restarted", self.restart_report)
         return End()
 

@@ -9,6 +9,8 @@ from ...messages.entries import SIGNAL, TIMEOUT, Key
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
 OUTSIDE, USAGE, EXCEPTION, RESULT = "outside", "usage", "exception", "result"
 LOST_TIMER, MODIFIED, CONDITION, WITHDRAWAL = "lost_timer", "modified", "condition", "withdrawal"
+ORDER, RACE, SHIELD, THREADS, UNWOUND = "order", "race", "shield", "threads", "unwound"
+OVERLOOKED, STRAY = "overlooked", "stray"
 
 UNCHANGED_ADVICE = (
     "if the code has not changed, sort sets, move clocks and random numbers into steps, and do not change arguments"

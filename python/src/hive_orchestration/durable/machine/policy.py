@@ -12,11 +12,16 @@ from .findings import (
     LOST_TIMER,
     MARKER,
     MODIFIED,
+    ORDER,
     OUTSIDE,
+    RACE,
     RESULT,
+    SHIELD,
     SWAPPED,
     UNASKED,
+    UNWOUND,
     USAGE,
+    WITHDRAWAL,
     Finding,
 )
 
@@ -75,6 +80,10 @@ class Policy(NamedTuple):
     """``done()`` of a call that nobody awaits looks at the journal."""
     reserves_step_options: bool = False
     """``step_timeout`` and ``raises`` never go to a step's ``**kwargs``."""
+    joins_raise: bool = False
+    """``gather`` and ``asyncio.wait`` raise a suspension. Otherwise they return, and reading it raises it."""
+    drops_stopped_values: bool = False
+    """A step that has noticed a stop counts as stopped even if it returns a value, which may be incomplete."""
 
     has_node: bool = True
     has_level: bool = True
@@ -145,6 +154,12 @@ _ROWS: dict[str, dict[str, Any]] = {
         "forbids_timers": True,
         "opens_steps": True,
         "waits_longer": True,
+    },
+    "edition": {
+        "bugs": {ORDER, RACE, SHIELD, UNWOUND, WITHDRAWAL},
+        "drops_stopped_values": True,
+        "joins_raise": True,
+        "spares_other_loops": False,
     },
     "parks": {"parks": True},
     "limits": {"lingers": False},

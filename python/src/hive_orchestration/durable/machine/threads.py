@@ -5,35 +5,30 @@ Nothing tells the machine that a thread has started or ended, so it cannot hold 
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Sequence
-
-from .protocol import Action, Warn
+from typing import Callable
 
 _ADVICE = "a replay cannot repeat the timing of threads, so use ctx.start or an async def if the function depends on it"
 
 
 class ThreadOrder:
-    """Warns, but makes no finding: most functions do not depend on the timing of their threads."""
+    """No policy makes these findings bugs: most functions do not depend on the timing of their threads."""
 
-    def __init__(self, recorded_number: int, actions: deque[Action]) -> None:
+    def __init__(self, recorded_number: int, note: Callable[[str], None]) -> None:
         self._recorded_number = recorded_number
-        self._actions = actions
+        self._note = note
         self._leader = 0  # the thread that has received the highest number
-        self._has_warned = False
 
     def note_result(self, thread: int, number: int, seen_number: int) -> None:
         """The call of ``thread`` gets the result ``number``, after the function has seen ``seen_number``."""
         if number > seen_number:
             self._leader = thread
             return
-        is_overtaken = thread != self._leader and number < seen_number and number <= self._recorded_number
-        if is_overtaken and not self._has_warned:
-            self._has_warned = True
-            self._actions.append(Warn(f"threads have received their recorded results in another order; {_ADVICE}"))
+        if thread != self._leader and number < seen_number and number <= self._recorded_number:
+            self._note(f"threads have received their recorded results in another order; {_ADVICE}")
 
     def note_end(self, skipped: Sequence[str]) -> None:
         """The function has ended for good, without having asked for these entries."""
         if skipped:
             problem = f"no thread has asked again for {', '.join(skipped):.1000}, so its cleanup may not have run"
-            self._actions.append(Warn(f"{problem}; {_ADVICE}"))
+            self._note(f"{problem}; {_ADVICE}")
