@@ -169,6 +169,13 @@ class RequestTimeoutError(RequestError, DeadlineExceededError):
     """No reply came within the caller's timeout. The request is not withdrawn."""
 
 
+class SignalTimeoutError(HiveError):
+    """In an app's workflow, ``ctx.signal`` has reached its timeout, and the call has no ``default``. Unless it is
+    caught, it triggers ``ctx.undo``, and fails the run without a retry."""
+
+    code = "signal_timeout"
+
+
 _BY_CODE: Dict[str, Type[HiveError]] = {
     kind.code: kind
     for kind in (

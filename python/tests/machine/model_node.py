@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from hive_orchestration.durable.machine.protocol import Objection
 from hive_orchestration.messages.entries import Key
 
-KEPT_FIELDS = ("key", "digest", "position", "is_marker", "is_inserted", "is_shielded")
+KEPT_FIELDS = ("key", "digest", "position", "is_marker", "is_inserted", "is_shielded", "undo")
 
 
 class ModelNode:
@@ -37,6 +37,7 @@ class ModelNode:
         step = record.get("step")
         if "number" in entry:
             return entry
+        entry.update(record.get("wait", {}))
         if "withdraw" in record:
             self.close(key, "withdrawn")
         elif step and retries and step["outcome"] == "failed":

@@ -18,6 +18,7 @@ from hive_orchestration.messages.entries import Key
 FILES = sorted((Path(__file__).parents[3] / "tests/transcripts").glob("*.txt"))
 OUTPUT = "    -> "
 FLAGS = ("detached", "timeout", "free", "draining", "retry")
+CALL_FLAGS = ("single", "undo")  # these can also name a handle
 
 
 def text_of(key):
@@ -31,11 +32,11 @@ def key_of(text):
 
 
 def describe_record(record):
-    what = next(name for name in ("open", "withdraw", "wait", "call", "step") if name in record)
+    what = next(name for name in ("open", "withdraw", "wait", "call", "deliver", "step") if name in record)
     if what == "step":
         what = str(record["step"]["value"]).lower() if record.get("is_marker") else record["step"]["outcome"]
     flags = [flag for flag in ("shielded", "inserted") if record.get(f"is_{flag}")]
-    return " ".join(["send", what, text_of(Key.of(record["key"])), *flags])
+    return " ".join(["send", what, text_of(Key.of(record["key"])), *flags, *["undo"] * ("undo" in record)])
 
 
 def describe_ending(ending):
@@ -54,7 +55,8 @@ class Conversation:
 
     def say(self, line):
         command, *words = line.split()
-        words = [f"{word}=yes" if word in FLAGS else word for word in words]
+        flags = (*FLAGS, *CALL_FLAGS) if command in ("step", "child", "ask") else FLAGS
+        words = [f"{word}=yes" if word in (flags if place else FLAGS) else word for place, word in enumerate(words)]
         options = dict(word.split("=") for word in words if "=" in word)
         try:
             verdict = getattr(self, f"on_{command}")(*(word for word in words if "=" not in word), **options)
@@ -81,13 +83,23 @@ class Conversation:
         self.machine, self.agenda = Machine(self.node.page(), policy_of(*traits), self.now), Agenda()
         self.handles, self.unanswered, self.findings_told = {}, [], 0
 
-    def call(self, kind, body, handle, *, name="", args="none", shield=0, detached=False, timeout=False):
-        fingerprint = args.encode() if kind == "call" or body is RUN else b""
-        call = Call(kind, name or handle, fingerprint, is_marker=body is MARK, is_detached=bool(detached))
+    def call(self, kind, body, handle, *, name="", args="none", shield=0, prompt="", **flags):
+        fingerprint = args.encode() if kind in ("call", "ask") or body is RUN else b""
+        call = Call(
+            kind,
+            name or handle,
+            fingerprint,
+            is_marker=body is MARK,
+            is_detached="detached" in flags,
+            tries_max=int("single" in flags),
+            prompt=prompt,
+        )
+        if "undo" in flags:
+            call.mark_as_undo(0)
         self.handles[handle] = call
         while self.machine.shield_count < int(shield):
             self.machine.new_shield()
-        needs_body = self.machine.call(call, int(shield)) and (timeout or not call.is_signal)
+        needs_body = self.machine.call(call, int(shield)) and ("timeout" in flags or not call.is_signal)
         self.machine.submit(call, body if needs_body else None, self.agenda)
 
     on_step = functools.partialmethod(call, "step", RUN)
@@ -95,6 +107,10 @@ class Conversation:
     on_sleep = functools.partialmethod(call, "sleep", {"wait": {}})
     on_signal = functools.partialmethod(call, "timeout", {"wait": {}})
     on_child = functools.partialmethod(call, "call", {"call": {}})
+    on_ask = functools.partialmethod(call, "ask", {"deliver": {}})
+
+    def on_approval(self, handle, prompt=""):
+        self.call("approval", {"wait": {"prompt": prompt}}, handle, prompt=prompt)
 
     def on_all(self, handle, *members, is_all=True):
         self.handles[handle] = Group([self.handles[member] for member in members], is_all=is_all)

@@ -8,7 +8,9 @@ from datetime import datetime
 from typing import Any, Callable, NoReturn
 
 from ..messages.durations import Duration
-from .interfaces import Front
+from .interfaces import Front, UndoBlock
+
+NO_DEFAULT: Any = object()
 
 
 class _StepKey:
@@ -57,17 +59,68 @@ class DurableCalls:
         ``raise TaskError(...) from`` such an exception.
 
         A function that declares ``step_timeout`` or ``raises`` gets that keyword instead, and in a plain task so does
-        one with ``**kwargs``. All other keywords go to the function."""
+        one with ``**kwargs``. All other keywords go to the function.
+
+        In an app, a step has 10 tries by default, and gets copies of plain lists and dicts. With ``max_attempts=1`` it
+        runs at most once: if its worker is lost, this raises StepFailed with the ``error_type`` ``OutcomeUnknown``."""
         return self._front().step(name, function, args, kwargs, waits=True)
 
+    def undo(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> UndoBlock:
+        """Runs ``function`` as a :meth:`step` if the block ends by an expected failure or a cancel::
+
+            async with ctx.undo("refund", refund_if_charged, order_id):  # in a plain function: with
+                await ctx.step("charge", charge, order_id)
+                await ctx.call(ship, order_id)
+
+        **It also runs if the effect never happened,** so it must check, by an id that both steps get. Expected
+        failures are TaskError, ``no_retry_on``, and the errors of journal calls. A bug undoes nothing.
+
+        It first stops and awaits the block's work. No cancel interrupts it, and in an app it retries until it succeeds,
+        unless it has ``max_attempts``. The exception then goes on, and the run is not retried automatically. Nested
+        blocks undo in reverse order; in a loop, enter them with an ``ExitStack`` or ``AsyncExitStack``.
+
+        ``function`` can also be ``ctx.send``, ``ctx.ask`` or ``ctx.call``, followed by its arguments."""
+        return self._front().undo(name, function, args, kwargs)
+
+    def now(self, name: str = "now") -> Any:
+        """The node's time as a ``datetime`` in UTC. A replay gets the same time. In ``async def``, await it.
+
+        Only calls from different threads need different names."""
+        return self._front().now(name)
+
+    def uuid(self, name: str = "uuid") -> Any:
+        """A random UUID as a string. A replay gets the same one. In ``async def``, await it.
+
+        Only calls from different threads need different names."""
+        return self._front().uuid(name)
+
+    def send(self, target: Any, name: str, value: Any = None, *, delay: Duration | None = None) -> Any:
+        """Sends a signal to a run or an entity, exactly once. ``target`` is a task's id, its handle, or
+        ``function.keyed(key)``, which starts a run if none holds the key.
+
+        Raises StepFailed if the target cannot take it. With a ``delay`` this returns at once, and the node delivers
+        the signal later, even if this run has ended."""
+        return self._front().send(target, name, value, delay=delay, waits=True)
+
+    def ask(
+        self, target: Any, name: str, value: Any = None, *, timeout: Duration | None = None, result_type: Any = None
+    ) -> Any:
+        """Sends a request as :meth:`send` does, and returns the reply as ``result_type``. It holds no slot meanwhile.
+
+        Raises RequestRejectedError if the target rejects it, RequestUnansweredError if the target ends without a reply,
+        and RequestTimeoutError after ``timeout``. Neither a timeout nor a cancel takes the request back."""
+        return self._front().ask(target, name, value, timeout=timeout, result_type=result_type, waits=True)
+
     def sleep(self, name: str, duration: Duration | datetime) -> Any:
-        """Waits for so many seconds, or until a time, without holding a slot."""
+        """Waits for seconds, for a duration such as ``"30d"``, or until a time, without holding a slot."""
         return self._front().sleep(name, duration, waits=True)
 
     def signal(
-        self, name: str, *, timeout: Duration | None = None, default: Any = None, result_type: Any = None
+        self, name: str, *, timeout: Duration | None = None, default: Any = NO_DEFAULT, result_type: Any = None
     ) -> Any:
-        """Takes the next signal of this name and returns its value, or ``default`` after ``timeout`` seconds."""
+        """Takes the next signal of this name and returns its value, or ``default`` after ``timeout``.
+
+        Without a ``default``, an app's workflow then raises SignalTimeoutError, and any other function gets None."""
         return self._front().signal(name, timeout=timeout, default=default, result_type=result_type, waits=True)
 
     def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None) -> Any:
@@ -142,12 +195,15 @@ class DurableCalls:
         ``child`` is a task function with its arguments, a type with a payload and the options of ``create_task``, or
         a :class:`PlanBuilder`. Without it, ``definition="NAME"`` or ``"NAME@VERSION"`` runs a stored definition with
         ``params``. An array returns its counts and ``task_id``. With ``detach=True``, the child goes on when this task
-        ends; a function that has a parameter of that name gets the keyword instead."""
+        ends; a function that has a parameter of that name gets the keyword instead.
+
+        In an app, an array or a plan without a result needs ``result=False``, which says that none is expected."""
         return self._front().call(child, args, kwargs, waits=True)
 
     def start(self, child: Any = None, /, *args: Any, **kwargs: Any) -> Any:
         """Like :meth:`call`, but returns a handle at once, also in a plain function. ``child`` can also be
-        ``ctx.step``, ``ctx.sleep``, ``ctx.signal``, ``ctx.request`` or ``ctx.approval``, followed by its arguments.
+        ``ctx.step``, ``ctx.sleep``, ``ctx.signal``, ``ctx.request``, ``ctx.approval``, ``ctx.send`` or ``ctx.ask``,
+        followed by its arguments.
 
         A handle has ``result()`` and ``cancel()``. A child's handle also has ``id()`` and ``signal(name, value)``."""
         front = self._front()
@@ -178,5 +234,7 @@ class DurableCalls:
 
     def restart(self, payload: Any = None, /, **arguments: Any) -> NoReturn:
         """Begins again under the same id, with an empty journal and this payload or these arguments. Signals that were
-        not taken move over. In a workflow, the cleanup around this call runs first, as for a ``return``."""
+        not taken move over. In a workflow, the cleanup around this call runs first, as for a ``return``.
+
+        In an app, pass every argument that this run was given. A restart inside :meth:`undo` is a bug."""
         self._front().restart(payload, arguments)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
-from datetime import datetime, timedelta
+from datetime import datetime
 from pathlib import Path
 from typing import Any, Callable, NoReturn, Protocol
+
+from ..messages.durations import Duration
 
 
 class AttemptFiles(Protocol):
@@ -16,6 +18,18 @@ class AttemptFiles(Protocol):
     folder: Path
 
     def transfer(self, progress: Callable[[int, int], None] | None = None) -> Any: ...
+
+
+class UndoBlock(Protocol):
+    """What ``ctx.undo`` returns: use it in ``with``, or in ``async with``. It never swallows an exception."""
+
+    def __enter__(self) -> None: ...
+
+    def __exit__(self, kind: object, failure: BaseException | None, traceback: object, /) -> None: ...
+
+    async def __aenter__(self) -> None: ...
+
+    async def __aexit__(self, kind: object, failure: BaseException | None, traceback: object, /) -> None: ...
 
 
 class Front(Protocol):
@@ -35,17 +49,27 @@ class Front(Protocol):
         self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool
     ) -> Any: ...
 
-    def sleep(self, name: str, duration: float | timedelta | datetime, *, waits: bool) -> Any: ...
+    def undo(
+        self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any]
+    ) -> UndoBlock: ...
 
-    def approval(
-        self, name: str, *, prompt: str, by: Iterable[str], timeout: float | timedelta | None, waits: bool
+    def now(self, name: str) -> Any: ...
+
+    def uuid(self, name: str) -> Any: ...
+
+    def send(self, target: Any, name: str, value: Any, *, delay: Duration | None, waits: bool) -> Any: ...
+
+    def ask(
+        self, target: Any, name: str, value: Any, *, timeout: Duration | None, result_type: Any, waits: bool
     ) -> Any: ...
 
-    def signal(
-        self, name: str, *, timeout: float | timedelta | None, default: Any, result_type: Any, waits: bool
-    ) -> Any: ...
+    def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any: ...
 
-    def request(self, name: str, *, timeout: float | timedelta | None, result_type: Any, waits: bool) -> Any: ...
+    def approval(self, name: str, *, prompt: str, by: Iterable[str], timeout: Duration | None, waits: bool) -> Any: ...
+
+    def signal(self, name: str, *, timeout: Duration | None, default: Any, result_type: Any, waits: bool) -> Any: ...
+
+    def request(self, name: str, *, timeout: Duration | None, result_type: Any, waits: bool) -> Any: ...
 
     def publish(self, name: str, value: Any) -> None: ...
 

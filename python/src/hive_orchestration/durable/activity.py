@@ -252,8 +252,11 @@ def _telling_class(base: Any) -> Any:
             activity = _activity_of(self, contextvars.copy_context())
             if activity is None or in_hook.get():
                 return base.create_task(self, coro, **options)
-            if isinstance(coro, asyncio.Future):  # a journal call, which a task factory's wrapper would hide
-                task = asyncio.Task(coro, loop=self, **options)  # type: ignore[arg-type, var-annotated]
+            if isinstance(coro, asyncio.Future) and hasattr(
+                coro, "as_task"
+            ):  # a task factory would hide a journal call
+                if (task := coro.as_task(**options)) is coro:
+                    return task
             else:
                 task = base.create_task(self, coro, **options)
             activity._add_task(task)

@@ -16,7 +16,7 @@ from typing import Any, Callable, NoReturn
 from ..base.running_loop import running_loop
 from ..context import TaskStoppedError
 from ..errors import InvalidArgumentError
-from ..messages.entries import APPROVAL, STEP, TIMEOUT, Key
+from ..messages.entries import APPROVAL, ASK, STEP, TIMEOUT, Key
 from .blocking import Started, ThreadDriver
 from .digests import fingerprint
 from .function_end import FateOf, FunctionEnd
@@ -98,7 +98,7 @@ class Caller:
             self._warn_of_missed_suspension()
         try:
             with journal:
-                if machine.ending or journal.restart or in_step.get():
+                if machine.ending or journal.restart or in_step.get() or not machine.policy.allows_calls:
                     self._check_call(named(call.key))
                 needs_body = machine.call(call, shield.id if shield else 0, 0 if thread == self._thread else thread)
         except CancelReached:
@@ -139,7 +139,7 @@ class Caller:
         if driver is None:
             journal.start_early()
             return Started(journal, call, read)
-        return _pending(driver, call, read, is_question=waits and (call.is_marker or kind in (APPROVAL, TIMEOUT)))
+        return _pending(driver, call, read, is_question=waits and (call.is_marker or kind in (APPROVAL, TIMEOUT, ASK)))
 
     def wait(self, call: Call, wait: Mapping[str, Any] | None, outcome: Outcome, *, waits: bool) -> Any:
         """Makes a call for a sleep, an approval or a signal. The last needs no record unless it has a timeout."""

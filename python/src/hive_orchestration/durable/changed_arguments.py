@@ -89,3 +89,21 @@ class ChangedArguments:
 def states_of(arguments: Sequence[Argument]) -> list[int]:
     """The current state of each argument."""
     return [hash(text) for text in encodings([one.value for one in arguments], {})]
+
+
+def can_change(args: Sequence[Any], kwargs: Mapping[str, Any]) -> bool:
+    """False if all arguments are scalars."""
+    return not _IMMUTABLE.issuperset(map(id, map(type, (*args, *kwargs.values()))))
+
+
+def copied(value: Any, copies: dict[int, Any]) -> Any:
+    """The value with new plain lists and dicts, also inside tuples. ``copies`` keeps cycles and shared parts."""
+    if id(value) in copies:
+        return copies[id(value)]
+    if type(value) is tuple:
+        return tuple(copied(part, copies) for part in value)
+    if type(value) is list:
+        copies.setdefault(id(value), []).extend(copied(part, copies) for part in value)
+    elif type(value) is dict:
+        copies.setdefault(id(value), {}).update((key, copied(part, copies)) for key, part in value.items())
+    return copies.get(id(value), value)

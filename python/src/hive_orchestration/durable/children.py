@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Callable, NamedTuple
 
+from ..authoring.edition import check_options, options_of_call
 from ..authoring.plan_builder import PlanBuilder
 from ..authoring.tasks import TaskFunction
 from ..client.definition_calls import definition_call
 from ..client.task_calls import task_spec
 from ..errors import InvalidArgumentError
+from ..messages.entries import COMPLETED, Entry
 from ..messages.source_hashes import without_source_hashes
 from ..messages.type_modules import with_module
 from ..values.codec import Codec
+from .values import Outcome
 
 
 class Child(NamedTuple):
@@ -57,6 +60,35 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_mo
         field="child",
         next_step="decorate the function with @task, or run it with ctx.step",
     )
+
+
+def checked_options(target: Any, kwargs: dict[str, Any]) -> tuple[dict[str, Any], bool]:
+    """The keywords of a child of an app's workflow, without ``result``, and whether the caller expects a result.
+
+    Raises InvalidArgumentError if it does, and the child is known to have none."""
+    is_function = isinstance(target, TaskFunction)
+    is_argument = target.signature.accepts if is_function else lambda _: False
+    expects_result = not is_argument("result") and kwargs.pop("result", True) and not kwargs.get("detach")
+    is_array = (target.options if is_function else kwargs).get("items") is not None
+    if expects_result and is_array:
+        raise _no_result("an array gives only the counts of its items", "use ctx.all with one child for each item")
+    if expects_result and isinstance(target, PlanBuilder) and not target.document().get("result"):
+        raise _no_result("the plan has no result", "give it one")
+    if isinstance(target, str):
+        check_options(kwargs)
+        kwargs = options_of_call(kwargs, "")
+    return kwargs, bool(expects_result)
+
+
+def definition_outcome(outcome: Outcome, entry: Entry) -> Any:
+    """The expected result of a stored definition. Only its run shows whether it has one."""
+    if entry.outcome == COMPLETED and "value" not in entry.fields:
+        raise _no_result(f"the definition {entry.key.name!r} has no result", "give it one")
+    return outcome(entry)
+
+
+def _no_result(problem: str, remedy: str) -> InvalidArgumentError:
+    return InvalidArgumentError(problem, field="child", next_step=f"{remedy}, or pass result=False to only wait for it")
 
 
 def _with_items(kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -56,7 +56,7 @@ class DirectCalls:
 
     def _enter(self, workflow: Any) -> None:
         if not self.count:
-            rules = Rules.local(workflow.durable, workflow.no_retry_on, f"local-{uuid.uuid4().hex}/0")
+            rules = Rules.local(workflow, f"local-{uuid.uuid4().hex}/0")
             self._caller.journal.reopen(rules)
             self.signature = workflow.signature
         self.count += 1

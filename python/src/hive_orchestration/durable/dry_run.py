@@ -20,14 +20,15 @@ from .front import Front
 from .journal import Journal
 from .link import Answer, Item, in_background
 from .local import LocalLink
-from .machine.findings import EXCEPTION, ORDER, RACE, SHIELD, STRAY, THREADS, Finding
+from .machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS, Finding
 from .machine.protocol import OWN_END, Fate
 from .places import in_step
 from .rules import Rules
 
 Arguments = tuple[Sequence[Any], Mapping[str, Any]]
 
-_UNRELATED_WARNINGS = (ORDER, RACE, SHIELD, STRAY, THREADS)  # they do not show whether the code fits the journal
+_UNRELATED_WARNINGS = (LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS)
+"""These do not show whether the code fits the journal."""
 
 
 @dataclass(frozen=True)
@@ -92,7 +93,7 @@ def dry_run(
     ``testing.replay``."""
     page = assignment.get("journal", {})
     context = _SilentContext({"spec": {}, **assignment})
-    rules = Rules.of(assignment, function.durable, function.no_retry_on, dry=True, test_replay=is_test)
+    rules = Rules.of(assignment, function, dry=True, test_replay=is_test)
     journal = Journal(context, _DryLink(page), {**page, "last_number": 0}, rules)
     variables = contextvars.copy_context()
     attempt: Future[tuple[Any, BaseException | None]] = Future()

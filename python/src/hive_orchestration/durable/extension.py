@@ -143,6 +143,21 @@ class Runtime:
         return self._journal.foreseen
 
     @property
+    def has_edition(self) -> bool:
+        """Whether the function belongs to an app."""
+        return self._journal.policy.refuses_traps
+
+    @property
+    def journal_level(self) -> int:
+        """The journal protocol that the node has agreed to; 0 without a node."""
+        return int(self.context._assignment.get("journal_level", 0))
+
+    @property
+    def is_version_draining(self) -> bool:
+        """Whether the run keeps a worker version alive that is to be retired."""
+        return bool(self.context._assignment.get("is_version_draining"))
+
+    @property
     def has_inputs(self) -> bool:
         """Whether the task has got the results of other steps of a plan. Asking does not count as reading them."""
         return bool(self.context._assignment.get("inputs"))
@@ -318,7 +333,8 @@ class Runtime:
         if driver is None or self._machine.phase is not Phase.RUNNING or self._machine.progress.has_met_cancel:
             return False
         if (count := cancel_count()) is None:
-            return driver.listeners.last_canceler is scope
+            canceler = driver.listeners.last_canceler
+            return canceler is not None and scope in canceler.outwards()
         return count == scope.earlier_cancels
 
 

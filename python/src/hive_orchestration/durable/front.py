@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import json
+import uuid
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Callable, NoReturn
@@ -12,12 +13,15 @@ from typing import Any, Callable, NoReturn
 from ..authoring.signatures import Signature
 from ..base.running_loop import running_loop
 from ..context import Context
+from ..context.durable_calls import NO_DEFAULT
 from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..files.renewal import renew_for_journal
 from ..messages.durations import Duration
 from ..messages.entries import (
     APPROVAL,
+    ASK,
     CALL,
+    COMPLETED,
     SIGNAL,
     SLEEP,
     STEP,
@@ -27,14 +31,15 @@ from ..messages.entries import (
     check_name,
     derived_name,
     reply_name,
+    time_of,
 )
 from ..messages.exchange import encode, milliseconds
-from ..messages.specs import _names, _put_payload, _retry, _time_text
+from ..messages.specs import _names, _put_payload, _time_text
 from ..reports.failures import sendable
 from . import groups, values
 from .caller import Caller
 from .changed_arguments import Argument, ChangedArguments
-from .children import child_of
+from .children import checked_options, child_of, definition_outcome
 from .digests import encodings, fingerprint_of
 from .direct import DirectCalls
 from .extension import Runtime
@@ -45,6 +50,7 @@ from .journal import Journal
 from .machine.calls import Call
 from .machine.findings import USAGE, described
 from .machine.work import MARK, RUN
+from .messages import Receiver, reply_outcome, sent_outcome
 from .pending import Pending
 from .renames import checked_outcome
 from .requests import Request
@@ -52,10 +58,10 @@ from .shields import Shield
 from .step_options import StepOptions
 from .steps import Body, Step, step_here
 from .typed_errors import typed_outcome
+from .undo import Undo, Undos
 from .values import Outcome
 
 _MESSAGE_MAX = 4096
-_RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
 
 
 class Front:
@@ -73,6 +79,7 @@ class Front:
         self.journal = journal
         self.caller = Caller(journal, main, thread, is_direct=signature is None)
         self.runtime = Runtime(self.caller)
+        self.undos = Undos(journal, self.runtime)
         self._signature = signature
         self._direct = DirectCalls(self.caller)
         self._options = StepOptions(journal)
@@ -120,17 +127,8 @@ class Front:
         mismatch: str = "",
     ) -> Any:
         """See :meth:`Context.step`, and :attr:`Call.mismatch`."""
-        if not callable(function):
-            getattr(function, "close", bool)()  # a coroutine would warn that it was never awaited
-            raise InvalidArgumentError(
-                f"must be callable, got {function!r:.200}",
-                field="function",
-                next_step="pass the function and its arguments, as in ctx.step(name, function, argument)",
-            )
-        hint = kwargs.pop("result_type", None)
-        retry = _retry(*(kwargs.pop(option, 0) for option in _RETRY_OPTIONS)) if kwargs else {}
-        timeout = self._options.take_timeout(name, function, kwargs) if "step_timeout" in kwargs else 0.0
-        raises = self._options.take_raises(name, function, kwargs) if "raises" in kwargs else ()
+        options = self._options.take(name, function, kwargs)
+        hint, raises, tries_max = options.result_type, options.raises, options.retry.get("max_attempts", 0)
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
         journal, driver = self.journal, self.caller.driver()
         outcome = functools.partial(values.step_outcome, codec)
@@ -139,23 +137,66 @@ class Front:
         if raises:
             outcome = functools.partial(typed_outcome, raises, outcome)
         arguments, records_digest, mutable = self._identify(STEP, name, args, kwargs)
-        call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch)
+        call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch, tries_max=tries_max)
         if not self.caller.begin(driver, call):
             return self.caller.give(driver, call, None, outcome, waits=waits)
-        given = None
-        if args or kwargs:
-            function = functools.partial(function, *args, **kwargs)
-            given = (args, kwargs) if arguments and (driver or not waits) else None
+        is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
         body = Body(
-            journal, call, function, codec, retry, timeout, raises, given, mutable, self._changed_arguments, turns
+            journal, call, function, args, kwargs, codec, options, is_exposed, mutable, self._changed_arguments, turns
         )
         journal.add_step(call, body.new_try)
-        return self.caller.give(driver, call, RUN, outcome, waits=waits, runs_here=not timeout)
+        return self.caller.give(driver, call, RUN, outcome, waits=waits, runs_here=not options.timeout_seconds)
+
+    def undo(self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any]) -> Undo:
+        """See :meth:`Context.undo`."""
+        self.journal.require_level("ctx.undo()", "1.3.0")
+        self.caller.driver()  # it must see the tasks that the block starts
+        check_name(name)
+        context = self.journal.context
+        if getattr(function, "__self__", None) is context and function.__name__ in ("send", "ask", "call"):
+            return Undo(self.undos, name, functools.partial(function, *args, **kwargs))
+        self._options.take(name, function, dict(kwargs))  # a mistake must show before the block has its effects
+        return Undo(self.undos, name, functools.partial(self.step, name, function, args, kwargs, waits=True))
+
+    def now(self, name: str) -> Any:
+        """See :meth:`Context.now`. The node's clock also ends sleeps, so the two agree."""
+        return self._record_value("ctx.now()", name, {}, lambda entry: time_of(entry.fields["closed_at"]))
+
+    def uuid(self, name: str) -> Any:
+        """See :meth:`Context.uuid`."""
+        return self._record_value("ctx.uuid()", name, {"value": str(uuid.uuid4())}, values.plain_outcome)
+
+    def send(self, target: Any, name: str, value: Any = None, *, delay: Duration | None = None, waits: bool) -> Any:
+        """See :meth:`Context.send`."""
+        self.journal.require_level("ctx.send()", "1.3.0")
+        timing = {} if delay is None else {"delay_ms": _milliseconds(delay, "delay")}
+        if timing.get("delay_ms") and self.journal.policy.is_local:
+            self.journal.warn_once(f"the signal {name!r} has a delay, so it does not arrive without a node")
+        return self._deliver(STEP, Receiver(target), name, value, timing=timing, outcome=sent_outcome, waits=waits)
+
+    def ask(
+        self,
+        target: Any,
+        name: str,
+        value: Any = None,
+        *,
+        timeout: Duration | None = None,
+        result_type: Any = None,
+        waits: bool,
+    ) -> Any:
+        """See :meth:`Context.ask`."""
+        self.journal.require_level("ctx.ask()", "1.3.0")
+        timing = {} if timeout is None else {"timeout_ms": max(_milliseconds(timeout, "timeout"), 1)}
+        outcome = functools.partial(reply_outcome, values.codec_for(result_type, is_strict=True))
+        return self._deliver(ASK, Receiver(target), name, value, timing=timing, outcome=outcome, waits=waits)
 
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:
         """See :meth:`Context.sleep`."""
         if isinstance(duration, datetime):
+            if self.journal.policy.refuses_traps and duration.utcoffset() is None:
+                advice = "pass a datetime with tzinfo, such as one from ctx.now()"
+                raise InvalidArgumentError("has no time zone", field="duration", next_step=advice)
             body: dict[str, Any] = {"until_at": _time_text(duration, "duration")}
         else:
             body = {"duration_ms": _milliseconds(duration, "duration")}
@@ -168,12 +209,22 @@ class Front:
         body = {"prompt": prompt, "approvers": _names(by if isinstance(by, str) else list(by), "by")}
         limit = {} if timeout is None else {"duration_ms": max(_milliseconds(timeout, "timeout"), 1)}
         wait = _snapshot({**body, **limit})
-        return self.caller.wait(Call(APPROVAL, name), wait, values.approval_outcome, waits=waits)
+        return self.caller.wait(
+            Call(APPROVAL, name, prompt=wait["prompt"] or ""), wait, values.approval_outcome, waits=waits
+        )
 
     def signal(
-        self, name: str, *, timeout: Duration | None = None, default: Any = None, result_type: Any = None, waits: bool
+        self,
+        name: str,
+        *,
+        timeout: Duration | None = None,
+        default: Any = NO_DEFAULT,
+        result_type: Any = None,
+        waits: bool,
     ) -> Any:
         """See :meth:`Context.signal`."""
+        if default is NO_DEFAULT and not self.journal.policy.signal_timeout_raises:
+            default = None
         call, outcome = Call(TIMEOUT, name, is_endless=timeout is None), self._reader(result_type, default)
         return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)
 
@@ -243,8 +294,11 @@ class Front:
         journal, driver = self.journal, self.caller.driver()
         # A cluster that counts the attempts left has no member of release 1.1.0, which would refuse a module.
         has_modules = bool(journal.context._assignment.get("attempts_left"))
+        kwargs, expects_result = checked_options(target, kwargs) if journal.policy.refuses_traps else (kwargs, False)
         child = child_of(target, args, kwargs, has_modules=has_modules)
         outcome = functools.partial(values.call_outcome, child.codec)
+        if expects_result and target is None:
+            outcome = functools.partial(definition_outcome, outcome)
         arguments, records_digest, _ = self._identify(CALL, child.name, *child.arguments)
         call = Call(CALL, child.name, arguments, is_detached=child.is_detached, records_digest=records_digest)
         body = None
@@ -259,7 +313,7 @@ class Front:
             journal.add_child(call, target)
         return self.caller.give(driver, call, body, outcome, waits=waits)
 
-    def send(self, child: Call, signal: str | None, value: Any) -> Any:
+    def send_to_child(self, child: Call, signal: str | None, value: Any) -> Any:
         """``signal()`` of a child's handle, or ``id()`` if ``signal`` is None."""
         journal, driver = self.journal, self.caller.driver()
         journal.require_level("id() and signal() of a child's handle")
@@ -277,8 +331,11 @@ class Front:
         """Makes the call of a context's method without waiting."""
         if method == "step" and len(args) > 1:
             return self.step(args[0], args[1], args[2:], kwargs, waits=False)
-        if method not in ("sleep", "signal", "request", "approval"):
-            others = "ctx.sleep, ctx.signal, ctx.request, ctx.approval, or ctx.step with a name and a function"
+        if method not in ("sleep", "signal", "request", "approval", "send", "ask"):
+            others = (
+                "ctx.sleep, ctx.signal, ctx.request, ctx.approval, ctx.send, ctx.ask, or ctx.step with a name and a"
+                " function"
+            )
             raise InvalidArgumentError(f"must be a child, {others}", field="child")
         return getattr(self, method)(*args, **kwargs, waits=False)
 
@@ -317,6 +374,7 @@ class Front:
 
     def restart(self, payload: Any, arguments: Mapping[str, Any]) -> NoReturn:
         """See :meth:`Context.restart`."""
+        self.undos.refuse_restart()
         can_close = self._signature is not None or self._direct.count > 0
         self.caller.restart(self._restart_body(payload, arguments), arguments or payload, can_close=can_close)
 
@@ -350,6 +408,38 @@ class Front:
             causes.append("the task was canceled, and the function may wait for a branch that the cancel has ended")
         return next(filter(None, causes), "")
 
+    def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
+        """A step without an effect needs no body, and only one record."""
+        check_name(name)
+        driver, call = self.caller.driver(), Call(STEP, derived_name("ctx.", name), self.caller.fingerprint((), {}))
+        self.caller.begin(driver, call)
+        given = self.caller.give(driver, call, {"step": {"outcome": COMPLETED, **fields}}, outcome, waits=True)
+        if driver is not None:
+            given.refuse_as_text(method)
+        return given
+
+    def _deliver(
+        self,
+        kind: str,
+        receiver: Receiver,
+        name: str,
+        value: Any,
+        *,
+        timing: Mapping[str, int],
+        outcome: Outcome,
+        waits: bool,
+    ) -> Any:
+        journal, driver = self.journal, self.caller.driver()
+        check_name(name)
+        is_own = receiver.address.get("task_id") == journal.context.task_id  # a rerun has another id
+        arguments = self.caller.fingerprint((None if is_own else receiver.address, value), {})
+        call = Call(kind, name if kind == ASK else derived_name("send:", name), arguments)
+        body = None
+        if self.caller.begin(driver, call):
+            body = {"deliver": _snapshot({**receiver.record(name, value), **timing}, journal)}
+            journal.add_child(call, receiver.deliver_locally)
+        return self.caller.give(driver, call, body, outcome, waits=waits)
+
     def _reader(self, result_type: Any, default: Any) -> Outcome:
         def note_misfit(signal: Key) -> None:
             with self.journal as machine:
@@ -374,6 +464,8 @@ class Front:
                 payload = signature.payload_of((payload,), {})
             elif isinstance(payload, Mapping):
                 payload = signature.payload_of((), payload)
+            if self.journal.policy.refuses_traps:
+                _check_restart(signature, self.journal.context.payload, payload)
         body: dict[str, Any] = {"content_type": "application/json"}
         _put_payload(body, payload)
         return _snapshot(body, self.journal)
@@ -388,6 +480,17 @@ class Front:
         arguments = fingerprint_of(texts, kwargs)
         with self.journal.lock:
             return arguments, *self._changed_arguments.note_call((kind, str(name)), arguments, args, kwargs, texts)
+
+
+def _check_restart(signature: Signature, given: Any, payload: Any) -> None:
+    """An argument that a restart leaves out would silently go back to its default."""
+    if signature.is_whole:
+        missing = ["payload"] if given is not None and payload is None else []
+    else:
+        missing = [name for name in given or () if not isinstance(payload, Mapping) or name not in payload]
+    if missing:
+        problem = f"this run was given {', '.join(missing)}, which the restart leaves out"
+        raise InvalidArgumentError(problem, field=missing[0], next_step="pass it again")
 
 
 def _milliseconds(duration: Duration, field: str) -> int:

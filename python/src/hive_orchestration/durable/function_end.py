@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import traceback
 from collections.abc import Iterable, Mapping
 from typing import Callable
 
@@ -82,6 +83,15 @@ class FunctionEnd:
     def outcome(self) -> BaseException | None:
         """The exception to report, once all work has ended."""
         journal, withdrawn = self._journal, self._last_withdrawn
+        if (
+            journal.machine.ledger.canceled_number
+            and not journal.machine.shield_count
+            and _has_missed_handler(self.failure)
+        ):
+            journal.warn(
+                "an async function gets a cancel as CancelledError, so its handler of TaskStoppedError has not run;"
+                " use ctx.undo for cleanup"
+            )
         journal.log_warnings()
         failure = self.failure if journal.failure is None else journal.failure
         if isinstance(failure, asyncio.CancelledError) and withdrawn and not journal.machine.ledger.canceled_number:
@@ -102,3 +112,11 @@ class FunctionEnd:
         if failed_number(failure, with_causes=False):
             return True
         return self._journal.policy.parks and not self._journal.machine.ledger.canceled_number and is_final
+
+
+def _has_missed_handler(failure: BaseException | None) -> bool:
+    """Whether an async function's cancel has passed through code that names only the cancel of plain functions."""
+    if not isinstance(failure, asyncio.CancelledError):
+        return False
+    names = (frame.f_code.co_names for frame, _ in traceback.walk_tb(failure.__traceback__))
+    return any("TaskStoppedError" in used and "CancelledError" not in used for used in names)

@@ -58,7 +58,7 @@ class Handle:
         if not isinstance(self.wait, Call) or self.wait.key.kind != CALL:
             raise InvalidArgumentError(f"must be the handle of a child to have {method}()", field="handle")
         front: Any = self.journal.context._front()
-        return front.send(self.wait, signal, value)
+        return front.send_to_child(self.wait, signal, value)
 
 
 def all_values(return_exceptions: bool, members: Sequence[Member], _: Group) -> list[Any]:

@@ -11,7 +11,7 @@ from typing import Any, Callable, NoReturn, Protocol, Union
 from ..base.compatibility import BLOCKING_TIMEOUT, has_blocking_timeouts
 from ..context import Context, TaskError
 from ..errors import FailedPreconditionError, HiveError
-from ..messages.entries import CALL, Key
+from ..messages.entries import Key
 from ..reports.encoding import encode_record, name_of, to_json
 from ..reports.failures import type_name
 from .bugs import TIMEOUT_ADVICE
@@ -60,7 +60,7 @@ class Journal:
         self.context = context
         self.link = link
         self.host = Host(link.is_draining, link.is_full, objection=lambda _: None)  # a thread has no outside work
-        self.key_prefix, self.foreseen = rules.key_prefix, rules.foreseen
+        self.key_prefix, self.foreseen, self.declared_retry = rules.key_prefix, rules.foreseen, rules.retry
         self.lock = threading.RLock()
         self.machine = Machine(page, rules.policy, time.monotonic())
         self.name = name_of({"task_id": context.task_id, "attempt": context.attempt})
@@ -105,11 +105,11 @@ class Journal:
                 next_step="make the call in the parent process; to wait in the child, use time.sleep",
             )
 
-    def require_level(self, feature: str) -> None:
-        """Raises FailedPreconditionError unless the cluster knows ``feature``."""
-        if not self.policy.has_level:
+    def require_level(self, feature: str, release: str = "1.2.0") -> None:
+        """Raises FailedPreconditionError unless the cluster knows ``feature``, which came with this release."""
+        if not {"1.2.0": self.policy.has_level, "1.3.0": self.policy.has_undo}[release]:
             raise FailedPreconditionError(
-                f"{feature} needs a cluster in which all members run release 1.2.0 or later",
+                f"{feature} needs a cluster in which all members run release {release} or later",
                 next_step="upgrade the cluster",
             )
 
@@ -119,6 +119,9 @@ class Journal:
         with self.lock:
             if getattr(step, "journal", None) is self:
                 self.note(USAGE, f"the step {str(step.key)!r} calls the {what}, but a step cannot use the journal")
+            if not self.policy.allows_calls:
+                problem = f"the task calls the {what}, but only a workflow can use the journal"
+                self.note(USAGE, f"{problem}; declare it with @app.workflow")
             self.raise_if_over()
             if self.restart is not None and self.restart.stops_caller(shield_here(self.machine)):
                 self.unwind(Restarted(self.restart.payload))
@@ -157,7 +160,7 @@ class Journal:
         self.running.pop(call, None)
 
     def add_child(self, call: Call, target: object) -> None:
-        """Names the function behind a call, for a link that runs children itself."""
+        """Names the function behind a child or a message, for a link that runs it itself."""
         self._children[call] = target
 
     def add_restart(self, restart: Restart) -> None:
@@ -286,7 +289,7 @@ class Journal:
 
     def _send_soon(self, send: Send) -> None:
         try:
-            if CALL in send.record and send.call is not None:
+            if send.call in self._children:
                 self.link.introduce(send.call.key, self._children.pop(send.call))
             asked = self.link.ask_soon(self._encode(send))
         except BaseException as failure:
@@ -392,7 +395,7 @@ class Journal:
     def reopen(self, rules: Rules) -> None:
         """Another direct call begins to use this journal."""
         with self as machine:
-            self.key_prefix, self.foreseen = rules.key_prefix, rules.foreseen
+            self.key_prefix, self.foreseen, self.declared_retry = rules.key_prefix, rules.foreseen, rules.retry
             machine.reopen(rules.policy)
             if machine.ending is None:
                 self.restart = None

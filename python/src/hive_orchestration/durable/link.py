@@ -11,7 +11,7 @@ from typing import Any, Callable, Protocol
 
 from ..base.running_loop import separate_loop
 from ..errors import HiveError
-from ..messages.entries import JOURNAL_LEVEL, Key, page_request, with_later_pages
+from ..messages.entries import WORKFLOW_LEVEL, Key, page_request, with_later_pages
 from ..messages.exchange import QueryValue, Steps, once
 from ..reports.advice import STOP_ATTEMPT
 from ..reports.encoding import Report
@@ -142,7 +142,7 @@ class NodeLink:
         self.replays_always = services.replays_always
         self._is_whole = False
         self._collector: Collector | None = None
-        if services.cache is not None and run._assignment.get("journal_level", 0) >= JOURNAL_LEVEL:
+        if services.cache is not None and run._assignment.get("journal_level", 0) >= WORKFLOW_LEVEL:
             self._collector = Collector(services.cache, run._assignment)
 
     def ask(self, report: bytes) -> Item:

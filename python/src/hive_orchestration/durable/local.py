@@ -7,12 +7,13 @@ import json
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta, timezone
 from typing import Any, Callable
 
 from ..authoring.tasks import TaskFunction
 from ..base.running_loop import separate_loop
 from ..messages.answers import Task
-from ..messages.entries import APPROVAL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, WITHDRAWN, Key
+from ..messages.entries import APPROVAL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, WITHDRAWN, Key, time_of
 from ..messages.exchange import QueryValue
 from ..messages.specs import Spec
 from .link import Answer, Item
@@ -21,7 +22,8 @@ from .places import in_step
 from .values import encoded
 
 _TRIES = 3  # the node's default
-_KEPT_FIELDS = ("digest", "position", "is_marker", "is_inserted", "is_shielded")
+_LAST_TIME = datetime(9000, 1, 1, tzinfo=timezone.utc)
+_KEPT_FIELDS = ("digest", "position", "is_marker", "is_inserted", "is_shielded", "undo")
 
 
 class LocalLink:
@@ -48,6 +50,8 @@ class LocalLink:
         self._entries: dict[Key, dict[str, Any]] = {}
         self._timers: dict[Key, int] = {}
         self._now_ms = 0
+        self._due: dict[Key, datetime] = {}
+        self._skipped = timedelta()
         self._generation = 0
         self._children: dict[Key, Any] = {}
         self._executor: ThreadPoolExecutor | None = None
@@ -76,6 +80,8 @@ class LocalLink:
             return {}
         key = Key.of(record["key"]) if "key" in record else None
         child = self._run_child(key, record["call"]) if key is not None and "call" in record else {}
+        if key is not None and "deliver" in record:
+            child = self._children.pop(key)(key.kind, record["deliver"])
         with self._lock:
             if key is not None and key not in self._entries:
                 self._entries[key] = {name: record[name] for name in _KEPT_FIELDS if name in record}
@@ -100,6 +106,7 @@ class LocalLink:
             if key is None:
                 return None
             self._now_ms = max(self._now_ms, self._timers.pop(key))
+            self._skipped += max(self._due.pop(key) - self._now(), timedelta())
             self._close(key, outcome=TIMED_OUT if key.kind == APPROVAL else COMPLETED)
             return {"last_number": len(self._closed)}
 
@@ -118,9 +125,13 @@ class LocalLink:
         except Exception as failure:
             answer.set_exception(failure)
 
+    def _now(self) -> datetime:
+        return datetime.now(timezone.utc) + self._skipped
+
     def _close(self, key: Key, **fields: Any) -> dict[str, Any]:
         flags = self._entries.get(key) or {}
         entry = {**flags, **fields, "key": key.json(), "number": len(self._closed) + 1}
+        entry["closed_at"] = self._now().isoformat(timespec="milliseconds").replace("+00:00", "Z")
         self._closed.append(entry)
         self._entries[key] = entry
         self._timers.pop(key, None)
@@ -156,10 +167,18 @@ class LocalLink:
             value = vars(answer) if isinstance(answer, Approval) else {"approved": answer}
             if isinstance(answer, Mapping) and "approved" in answer:  # as the journal shows an answer
                 value = dict(answer)
-            return self._close(key, outcome=COMPLETED, value=value)
+            return self._close(key, outcome=COMPLETED, value=value, prompt=record["wait"]["prompt"])
         if key.kind != APPROVAL or "duration_ms" in record["wait"]:
             self._timers.setdefault(key, self._now_ms + record["wait"].get("duration_ms", 0))
+            self._due.setdefault(key, self._end_of(record["wait"]))
         return {"key": key.json()}
+
+    def _end_of(self, wait: Mapping[str, Any]) -> datetime:
+        """Capped, so that many endless waits cannot overflow the clock."""
+        now = self._now()
+        if "until_at" in wait:
+            return min(time_of(wait["until_at"]), _LAST_TIME)
+        return now + timedelta(seconds=min(wait.get("duration_ms", 0) / 1000, (_LAST_TIME - now).total_seconds()))
 
     def _run_child(self, key: Key, call: Mapping[str, Any]) -> dict[str, Any]:
         function = self._children.pop(key)

@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import functools
 import itertools
 import sys
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..base.awaiters import is_awaited
-from ..base.interpreter import callbacks_of, calling_module, on_ensure_future
+from ..base.interpreter import callbacks_of, calling_module, on_ensure_future, override
+from ..messages.entries import SIGNAL
 from .branches import Branches
 from .handles import Handle, Member, Read
 from .journal import Journal
 from .machine.calls import Call, CancelReached, Group, Wait
-from .machine.findings import CONDITION, USAGE, described
+from .machine.findings import CONDITION, LOST_SIGNAL, STRAY, USAGE, described
 from .machine.protocol import Phase
 from .machine.waits import Agenda
 from .outcomes import Suspended
@@ -30,6 +32,10 @@ else:
     _Future = asyncio.Future
 
 _COMPARED_MAX = 100  # so that very many branches take linear time
+_LOSER = (
+    "a task that has lost a race {} the signal {!r}, which a new wait then misses; cancel that task after the race, or"
+    " pass the wait itself to ctx.first"
+)
 _is_done = asyncio.Future.done
 
 
@@ -46,6 +52,7 @@ class Listeners:
         """The scope that has made the latest cancel of a journal call."""
         self._wake = wake
         self._late: list[Pending] = []
+        self._unread: dict[str, asyncio.Task[Any]] = {}  # by name: the loser of a race that has taken a signal
 
     def add(self, pending: Pending) -> None:
         """The function awaits ``pending``."""
@@ -57,6 +64,8 @@ class Listeners:
         pending.listener = self.branches.note_caller() or pending.listener
         if machine.phase >= Phase.CLOSING and pending.shield is None:
             self._late.append(pending)
+        if self.branches.callers:
+            self._check_losers(pending)
         with journal.lock:
             if journal.restart is not None:
                 journal.restart.note_caller()
@@ -77,7 +86,33 @@ class Listeners:
         """Resolves the futures of these waits."""
         for wait in waits:
             if (pending := self.awaited.pop(wait, None)) is not None:
+                if self.branches.has_lost_race(pending.listener):
+                    self._note_loser(pending)
                 pending.resolve()
+
+    def _check_losers(self, new: Pending) -> None:
+        """A task that has lost a race runs on, and takes the signal that a new wait is meant to get."""
+        if not (names := _awaited_signals(new)):
+            return
+        for other in itertools.islice(reversed(self.awaited.values()), _COMPARED_MAX):
+            if other.listener is not new.listener and self.branches.has_lost_race(other.listener):
+                for name in names & _awaited_signals(other):
+                    self.journal.note(LOST_SIGNAL, _LOSER.format("still waits for", name))
+        for name in names & self._unread.keys():
+            if self._unread.pop(name) is not new.listener:
+                self.journal.note(STRAY, _LOSER.format("has taken", name))
+
+    def _note_loser(self, pending: Pending) -> None:
+        """The function may still read the task's result. An ``await`` of an ended task does not show."""
+        task, entry = pending.listener, pending.wait.entry if isinstance(pending.wait, Call) else None
+        if task is None or entry is None or entry.key.kind != SIGNAL:
+            return
+        self._unread[entry.key.name] = task
+        override(task, result=functools.partial(self._read_loser, task))
+
+    def _read_loser(self, task: asyncio.Task[Any]) -> Any:
+        self._unread = {name: other for name, other in self._unread.items() if other is not task}
+        return type(task).result(task)
 
     def unshielded(self) -> list[Pending]:
         """The futures that are awaited outside all shields."""
@@ -123,6 +158,7 @@ class Pending(Handle, _Future):
     """It has ended because the function canceled it."""
     _is_cut_short = False
     _awaiters = 0
+    _name = _needs_await = ""
 
     def __init__(self, listeners: Listeners, wait: Wait, read: Read, *, is_question: bool = False) -> None:
         """``is_question``: it stands for an approval, a signal or a guard, whose answer the function may test."""
@@ -146,6 +182,24 @@ class Pending(Handle, _Future):
                 journal.note(CONDITION, f"{message}; await it, or compare the handle with None")
                 journal.raise_if_over()
         return True
+
+    def __str__(self) -> str:
+        if self._needs_await:
+            self.journal.note(USAGE, f"{self._needs_await} is used as text without await")
+            self.journal.raise_if_over()
+        return repr(self)
+
+    def refuse_as_text(self, call: str) -> None:
+        """Without ``await``, an id that is built from this ``call`` would be the same in all runs."""
+        self._needs_await = call
+
+    def get_name(self) -> str:
+        """As for a task, in whose place ``create_task`` can return this."""
+        return self._name
+
+    def set_name(self, name: object) -> None:
+        """See :meth:`get_name`."""
+        self._name = str(name)
 
     def done(self) -> bool:
         """In a workflow, a call that nobody awaits is done once the function has received a later result. A replay
@@ -238,6 +292,10 @@ class Pending(Handle, _Future):
             self._listeners.add(self)
 
 
+def _awaited_signals(pending: Pending) -> set[str]:
+    return {call.key.name for call in pending.wait.calls() if call.is_signal and not (call.is_withdrawn or call.number)}
+
+
 def _raise_cancel() -> Any:
     raise CancelReached
 
@@ -263,6 +321,14 @@ class PendingCall(Pending):
 
     def close(self) -> None:
         """Part of the coroutine protocol."""
+
+    def as_task(self, **options: Any) -> asyncio.Future[Any]:
+        """For ``create_task``. A real task would go on waiting for a signal after it has lost a race, and take it."""
+        if self._has_task or not (self.journal.policy.keeps_lost_signals and _awaited_signals(self)):
+            return asyncio.Task(self, loop=self.get_loop(), **options)  # type: ignore[arg-type]
+        self.set_name(options.get("name") or "")
+        self._become_future()
+        return self
 
     def _become_future(self) -> None:
         """``asyncio.wait`` refuses coroutines, even those that are futures."""

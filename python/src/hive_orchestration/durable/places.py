@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import threading
-from typing import Any
+from collections.abc import Iterator
+from typing import Any, Callable
 
 from ..base.running_loop import running_loop
 from .machine.calls import Call
@@ -23,10 +24,24 @@ in_scope: contextvars.ContextVar[Scope | None] = contextvars.ContextVar("hive_sc
 
 
 class Scope:
-    """Collects the tasks and journal calls of a part of a function, such as one call of an entity's handler."""
+    """Collects the tasks and journal calls of a part of a function, such as an undo block or one call of an entity's
+    handler. Make it where it is entered: the scopes around it collect them too."""
 
-    def __init__(self, context: object) -> None:
+    def __init__(
+        self,
+        context: object,
+        *,
+        persists: bool = False,
+        undo_after: int | None = None,
+        expects: Callable[[BaseException], bool] = lambda _: False,
+    ) -> None:
+        """``persists``: its steps retry without a limit. ``undo_after``: its calls are those of an undo.
+        ``expects``: whether its owner handles an exception as an expected failure, although it looks like a bug."""
         self.context = context
+        self.outer: Scope | None = scope_here(context)
+        self.persists: bool = persists or (self.outer is not None and self.outer.persists)
+        self.expects = expects
+        self._undo_after = undo_after
         self.tasks: dict[asyncio.Task[Any], None] = {}
         self.calls: list[Call] = []
         self.earlier_cancels = cancel_count()
@@ -34,7 +49,17 @@ class Scope:
     def add_call(self, call: Call, context: object) -> None:
         """An eager child of the scope's code has another ``context``, and its calls do not count."""
         if context is self.context:
-            self.calls.append(call)
+            if self._undo_after is not None:
+                call.mark_as_undo(self._undo_after)
+            for scope in self.outwards():
+                scope.calls.append(call)
+
+    def outwards(self) -> Iterator[Scope]:
+        """This scope, and those around it."""
+        scope: Scope | None = self
+        while scope is not None:
+            yield scope
+            scope = scope.outer
 
     def forget_ended(self) -> None:
         """Keeps only unfinished calls, and unfinished tasks other than the caller's."""
@@ -43,10 +68,17 @@ class Scope:
         self.calls = [call for call in self.calls if not call.number]
 
 
+def scope_here(context: object) -> Scope | None:
+    """The innermost scope of this task around the calling code."""
+    scope = in_scope.get()
+    return scope if scope is not None and scope.context is context else None
+
+
 def note_task(task: asyncio.Task[Any], context: object) -> None:
     """Call where the task is created, or in the task."""
-    if (scope := in_scope.get()) is not None and scope.context is context:
-        scope.tasks[task] = None
+    if (innermost := scope_here(context)) is not None:
+        for scope in innermost.outwards():
+            scope.tasks[task] = None
 
 
 def branch_here() -> object:

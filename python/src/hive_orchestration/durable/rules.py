@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from ..authoring.durable_options import DurableOptions
-from ..messages.entries import JOURNAL_LEVEL
+from ..authoring.tasks import TaskFunction
+from ..messages.entries import JOURNAL_LEVEL, WORKFLOW_LEVEL
 from .bugs import Foreseen
 from .machine.policy import Policy, policy_of
 
@@ -18,11 +19,14 @@ class Rules(NamedTuple):
     policy: Policy = policy_of("local")
     key_prefix: str = ""
     foreseen: Foreseen = ()
+    retry: Mapping[str, int] = {}
+    """The fields of a RetryPolicy that an app's function declares."""
 
     @classmethod
-    def of(cls, assignment: Mapping[str, Any], options: DurableOptions, foreseen: Foreseen, **more: bool) -> Rules:
+    def of(cls, assignment: Mapping[str, Any], function: TaskFunction[Any, Any, Any], **more: bool) -> Rules:
         """The rules of an attempt that a node has assigned. ``more``: further traits."""
-        prefix = assignment.get("step_key_prefix", "")
+        options, prefix = function.durable, assignment.get("step_key_prefix", "")
+        level = assignment.get("journal_level", 0)
         has_limits = assignment.get("spec", {}).get("limits")
         policy = _policy_of(
             options,
@@ -31,15 +35,16 @@ class Rules(NamedTuple):
             limits=has_limits,
             kept_limits=has_limits and options.keep_limits,
             old_journal=not prefix,
-            old_node=assignment.get("journal_level", 0) < JOURNAL_LEVEL,
+            level_21=level < JOURNAL_LEVEL,
+            old_node=level < WORKFLOW_LEVEL,
             **more,
         )
-        return cls(policy, prefix, foreseen)
+        return cls(policy, prefix, function.no_retry_on, function.declared.retry)
 
     @classmethod
-    def local(cls, options: DurableOptions, foreseen: Foreseen, key_prefix: str = "") -> Rules:
+    def local(cls, function: TaskFunction[Any, Any, Any], key_prefix: str = "") -> Rules:
         """The rules without a node."""
-        return cls(local_policy(options), key_prefix, foreseen)
+        return cls(local_policy(function.durable), key_prefix, function.no_retry_on, function.declared.retry)
 
 
 @functools.cache

@@ -1,32 +1,88 @@
-"""The options of a step that release 1.1.0 passed on to the step's function."""
+"""Tells the options of a step from the keywords for its function, and chooses its retry policy."""
 
 from __future__ import annotations
 
 import functools
 import threading
+from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Callable
+from typing import Any, Callable, NamedTuple
 
+from ..authoring.edition import check_options
 from ..errors import InvalidArgumentError
 from ..messages.exchange import milliseconds
+from ..messages.specs import _retry
 from ..values.hints import signature_of
 from .journal import Journal
+from .places import scope_here
 from .typed_errors import Classes, classes_of
 
+_NODE_ATTEMPTS = 3  # the node writes this into the spec of a task whose sender has chosen no number
+_RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
+# Release 1.1.0 passed these on to the step's function.
 _PASSED_ON = {
     "step_timeout": ("is no time limit for", "for a limit"),
     "raises": ("keeps no exception of", "to keep them"),
 }
 
 
+class Options(NamedTuple):
+    """Those of one step."""
+
+    retry: Mapping[str, int]
+    persists: bool
+    timeout_seconds: float
+    raises: Classes
+    result_type: Any
+
+
 class StepOptions:
-    """Each method removes its keyword, unless that goes to the function."""
+    """For one attempt."""
 
     def __init__(self, journal: Journal) -> None:
         self._journal = journal
         self._passed_on: set[str] = set()
 
-    def take_timeout(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
+    def take(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Options:
+        """Removes the options from ``kwargs``. Raises InvalidArgumentError."""
+        if not callable(function):
+            getattr(function, "close", bool)()  # a coroutine would warn that it was never awaited
+            raise InvalidArgumentError(
+                f"must be callable, got {function!r:.200}",
+                field="function",
+                next_step="pass the function and its arguments, as in ctx.step(name, function, argument)",
+            )
+        policy, scope = self._journal.policy, scope_here(self._journal.context)
+        persists = scope is not None and scope.persists and policy.has_undo
+        retry = self._take_retry(name, function, kwargs) if kwargs else {}
+        if policy.step_attempts:
+            retry = {**self._inherited_retry(persists=persists), **retry}
+        timeout = self._take_timeout(name, function, kwargs) if "step_timeout" in kwargs else 0.0
+        raises = self._take_raises(name, function, kwargs) if "raises" in kwargs else ()
+        return Options(retry, persists, timeout, raises, kwargs.pop("result_type", None))
+
+    def _take_retry(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> dict[str, int]:
+        journal = self._journal
+        given = {option: kwargs.pop(option) for option in _RETRY_OPTIONS if option in kwargs}
+        if journal.policy.refuses_traps:
+            check_options(given)
+        for option in () if journal.is_replaying else given:
+            if _declares(function, option) and option not in getattr(function, "keywords", ()):
+                problem = f"{option} is an option of the step {name!r}, so its function does not get it"
+                journal.warn_once(f"{problem}; to pass it, use functools.partial")
+        return _retry(*(given.get(option, 0) for option in _RETRY_OPTIONS))
+
+    def _inherited_retry(self, *, persists: bool) -> dict[str, int]:
+        """The function's declared policy. The task's sender can lower its attempts."""
+        journal = self._journal
+        retry = dict(journal.declared_retry)
+        sent = journal.context._assignment["spec"].get("retry", {}).get("max_attempts")
+        chosen = retry.pop("max_attempts", 0), 0 if sent == _NODE_ATTEMPTS else sent
+        if not (persists and journal.policy.has_node):  # local tries have no pause, and must end
+            retry["max_attempts"] = min(filter(None, chosen), default=journal.policy.step_attempts)
+        return retry
+
+    def _take_timeout(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
         """``step_timeout`` in seconds; 0 for none."""
         if (timeout := self._take("step_timeout", name, function, kwargs)) is None:
             return 0.0
@@ -34,7 +90,7 @@ class StepOptions:
             raise InvalidArgumentError(f"must be more than 0 seconds, got {timeout!r}", field="step_timeout")
         return min(limit_ms / 1000, threading.TIMEOUT_MAX)
 
-    def take_raises(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Classes:
+    def _take_raises(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Classes:
         """The classes of ``raises``."""
         if (raises := self._take("raises", name, function, kwargs)) is None:
             return ()

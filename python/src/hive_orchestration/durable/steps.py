@@ -6,6 +6,7 @@ import asyncio
 import contextvars
 import dataclasses
 import enum
+import functools
 import inspect
 import threading
 import time
@@ -27,17 +28,19 @@ from ..messages.entries import CANCELED, COMPLETED, FAILED
 from ..reports.encoding import to_json
 from ..reports.failures import failure_report, sendable, traceback_of, type_name
 from ..values.codec import Codec, MissingAnnotationError
-from .changed_arguments import Argument, ChangedArguments, states_of
+from ..values.dict_keys import check_keys
+from .changed_arguments import Argument, ChangedArguments, can_change, copied, states_of
 from .digests import fingerprint
 from .journal import Chore, Journal
 from .link import in_background
 from .machine.calls import Call
-from .machine.findings import MODIFIED, STRAY, USAGE
+from .machine.findings import MODIFIED, MUTATED, STRAY, USAGE
 from .places import in_step, step_jobs
 from .renames import remark_on
+from .step_options import Options
 from .streaming import TryOutput
 from .turns import Turns
-from .typed_errors import Classes, error_fields
+from .typed_errors import error_fields
 from .values import encoded
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or its handle's cancel
@@ -50,19 +53,21 @@ class Body:
 
     journal: Journal
     call: Call
-    function: Callable[[], Any]
+    function: Callable[..., Any]
+    args: Sequence[Any]
+    kwargs: Mapping[str, Any]
     codec: Codec | None
-    retry: Mapping[str, int]
-    timeout_seconds: float
-    raises: Classes
-    given: tuple[Sequence[Any], Mapping[str, Any]] | None
-    """The arguments, while the function can change them before the first try."""
+    options: Options
+    is_exposed: bool
+    """The caller goes on, and can still change the arguments before the first try."""
     mutable: Sequence[Argument]
     changed_arguments: ChangedArguments
     turns: Turns | None
     """Those of an async function's event loop."""
 
     def __post_init__(self) -> None:
+        self.has_objects = bool(self.args or self.kwargs) and can_change(self.args, self.kwargs)
+        self.args, self.kwargs = self._arguments()
         self.activate_locale = framework.installed.capture_locale() if framework.installed else None
         self.variables = contextvars.copy_context()
         if current not in self.variables:  # a direct call has not made its context the current one
@@ -72,11 +77,24 @@ class Body:
         """The try with this number, which has not begun."""
         return Step(self, number) if self.turns is None else LoopStep(self, number)
 
+    def _arguments(self) -> Any:
+        arguments = self.args, self.kwargs
+        return copied(arguments, {}) if self.has_objects and self.journal.policy.copies_arguments else arguments
+
+    def bound(self) -> Callable[[], Any]:
+        """The function with the arguments of one try."""
+        args, kwargs = self._arguments()
+        return functools.partial(self.function, *args, **kwargs)
+
+    def has_other_arguments(self) -> bool:
+        """Whether they have changed since the call, as far as a digest shows. A try's own copies do not count."""
+        return self.has_objects and self.call.fingerprint not in (b"", fingerprint(self.args, self.kwargs))
+
     def call_on_own_thread(self) -> Any:
         """Calls the function with its caller's locale, and with connections of its own."""
         if self.activate_locale is not None:
             self.activate_locale()
-        return call_in_scope(self.function)
+        return call_in_scope(self.bound())
 
 
 def step_here(journal: Journal) -> Step | None:
@@ -259,9 +277,9 @@ class Step:
         if self._has_own_thread:
             return self._step.call_on_own_thread()
         if framework.installed is None:
-            return self._step.function()
+            return self._step.bound()()
         with framework.installed.inner_scope():
-            return self._step.function()
+            return self._step.bound()()
 
     async def _interruptible(self, value: Awaitable[Any]) -> Any:
         self._task, self._is_async = asyncio.current_task(), True
@@ -279,7 +297,7 @@ class Step:
         with journal.lock:
             if self._reasons:
                 return False
-            if step.given is not None:
+            if step.is_exposed:
                 self._check_arguments()
             if blocks and framework.installed is not None:
                 self._check_no_transaction(framework.installed)
@@ -287,15 +305,15 @@ class Step:
                 return False
             if step.mutable:
                 step.changed_arguments.note_start(step.mutable)
-            if step.timeout_seconds:
-                self._due_at = time.monotonic() + step.timeout_seconds
-                self._set_alarm(step.timeout_seconds, self._time_out)
+            if step.options.timeout_seconds:
+                self._due_at = time.monotonic() + step.options.timeout_seconds
+                self._set_alarm(step.options.timeout_seconds, self._time_out)
         return True
 
     def _check_arguments(self) -> None:
-        """Copying them at the call would break the programs that pass a list for the step to fill."""
-        given, self._step.given = self._step.given, None
-        if given is not None and fingerprint(*given) != self.call.fingerprint:
+        """Copying them all at the call would break the programs that pass a list for the step to fill."""
+        self._step.is_exposed = False
+        if self._step.has_other_arguments():
             message = f"the arguments of the step {self.key} were modified between its call and its start; pass a copy"
             self.journal.note(MODIFIED, message)
 
@@ -313,14 +331,23 @@ class Step:
             return _STOPPED
         if (self._reasons or self._due_at) and not self._keeps_value():
             return _STOPPED
+        if self.call.undo_after is not None:  # nobody gets the value, so it need not be JSON
+            return {"outcome": COMPLETED}
+        policy, codec = self.journal.policy, self._step.codec
+        if not policy.follows_changed_arguments and self._step.has_other_arguments():
+            problem = f"an argument has changed during the step {self.key.name!r}, but a replay skips that step"
+            self.journal.note(MUTATED, f"{problem}; return the new value instead")
         try:
-            end = {"outcome": COMPLETED, **encoded(value, self._step.codec)}
+            if isinstance(value, (dict, list, tuple)):
+                rebuild = None if codec is None else codec.received
+                check_keys(value, "result", f"the step {self.key.name}", is_error=policy.refuses_traps, rebuild=rebuild)
+            end = {"outcome": COMPLETED, **encoded(value, codec)}
         except InvalidArgumentError as failure:
             return _final(f"the result does not fit its annotation: {failure}")
         except Exception as failure:  # such as the upload of a file
             return self._failed(failure)
-        if self._step.codec is not None and self.journal.policy.checks_renames:
-            end.update(remark_on(end.get("value"), self._step.codec))
+        if codec is not None and policy.checks_renames:
+            end.update(remark_on(end.get("value"), codec))
         return end
 
     def _keeps_value(self) -> bool:
@@ -370,17 +397,20 @@ class Step:
         text = traceback_of(failure)
         context.log(f"hive: a try of the step {self.key} failed\n{text}", "stderr")
         is_retryable = None if isinstance(failure, TaskError) else context._is_retryable(failure)
+        if self._step.options.persists:  # only a deliberate error ends it
+            is_retryable = not isinstance(failure, journal.foreseen)
         report = failure_report(failure, text, is_retryable)
         report.pop("hold_limits_ms", None)
-        if self._step.raises:
-            fields, remark = error_fields(failure, self._step.raises)
+        if self._step.options.raises:
+            fields, remark = error_fields(failure, self._step.options.raises)
             report.update(fields)
             if remark:
                 context.log(f"hive: {remark}", "stderr")
         return {"outcome": FAILED, **report, **self._retry_fields()}
 
     def _retry_fields(self) -> Mapping[str, Any]:
-        return {"retry": self._step.retry} if self._step.retry else {}
+        fields = {"retry": self._step.options.retry, "is_persistent": self._step.options.persists}
+        return {name: value for name, value in fields.items() if value}
 
     def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> Chore:
         """Ends the try, only once. With ``blocks``, the caller sends its record."""
@@ -433,7 +463,7 @@ class Step:
         """The outcome, and the JSON of the other fields. This uploads and renews the files in a result."""
         has_timed_out = end is _STOPPED and _Stop.TIMED_OUT in self._reasons
         if has_timed_out and not (self._is_canceled or self.call.is_withdrawn):
-            message = f"StepTimeout: the try did not end within {self._step.timeout_seconds:g} s"
+            message = f"StepTimeout: the try did not end within {self._step.options.timeout_seconds:g} s"
             self.journal.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
             end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self._retry_fields()}
@@ -480,11 +510,10 @@ class LoopStep(Step):
         return self._loop.create_task(self._run())
 
     async def _run(self) -> None:
-        function = self._step.function
         jobs: set[object] = set()
         step_jobs.set(jobs)
         try:
-            value = function() if _is_async(function) else await self._on_thread()
+            value = self._step.bound()() if _is_async(self._step.function) else await self._on_thread()
             if inspect.isawaitable(value):
                 value = await await_in_scope(self._interruptible(value))
         except BaseException as failure:

@@ -12,10 +12,13 @@ from .exchange import QueryValue, Request, Steps, get, in_path, once
 from .records import Items, Record
 
 STEP, SLEEP, APPROVAL, SIGNAL, CALL, TIMEOUT = "step", "sleep", "approval", "signal", "call", "timeout"
+ASK = "ask"
 COMPLETED, FAILED, TIMED_OUT, CANCELED, WITHDRAWN = "completed", "failed", "timed_out", "canceled", "withdrawn"
 
-JOURNAL_LEVEL = 21
+JOURNAL_LEVEL = 22
 """The journal protocol that this package implements."""
+WORKFLOW_LEVEL = 21
+"""The first level with digests, shields and parking."""
 
 _NAME = re.compile(r"[^#\x00-\x1f\x7f\ud800-\udfff]+")
 _NAME_BYTES_MAX = 128

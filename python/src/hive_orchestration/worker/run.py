@@ -215,6 +215,8 @@ class Run(Context):
         is_suspended = journal is not None and bool(journal.machine.ending or journal.restart)
         if is_suspended or (self._is_canceled and isinstance(failure, STOPS)):
             return
+        if self.function.durable.has_edition:
+            raise failure
         template = (
             "an around_task hook swallowed an exception, so the task completes; raise it again to fail the task %s: %s"
         )
@@ -276,6 +278,21 @@ class Run(Context):
         return int(told or self._assignment.get("attempts_left", 0))
 
     def _attempts_left(self) -> int:
+        """How many more attempts may fail, including this one."""
+        return max(self._attempts_left_of_spec() - self._attempts_over_ceiling(), 1)
+
+    def _attempts_over_ceiling(self) -> int:
+        """How many more attempts the task has than an app's function declares."""
+        most = self._max_attempts()
+        return max(most - self.function.declared.retry.get("max_attempts", most), 0)
+
+    def _forbids_retry(self) -> bool:
+        """Whether a failure is final, although the node would retry it."""
+        if self._durable is not None and self._durable.undos.has_begun:
+            return True
+        return self._attempts_over_ceiling() > 0 and self._attempts_left() == 1
+
+    def _attempts_left_of_spec(self) -> int:
         """The node's number, or else an estimate."""
         most = self._max_attempts()
         if self._durable is not None:
@@ -301,18 +318,18 @@ class Run(Context):
 
     def policy(self) -> Policy:
         """What the options of the function and its run mean, also before it has a journal."""
-        return Rules.of(self._assignment, self.function.durable, ()).policy
+        return Rules.of(self._assignment, self.function).policy
 
     def _new_front(self, *_: Any) -> Front:
         from ..durable.front import Front  # only durable functions need these
         from ..durable.journal import Journal
 
         page = self._assignment.get("journal", {})
-        link, options, foreseen = self._new_link(), self.function.durable, self.function.no_retry_on
+        link = self._new_link()
         if link.is_local:
-            rules = Rules.local(options, foreseen)
+            rules = Rules.local(self.function)
         else:
-            rules = Rules.of(self._assignment, options, foreseen, replay_always=link.replays_always)
+            rules = Rules.of(self._assignment, self.function, replay_always=link.replays_always)
         journal = Journal(self, link, page, rules)
         self.function._note_journal_use()
         self._watch_for_stalls()
@@ -357,6 +374,9 @@ class Run(Context):
     def _begin(self) -> Any:
         self.raise_if_canceled()
         function = self.function
+        if function.durable.has_edition and not has_history(self._assignment):
+            for warning in function.declared.warnings_for(self._assignment["spec"]):
+                self.log(f"hive: {warning}", "stderr")
         if "journal" in self._assignment:
             self._complete_journal()
             if has_history(self._assignment):
@@ -443,7 +463,7 @@ class Run(Context):
         if journal.machine.ledger.canceled_number or (isinstance(failure, STOPS) and journal.machine.progress.last_withdrawn):
             return Fate.FINAL
         is_retried = self._failure_body(failure, "")["is_retryable"] and self._attempts_left() > 1
-        return Fate.RETRIED if is_retried else Fate.FINAL
+        return Fate.RETRIED if is_retried and not self._forbids_retry() else Fate.FINAL
 
     def _last_report(self, journal: Journal, value: object, failure: Optional[BaseException]) -> Report:
         kind, body, *_ = journal.machine.ending or OWN_END
@@ -537,6 +557,9 @@ class Run(Context):
             self.is_failure_final = False
             self._log_error("a workflow has met a bug %s: %s", message, failure)
             return Report("parked", body)
+        # After a timeout or a crash, the node must keep a workflow for its cleanup.
+        if (failure is not None or not self.function.durable.is_workflow) and self._forbids_retry():
+            body = {**body, "is_retryable": False}
         # Only the node knows what follows a request to stop, or the death of a process that may have used its journal.
         is_last = failure is not None and 1 in (self._attempts_left_by_node(), self._max_attempts())
         self.is_failure_final = not self.stop_reason and (is_last or not body.get("is_retryable"))

@@ -36,6 +36,8 @@ class Call(Wait):
     """The delivered result."""
     is_withdrawn = False
     """The function has canceled it."""
+    undo_after: int | None = None
+    """For the call of an undo: the highest number that the function had received when it entered the block."""
 
     def __init__(
         self,
@@ -49,6 +51,8 @@ class Call(Wait):
         records_digest: bool = True,
         child: Call | None = None,
         mismatch: str = "",
+        tries_max: int = 0,
+        prompt: str = "",
     ) -> None:
         self.key = Key(kind, name, 0)
         self.fingerprint = fingerprint
@@ -64,6 +68,10 @@ class Call(Wait):
         """The child whose id this step reads, or that it signals."""
         self.mismatch = mismatch
         """What to say of an entry with other arguments, instead of the usual text."""
+        self.tries_max = tries_max
+        """Of a step; 0 if the node decides, or if there is no limit."""
+        self.prompt = prompt
+        """Of an approval."""
 
     def calls(self) -> Iterator[Call]:
         yield self
@@ -87,6 +95,10 @@ class Call(Wait):
         """Names its entry."""
         self.key = Key(self.key.kind, self.key.name, count)
         self.digest = digest
+
+    def mark_as_undo(self, after_number: int) -> None:
+        """Sets :attr:`undo_after`, before its work is queued."""
+        self.undo_after = after_number
 
     def withdraw(self, position: int) -> None:
         """The function cancels it at this position."""

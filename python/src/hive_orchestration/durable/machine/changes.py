@@ -7,8 +7,8 @@ from collections import deque
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ...messages.entries import SIGNAL, Entry, Key
-from .findings import LOST_TIMER, MARKER, UNASKED, UNCHANGED_ADVICE, WITHDRAWAL, Finding, described
+from ...messages.entries import COMPLETED, SIGNAL, Entry, Key
+from .findings import LOST_TIMER, MARKER, PROMPT, UNASKED, UNCHANGED_ADVICE, USAGE, WITHDRAWAL, Finding, described
 from .ledger import Ledger
 from .policy import HasPolicy
 
@@ -97,6 +97,8 @@ class Changes:
         self.is_judged = True
         if is_threaded:  # another thread may still ask for them
             return None
+        if finding := self._skipped_undo():
+            return finding, self.passed_by()
         skipped = [entry for entry in self._unasked.values() if entry.is_marker and entry.fields.get("value")]
         names = self.passed_by()
         if not names:
@@ -132,8 +134,30 @@ class Changes:
             return finding
         return Finding(message, is_bug=False, kind=WITHDRAWAL) if is_first else None
 
+    def judge_prompt(self, key: Key, prompt: str) -> Finding | None:
+        """What is wrong with taking the answer of this approval. A cancel must still get to its cleanup."""
+        entry = self._ledger.closed.get(key) or self._ledger.open.get(key)
+        if entry is None or entry.outcome not in ("", COMPLETED) or (asked := entry.fields.get("prompt", "")) == prompt:
+            return None
+        finding = self._owner.policy.finding(
+            PROMPT,
+            f"{described(key)} was asked as {asked!r:.400}, but the code now asks {prompt!r:.400}; restore the prompt,"
+            " or ask again under another name behind ctx.changed",
+        )
+        return finding._replace(is_bug=False) if self._ledger.has_cancel else finding
+
+    def _skipped_undo(self) -> Finding | None:
+        """Code that goes on without a recorded undo would build on effects that are gone."""
+        for key, entry in self._unasked.items():
+            if "undo" in entry.fields and not (self._ignores_copies and entry.fields.get("is_copied")):
+                problem = f"an earlier attempt has run the undo {key}, but this one goes on without it"
+                return self._owner.policy.finding(USAGE, f"{problem}; restore the code, or cancel the run")
+        return None
+
     def before_end(self, act: str) -> Finding | None:
         """What is wrong with a return, a restart or a final failure now."""
+        if finding := self._skipped_undo():
+            return finding
         if not self._unasked or not self._owner.policy.checks_end or not (names := self.passed_by()):
             return None
         message = f"the code has changed: it {act}, but has not asked for {', '.join(names)}; {_STRICT_ADVICE}"

@@ -113,6 +113,8 @@ class Machine:
         self.matcher.match(call)
         if key.kind == APPROVAL or call.child is not None:
             self.changes.note_repeatable(call.key)
+        if key.kind == APPROVAL and (finding := self.changes.judge_prompt(call.key, call.prompt)):
+            self.found(finding)
         return not self.ledger.is_recorded(call.key)
 
     def submit(
@@ -236,6 +238,8 @@ class Machine:
         if is_refused:
             self._heed_refusal(send, item, update, now)
             return
+        if "warning" in item:
+            self.actions.append(Warn(item["warning"]))
         if update is not None:
             self.published.confirm(update)
         self._heed(self.ledger.add_answer(item.get("journal", {}), now, is_quiet=is_quiet))

@@ -10,7 +10,7 @@ UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swappe
 OUTSIDE, USAGE, EXCEPTION, RESULT = "outside", "usage", "exception", "result"
 LOST_TIMER, MODIFIED, CONDITION, WITHDRAWAL = "lost_timer", "modified", "condition", "withdrawal"
 ORDER, RACE, SHIELD, THREADS, UNWOUND = "order", "race", "shield", "threads", "unwound"
-OVERLOOKED, STRAY = "overlooked", "stray"
+OVERLOOKED, STRAY, MUTATED, PROMPT, LOST_SIGNAL = "overlooked", "stray", "mutated", "prompt", "lost_signal"
 
 UNCHANGED_ADVICE = (
     "if the code has not changed, sort sets, move clocks and random numbers into steps, and do not change arguments"

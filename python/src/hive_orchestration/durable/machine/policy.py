@@ -9,11 +9,13 @@ from .findings import (
     AMBIGUOUS,
     ARGUMENTS,
     CONDITION,
+    LOST_SIGNAL,
     LOST_TIMER,
     MARKER,
     MODIFIED,
     ORDER,
     OUTSIDE,
+    PROMPT,
     RACE,
     RESULT,
     SHIELD,
@@ -85,9 +87,28 @@ class Policy(NamedTuple):
     drops_stopped_values: bool = False
     """A step that has noticed a stop counts as stopped even if it returns a value, which may be incomplete."""
 
+    allows_calls: bool = True
+    """Otherwise any journal call is a bug."""
+    refuses_traps: bool = False
+    """A value that would not mean what it says is an error, such as a time without a zone."""
+    signal_timeout_raises: bool = False
+    """A wait for a signal raises at its timeout, unless it has a default."""
+    keeps_lost_signals: bool = False
+    """A wait for a signal that is passed to ``create_task`` still takes one only while it is awaited."""
+    copies_arguments: bool = False
+    """Each try of a step gets its own copies of plain lists and dicts."""
+    step_attempts: int = 0
+    """The tries of a step if nobody has chosen a number; 0: the node decides."""
+    runs_single_once: bool = False
+    """A step with one try fails instead of running if an earlier attempt has left it open."""
+    undo_persists: bool = False
+    """An undo step has no limit on its tries, unless it sets one itself."""
+
     has_node: bool = True
     has_level: bool = True
     """The node takes shields, withdrawals, sends and parking."""
+    has_undo: bool = True
+    """The node takes undo entries, persistent steps, and messages to other runs."""
     lingers: bool = True
     """A function that only waits may keep its slot for a moment."""
     replays_always: bool = False
@@ -118,8 +139,23 @@ _CHANGES = {UNASKED, MARKER, SWAPPED, AMBIGUOUS, LOST_TIMER}
 # What each trait changes. A later row overrides an earlier one, except that bugs add up.
 _ROWS: dict[str, dict[str, Any]] = {
     "test_replay": {"answers_last_guards": False},
+    "edition": {
+        "bugs": {LOST_SIGNAL, ORDER, PROMPT, RACE, SHIELD, UNWOUND, WITHDRAWAL},
+        "allows_calls": False,
+        "copies_arguments": True,
+        "drops_stopped_values": True,
+        "joins_raise": True,
+        "keeps_lost_signals": True,
+        "refuses_traps": True,
+        "runs_single_once": True,
+        "signal_timeout_raises": True,
+        "spares_other_loops": False,
+        "step_attempts": 10,
+        "undo_persists": True,
+    },
     "workflow": {
         "bugs": {CONDITION, LOST_TIMER},
+        "allows_calls": True,
         "allows_deadlines": False,
         "answers_last_guards": True,
         "checks_signals": True,
@@ -155,20 +191,15 @@ _ROWS: dict[str, dict[str, Any]] = {
         "opens_steps": True,
         "waits_longer": True,
     },
-    "edition": {
-        "bugs": {ORDER, RACE, SHIELD, UNWOUND, WITHDRAWAL},
-        "drops_stopped_values": True,
-        "joins_raise": True,
-        "spares_other_loops": False,
-    },
     "parks": {"parks": True},
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
     "replay_always": {"lingers": False, "replays_always": True},
     "old_journal": {"has_digests": False, "follows_changed_arguments": False},
-    "old_node": {"has_level": False, "opens_steps": False, "parks": False},
+    "level_21": {"has_undo": False},
+    "old_node": {"has_level": False, "has_undo": False, "opens_steps": False, "parks": False},
     "local": {"has_node": False, "parks": False},
-    "dry": {"has_level": True, "has_node": False, "parks": False, "starts_work": False},
+    "dry": {"has_level": True, "has_undo": True, "has_node": False, "parks": False, "starts_work": False},
 }
 
 

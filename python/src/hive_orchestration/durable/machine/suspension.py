@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from ...messages.entries import CALL, SIGNAL, TIMEOUT, Key
+from ...messages.entries import ASK, CALL, SIGNAL, TIMEOUT, Key
 from .ledger import Ledger
 from .progress import Progress
 from .waits import Waits
@@ -38,7 +38,7 @@ class Suspension(NamedTuple):
                 # The longer the journal, the more a request would be delayed by a replay.
                 entries = min(ledger.known_number, _ENTRIES_MAX) if has_requests else 0
                 return SIGNAL_LINGER_SECONDS + entries * _SECONDS_PER_ENTRY
-            ends_soon = key.kind == CALL or ledger.due.get(key, math.inf) < active_at + LINGER_SECONDS
+            ends_soon = key.kind in (CALL, ASK) or ledger.due.get(key, math.inf) < active_at + LINGER_SECONDS
             return LINGER_SECONDS if ends_soon else 0.0
 
         return (min if self.needs_all else max)(map(patience_for, self.keys), default=0.0)

@@ -26,6 +26,13 @@ MARK: Mapping[str, Any] = {"step": "mark"}
 """The body of a marker. Its value is false if it is inserted before recorded work."""
 _OPEN: Mapping[str, Any] = {"open": {}}
 _WITHDRAW: Mapping[str, Any] = {"withdraw": {}}
+_OUTCOME_UNKNOWN: Mapping[str, Any] = {
+    "error": {"type": "OutcomeUnknown"},
+    "message": (
+        "OutcomeUnknown: an earlier attempt began this step, which has only one try, and did not record its end; check"
+        " whether it had its effect before you retry the task"
+    ),
+}
 
 
 class Job:
@@ -160,8 +167,11 @@ class Work:
         if job.body is not RUN:
             return True
         policy = self._owner.policy
-        must_open = (policy.opens_steps or self._opens_all_steps or job.call.shield > 0) and policy.has_node
-        return must_open and job.call.key not in self._ledger.open
+        must_open = policy.opens_steps or self._opens_all_steps or job.call.shield > 0 or self._runs_once(job.call)
+        return must_open and policy.has_node and job.call.key not in self._ledger.open
+
+    def _runs_once(self, call: Call) -> bool:
+        return call.tries_max == 1 and self._owner.policy.runs_single_once
 
     def start(self, job: Job, now: float, update: Update | None) -> None:
         """Takes a job off the queue. ``update`` goes with its first record."""
@@ -186,6 +196,8 @@ class Work:
             self._send(job, self._end_of_try(job, CANCELED, now), update)
         elif self.records_at_start(job):
             self._send(job, _OPEN, update)
+        elif job.sent is not _OPEN and call.key in self._ledger.open and self._runs_once(call):
+            self._fail(job, _OUTCOME_UNKNOWN, now)
         else:
             self.running[call] = job
             self._actions.append(RunStep(call, self._ledger.next_try(call.key)))
@@ -233,9 +245,12 @@ class Work:
         if job is None or failure is None or job.body is not RUN or job.was_refused:
             return False
         job.was_refused = True
-        step = self._end_of_try(job, FAILED, now)["step"]
-        self._send(job, {"step": {**step, "message": failure, "is_retryable": False}}, None)
+        self._fail(job, {"message": failure}, now)
         return True
+
+    def _fail(self, job: Job, fields: Mapping[str, Any], now: float) -> None:
+        step = self._end_of_try(job, FAILED, now)["step"]
+        self._send(job, {"step": {**step, **fields, "is_retryable": False}}, None)
 
     def _end_of_try(self, job: Job, outcome: str, now: float) -> Mapping[str, Any]:
         if outcome == CANCELED and job.call.is_withdrawn:
@@ -248,6 +263,8 @@ class Work:
         record = {**body, "key": call.key.json(), "seen_number": call.seen_number}
         if call.shield:
             record["is_shielded"] = True
+        if call.undo_after is not None:
+            record["undo"] = {"after_number": call.undo_after}
         if self._owner.policy.has_digests:
             record["position"] = call.position
             if call.digest and call.records_digest:

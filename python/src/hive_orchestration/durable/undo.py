@@ -1,0 +1,124 @@
+"""``ctx.undo``: compensates for a block that an expected failure or a cancel has ended.
+
+Entering a block records nothing. A replay meets the same results in the same order, and so decides the same.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Callable
+
+from ..base.running_loop import running_loop
+from .bugs import is_bug, text_of
+from .extension import Runtime, Script, run_script
+from .journal import Journal
+from .machine.findings import USAGE
+from .machine.protocol import Phase
+from .outcomes import Suspended
+from .places import Scope, in_scope
+
+
+class Undos:
+    """The undo blocks of one attempt."""
+
+    def __init__(self, journal: Journal, runtime: Runtime) -> None:
+        self.journal = journal
+        self.has_begun = False
+        """An undo has begun, so a retry would build on effects that are gone."""
+        self._runtime = runtime
+        self._open: dict[Scope, tuple[str, int]] = {}  # with its name, and the last result before it
+
+    def refuse_restart(self) -> None:
+        """Ends the attempt if any branch is inside a block."""
+        for name, _ in list(self._open.values()):
+            problem = f"ctx.restart was called inside ctx.undo({name!r}), which could then never run"
+            self.journal.note(USAGE, f"{problem}; restart after the block")
+
+    def enter(self, name: str) -> Scope:
+        """The calling code enters a block."""
+        self.journal.check_call(f"undo {name!r}")
+        scope = Scope(self.journal.context)
+        with self.journal as machine:
+            self._open[scope] = name, machine.progress.seen_number
+        in_scope.set(scope)
+        return scope
+
+    def leave(self, scope: Scope, failure: BaseException | None, compensate: Callable[[], Any]) -> Script:
+        """The calling code leaves a block, by ``failure`` if there is one."""
+        journal, runtime = self.journal, self._runtime
+        name, after_number = self._open[scope]
+        in_scope.set(scope.outer)
+        try:
+            if failure is None or not self._is_due(name, scope, failure):
+                return
+            self.has_begun = True
+            with journal.context._front().shield():
+                yield from runtime.stop(scope)
+                if unfinished := [call for call in scope.calls if call.is_own_work and not call.number]:
+                    yield runtime.all(unfinished)
+                in_scope.set(Scope(journal.context, persists=journal.policy.undo_persists, undo_after=after_number))
+                try:
+                    call = compensate()
+                finally:
+                    in_scope.set(scope.outer)
+                yield call
+        finally:
+            del self._open[scope]
+
+    def _is_due(self, name: str, scope: Scope, failure: BaseException) -> bool:
+        journal = self.journal
+        if journal.machine.phase > Phase.CLOSING or isinstance(failure, Suspended):
+            return False
+        if not is_bug(failure, journal.foreseen) or any(one.expects(failure) for one in scope.outwards()):
+            return True
+        journal.warn_once(
+            f"the undo {name!r} does not run, even after a cancel, because {text_of(failure)!r:.200} counts as a bug;"
+            " fix the code, or raise TaskError for an expected failure"
+        )
+        return False
+
+
+class Undo:
+    """One ``with ctx.undo(...):`` or ``async with ctx.undo(...):`` block."""
+
+    _scope: Scope | None = None
+
+    def __init__(self, undos: Undos, name: str, compensate: Callable[[], Any]) -> None:
+        self._undos = undos
+        self._name = name
+        self._compensate = compensate
+
+    def __enter__(self) -> None:
+        if running_loop() is not None:
+            self._refuse("needs async with in an async function")
+        self._enter()
+
+    async def __aenter__(self) -> None:
+        self._enter()
+
+    def __exit__(self, _kind: object, failure: BaseException | None, _traceback: object) -> None:
+        if self._needs_leaving():
+            run_script(self._leave(failure))
+
+    async def __aexit__(self, _kind: object, failure: BaseException | None, _traceback: object) -> None:
+        if self._needs_leaving():
+            await run_script(self._leave(failure))
+
+    def __del__(self) -> None:
+        if self._scope is None and self._undos.journal.machine.phase is Phase.RUNNING:
+            self._refuse("has no block; write it as a with or async with statement around the steps to undo")
+
+    def _enter(self) -> None:
+        if self._scope is not None:
+            self._refuse("is entered twice; call it once for each block")
+        self._scope = self._undos.enter(self._name)
+
+    def _needs_leaving(self) -> bool:
+        """After the attempt, the garbage collector may close the function in any thread and context."""
+        return not self._undos.journal.is_stopped
+
+    def _leave(self, failure: BaseException | None) -> Script:
+        assert self._scope is not None
+        return self._undos.leave(self._scope, failure, self._compensate)
+
+    def _refuse(self, problem: str) -> None:
+        self._undos.journal.note(USAGE, f"ctx.undo({self._name!r}) {problem}")

@@ -1,0 +1,312 @@
+"""The rules that an app's edition adds to workflows, and the warnings that other workflows get instead."""
+
+import asyncio
+import dataclasses
+import threading
+from datetime import datetime
+
+import pytest
+from durable_scene import editions, only_async, only_plain, scene  # noqa: F401
+from waiting_for import SECONDS
+
+from hive_orchestration import (
+    Context,
+    Hive,
+    InvalidArgumentError,
+    PlanBuilder,
+    SignalTimeoutError,
+    StepFailed,
+    TaskError,
+    Worker,
+    current_context,
+)
+
+# ruff: noqa: F811 - the fixture is imported
+
+FAST = {"backoff": 0.001, "backoff_max": 0.001}
+
+
+def call_directly(function, *args):
+    return Hive("app", edition=2027).workflow(function)(*args)
+
+
+@only_plain
+@pytest.mark.parametrize(
+    ("declared", "sent", "own", "tries"),
+    [(0, 0, 0, 10), (1, 0, 0, 1), (5, 0, 0, 5), (5, 2, 0, 2), (2, 9, 0, 2), (2, 0, 4, 4)],
+)
+def test_the_tries_of_a_step_in_a_run_that_is_started_by_name(scene, declared, sent, own, tries):
+    def attempts(count):
+        return {"max_attempts": count} if count else {}
+
+    @scene.workflow(edition=True, **FAST, **attempts(declared))
+    def function(ctx):
+        ctx.step("wire", lambda: scene.count("try") / 0, **attempts(own))
+
+    scene.work()
+    handle = function.handle(scene.client.create_task("function", {}, **attempts(sent)))
+    assert (scene.ended(handle).state, len(scene.notes())) == ("failed", tries)
+
+
+@only_plain
+def test_declared_attempts_are_a_ceiling_and_a_missing_timeout_is_named(scene):
+    @scene.task(edition=True, max_attempts=2, run_timeout="1h")
+    def function(ctx):
+        raise TaskError(str(scene.note(ctx.is_last_attempt)))
+
+    scene.work()
+    handle = function.handle(scene.client.create_task("function", {}, max_attempts=9, **FAST))
+    assert (scene.ended(handle).state, scene.notes()) == ("failed", ["False", "True"])
+    assert "declares run_timeout" in scene.log(handle)
+
+
+@only_plain
+def test_a_step_with_too_many_attempts_gets_the_limit(scene):
+    @scene.workflow
+    def function(ctx):
+        return ctx.step("flaky", lambda: 1 // (scene.count("try") - 1), max_attempts=5000)
+
+    scene.work()
+    handle = function.submit()
+    assert handle.result(SECONDS) == 1
+    assert "max_attempts" in scene.log(handle).rpartition("ZeroDivisionError")[2]
+
+
+def test_a_signal_raises_at_its_timeout_unless_it_has_a_default(scene):
+    @scene.workflow(edition=True)
+    def function(ctx):
+        assert (yield ctx.signal("paid", timeout="1ms", default=None)) is None
+        assert (yield ctx.request("paid", timeout=0)) is None
+        assert (yield ctx.batch("paid", max_wait=1, timeout=0)) == []
+        yield ctx.signal("paid", timeout=0)
+
+    scene.work()
+    ended = scene.ended(function.submit())
+    assert (ended.state, ended.failures) == ("failed", 1)
+    assert SignalTimeoutError.__name__ in ended.message
+
+
+@editions
+def test_a_changed_prompt_is_a_finding_also_in_a_rehearsal(scene, edition):
+    cents = 100
+
+    @scene.workflow(edition=edition)
+    def function(ctx):
+        if (yield ctx.approval("payout", prompt=f"Pay {cents}?")):
+            yield ctx.step("pay", scene.note, cents)
+
+    scene.work()
+    scene.wait_suspended(handle := function.submit())
+    cents = 9000
+    (rehearsed,) = Worker(tasks=[function], url=scene.server.url).rehearse()
+    assert rehearsed.outcome == ("bug" if edition else "warning")
+    handle.approve("payout")
+    assert "asked as 'Pay 100?', but the code now asks 'Pay 9000?'" in scene.finding(handle, is_bug=edition)
+    assert scene.notes() == ([] if edition else ["9000"])
+
+
+def test_each_try_gets_the_lists_and_dicts_as_they_were_at_the_call(capsys):
+    seen = []
+
+    def discount(order):
+        order["cents"].append(-3)
+        seen.append(sum(order["cents"]))
+        return 1 / (len(seen) - 1)
+
+    async def function(ctx):
+        order = {"cents": [10]}
+        order["self"] = order
+        call = ctx.step("discount", discount, order=order)
+        order["cents"].append(5)
+        await call
+        return order["cents"]
+
+    assert (asyncio.run(call_directly(function)), seen) == ([10, 5], [7, 7])
+    assert "argument" not in capsys.readouterr().err
+
+
+def test_a_step_that_changes_another_argument_gives_a_warning_and_its_result(capsys):
+    order = dataclasses.make_dataclass("Order", ["cents"])(10)
+
+    def function(ctx):
+        return ctx.step("discount", lambda orders: setattr(orders[0], "cents", 7) or "done", [order])
+
+    assert call_directly(function) == "done"
+    assert "an argument has changed during the step 'discount'" in capsys.readouterr().err
+
+
+def test_an_option_that_the_steps_function_declares_gives_a_warning(capsys):
+    assert Context().step("fetch", lambda max_attempts=7: max_attempts, max_attempts=2) == 7
+    assert "max_attempts is an option of the step 'fetch'" in capsys.readouterr().err
+
+
+def test_keys_that_would_become_strings_fail_a_step_unless_it_has_a_type(caplog):
+    def function(ctx):
+        assert ctx.step("typed", lambda: {7: 1}, result_type=dict[int, int]) == {7: 1}
+        ctx.step("untyped", lambda: {7: 1})
+
+    with pytest.raises(StepFailed, match=r"untyped.*no string"):
+        call_directly(function)
+    assert Context().step("lenient", lambda: {7: 1}) == {"7": 1}
+    assert "the step lenient" in caplog.text
+
+
+def plan_without_result():
+    plan = PlanBuilder("plan")
+    plan.step("only", "item")
+    return plan
+
+
+@pytest.mark.parametrize(
+    ("call", "field"),
+    [
+        (lambda ctx: ctx.step("step", int, max_attempts=0), "max_attempts"),
+        (lambda ctx: ctx.undo("undo", int, backoff=0), "backoff"),
+        (lambda ctx: ctx.call("child", max_attempts=0), "max_attempts"),
+        (lambda ctx: ctx.sleep("nap", datetime.fromisoformat("2030-01-01")), "duration"),
+        (lambda ctx: ctx.call("item", items=[1]), "child"),
+        (lambda ctx: ctx.call(plan_without_result()), "child"),
+    ],
+)
+def test_a_call_that_would_not_mean_what_it_says_is_refused(call, field):
+    def function(ctx):
+        call(ctx)
+
+    with pytest.raises(InvalidArgumentError) as refusal:
+        call_directly(function)
+    assert refusal.value.field == field
+
+
+@only_plain
+def test_a_call_can_ask_for_no_result(scene):
+    @scene.task
+    def item():
+        scene.note("ran")
+
+    @scene.workflow(edition=True)
+    def function(ctx):
+        ctx.call(item.with_options(items=[1]), result=False)
+        ctx.call(plan_without_result(), result=False)
+        ctx.call(definition="stored", result=False)
+        ctx.call(definition="stored")
+
+    scene.client.define_plan("stored", plan_without_result())
+    scene.work()
+    assert "the definition 'stored' has no result" in scene.wait_parked(function.submit())
+    assert scene.notes() == ["ran"] * 4
+
+
+def test_a_task_cannot_use_the_journal(scene):
+    @scene.task(edition=True)
+    def function(ctx):
+        yield ctx.step("charge", scene.note, "charged")
+
+    scene.work()
+    assert "declare it with @app.workflow" in scene.ended(function.submit()).message
+    assert scene.notes() == []
+
+
+@only_plain
+def test_a_restart_must_pass_every_given_argument(scene):
+    @scene.workflow(edition=True)
+    def function(ctx, page=0, dry_run=False):
+        ctx.step("import", int)
+        return dry_run if page else ctx.restart(page=1)
+
+    scene.work()
+    assert function.submit().result(SECONDS) is False
+    assert "was given dry_run" in scene.wait_parked(function.submit(dry_run=True))
+
+
+@editions
+def test_the_value_of_a_step_that_has_noticed_its_timeout(scene, edition):
+    async def read_async():
+        try:
+            await asyncio.Event().wait()
+        except asyncio.CancelledError:
+            return "half"
+
+    def read():
+        return current_context().canceled.wait(SECONDS) and "half"
+
+    @scene.workflow(edition=edition)
+    def function(ctx):
+        try:
+            return (
+                yield ctx.step("read", read if scene.mode == "plain" else read_async, step_timeout=0.2, max_attempts=1)
+            )
+        except StepFailed as failure:
+            return failure.error_type
+
+    scene.work()
+    handle = function.submit()
+    assert handle.result(SECONDS) == ("StepTimeout" if edition else "half")
+    assert ("has returned a value" in scene.log(handle)) != edition
+
+
+def test_a_step_that_overruns_its_timeout_unaware_keeps_its_result(capsys):
+    def function(ctx):
+        return ctx.step("slow", lambda: threading.Event().wait(0.05) or "all", step_timeout="1ms")
+
+    assert call_directly(function) == "all"
+    assert "has overrun its step_timeout" in capsys.readouterr().err
+
+
+async def in_coroutine(call):
+    return await call
+
+
+def subscription(scene, wrap, *, edition=True):
+    @scene.workflow(edition=edition)
+    async def function(ctx):
+        while True:
+            stopped = asyncio.create_task(wrap(ctx.signal("stop")), name="stop")
+            done, _ = await asyncio.wait(
+                [stopped, asyncio.create_task(ctx.signal("month"))], return_when="FIRST_COMPLETED"
+            )
+            if stopped in done:
+                return stopped.result()
+            await ctx.step("bill", int)
+
+    handle = function.submit()
+    handle.signal("month")
+    return handle
+
+
+@only_async
+def test_a_wait_that_has_lost_a_native_race_takes_no_signal(scene):
+    handle = subscription(scene, lambda call: call)
+    handle.signal("stop", "stopped")
+    scene.work()
+    assert handle.result(SECONDS) == "stopped"
+
+
+@only_async
+def test_a_coroutine_that_has_lost_a_race_and_still_listens_parks_the_run(scene):
+    handle = subscription(scene, in_coroutine)
+    scene.work()
+    assert "still waits for the signal 'stop'" in scene.wait_parked(handle)
+
+
+@only_async
+def test_a_signal_that_a_loser_has_taken_gives_a_warning(scene):
+    handle = subscription(scene, in_coroutine, edition=False)
+    handle.signal("stop")
+    scene.work()
+    scene.wait_suspended(handle)
+    assert "has taken the signal 'stop'" in scene.log(handle)
+
+
+@only_plain
+def test_a_failed_child_that_nobody_has_awaited_gives_a_warning(scene):
+    @scene.task(max_attempts=1)
+    def child(divisor):
+        return 1 / divisor
+
+    @scene.workflow
+    def function(ctx):
+        ctx.start(child.with_options(priority=1), 0)
+        ctx.call(child, 1)
+
+    scene.work()
+    assert "has returned without awaiting it" in scene.finding(function.submit(), is_bug=False)

@@ -1,0 +1,245 @@
+"""``ctx.undo``."""
+
+import asyncio
+import os
+from contextlib import AsyncExitStack, ExitStack, suppress
+
+import pytest
+from durable_scene import editions, in_all_modes, only_async, only_plain, scene  # noqa: F401
+from waiting_for import SECONDS
+
+from hive_orchestration import FailedPreconditionError, TaskError, TaskStoppedError, current_context, testing, workflow
+
+# ruff: noqa: F811 - the fixture is imported
+
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+FAST = {"backoff": 0.001, "backoff_max": 0.001}
+
+
+def order_of(scene, block, refund=None, *, edition=True, **undo_options):
+    """A workflow that charges, and then makes the call ``block(ctx)``."""
+    refund = refund or (lambda: scene.note("refund"))
+
+    def order(ctx):
+        with ctx.undo("refund", refund, **undo_options):
+            ctx.step("charge", scene.note, "charge")
+            return block(ctx)
+
+    async def order_async(ctx):
+        async with ctx.undo("refund", refund, **undo_options):
+            await ctx.step("charge", scene.note, "charge")
+            return await block(ctx)
+
+    return scene.workflow(order_async if scene.mode.startswith("async") else order, edition=edition, **FAST)
+
+
+def decline(*_):
+    raise TaskError("declined")
+
+
+@in_all_modes
+@editions
+def test_a_cancel_undoes_but_a_suspension_and_a_return_do_not(scene, edition):
+    order = order_of(scene, lambda ctx: ctx.signal("address"), edition=edition)
+    scene.work()
+    kept, canceled = order.submit(), order.submit()
+    scene.wait_suspended(kept)
+    scene.wait_suspended(canceled)
+    kept.signal("address", "Oslo")
+    assert (kept.result(SECONDS), scene.notes()) == ("Oslo", ["charge"] * 2)
+    canceled.cancel()
+    assert (scene.ended(canceled).state, scene.notes()[2:]) == ("canceled", ["refund"])
+
+
+@pytest.mark.parametrize(
+    "block", [decline, lambda ctx: ctx.step("ship", decline, max_attempts=2), lambda ctx: ctx.signal("paid", timeout=0)]
+)
+def test_an_expected_failure_undoes_once_and_is_final(scene, block):
+    order = order_of(scene, block, lambda: scene.note("refund") and object())
+    scene.work(replay_always=True)
+    handle = order.submit()
+    ended = scene.ended(handle)
+    assert (ended.state, ended.failures, scene.notes()) == ("failed", 1, ["charge", "refund"])
+    with pytest.raises(FailedPreconditionError):
+        scene.client.retry_task(handle.task_id)
+    with pytest.raises(FailedPreconditionError):
+        handle.rerun("refund")
+    with pytest.raises(Exception, match=r"declined|no signal"):
+        testing.replay(order, handle.journal())
+
+
+def test_after_a_bug_even_a_cancel_undoes_only_once_the_code_is_fixed(scene):
+    names = {}
+    order = order_of(scene, lambda ctx: ctx.signal(names["signal"]))
+    scene.work()
+    scene.wait_parked(handle := order.submit())
+    handle.cancel()
+    assert "the undo 'refund' does not run, even after a cancel" in scene.log(handle)
+    assert scene.notes() == ["charge"]
+    names["signal"] = "address"
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund"])
+
+
+def test_a_failing_undo_shows_as_parked_and_outlasts_a_cancel_under_one_key(scene):
+    def refund():
+        if scene.count(current_context().step_key) <= 11 or "bank is up" not in scene.notes():
+            raise ConnectionError("503")
+        scene.note("refund")
+
+    order = order_of(scene, decline, refund)
+    scene.work()
+    handle = order.submit()
+    assert "503" in scene.wait_parked(handle)
+    handle.cancel()
+    scene.note("bank is up")
+    assert scene.ended(handle).is_final
+    assert (scene.notes()[-1], len({note for note in scene.notes() if "#" in note})) == ("refund", 1)
+
+
+def test_an_undo_with_its_own_attempts_fails_and_an_operator_repeats_it(scene):
+    order = order_of(scene, decline, lambda: scene.count("try") > 2 or decline(), max_attempts=2)
+    scene.work()
+    handle = order.submit()
+    assert "the step refund failed" in scene.ended(handle).message
+    scene.client.retry_task(handle.task_id)
+    assert (scene.ended(handle).message, scene.notes()) == ("declined", ["charge", "try", "try", "try"])
+
+
+@pytest.mark.parametrize("scene", ["plain-processes", "async-processes"], indirect=True)
+def test_a_single_try_whose_process_dies_is_undone_and_not_repeated(scene):
+    order = order_of(scene, lambda ctx: ctx.step("wire", lambda: scene.note("wire") and os._exit(9), max_attempts=1))
+    scene.work()
+    assert "OutcomeUnknown" in scene.ended(order.submit()).message
+    assert scene.notes() == ["charge", "wire", "refund"]
+
+
+def test_the_blocks_work_has_ended_before_the_undo_begins(scene):
+    def pack():
+        scene.note("packing")
+        current_context().canceled.wait(SECONDS)
+        scene.note("stopped")
+
+    def block(ctx):
+        ctx.start(ctx.step, "pack", pack)
+        ctx.start("unserved")
+        return ctx.step("ship", lambda: decline(scene.wait_note("packing")), max_attempts=1)
+
+    order = order_of(scene, block)
+    scene.work()
+    handle = order.submit()
+    assert (scene.ended(handle).state, scene.notes()) == ("failed", ["charge", "packing", "stopped", "refund"])
+    assert [(entry.name, entry.outcome) for entry in handle.journal()][-1] == ("refund", "completed")
+
+
+@only_async
+@pytest.mark.parametrize("has_outer", [False, True])
+@pytest.mark.parametrize("end", ["failed", "canceled"])
+def test_concurrent_branches_undo_before_the_block_around_them(scene, end, has_outer):
+    @scene.workflow(edition=True)
+    async def trip(ctx):
+        async def book(what):
+            async with ctx.undo("release", scene.note, what):
+                await ctx.step("book", str, what)
+                decline(await ctx.signal(what))
+
+        async with ctx.undo("refund", scene.note, "refund") if has_outer else AsyncExitStack():
+            await asyncio.gather(book("car"), book("hotel"))
+
+    scene.work(replay_always=True)
+    scene.wait_open(handle := trip.submit(), "hotel")
+    handle.signal("car") if end == "failed" else handle.cancel()
+    assert scene.ended(handle).state == end
+    assert (sorted(scene.notes()[:2]), scene.notes()[2:]) == (["car", "hotel"], ["refund"] * has_outer)
+
+
+@only_plain
+def test_an_entity_lives_on_and_restarts_after_a_handler_has_undone(scene):
+    def pay(ctx, state, cents):
+        with ctx.undo("refund", scene.note, cents):
+            state["paid"] += ctx.step("charge", int, cents)
+            return decline() if cents > 5 else state["paid"]
+
+    @scene.workflow(edition=True)
+    def wallet(ctx, state=None):
+        ctx.serve(state or {"paid": 0}, {"pay": pay}, restart_every=1)
+
+    scene.work()
+    wallet.keyed("ada").signal("pay", 9)
+    assert [wallet.keyed("ada").request("pay", 1, timeout=SECONDS) for _ in range(2)] == [1, 2]
+    assert scene.notes() == ["9"]
+
+
+@only_async
+def test_a_handler_that_an_async_cancel_misses_gives_a_warning(scene):
+    @scene.workflow
+    async def order(ctx):
+        with suppress(TaskStoppedError):
+            await ctx.signal("address")
+
+    scene.work()
+    scene.wait_suspended(handle := order.submit())
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"
+    assert "use ctx.undo" in scene.log(handle)
+
+
+def test_local_blocks_of_a_loop_undo_in_reverse_order_even_if_one_undo_fails():
+    released = []
+
+    def release(seat):
+        released.append(seat)
+        return 1 / (seat - 1)
+
+    @workflow
+    def plain(ctx):
+        with ExitStack() as stack:
+            for seat in range(3):
+                stack.enter_context(ctx.undo("release", release, seat, max_attempts=1))
+            decline()
+
+    @workflow
+    async def looping(ctx):
+        async with AsyncExitStack() as stack:
+            for seat in range(3):
+                await stack.enter_async_context(ctx.undo("release", release, seat, max_attempts=1))
+            decline()
+
+    for run in (plain, lambda: asyncio.run(looping()), lambda: looping.submit().result()):
+        with testing.eager(), pytest.raises(Exception, match="the step release#2 failed"):
+            run()
+    assert released == [2, 1, 0] * 3
+
+
+async def restart_inside(ctx):
+    async with ctx.undo("refund", int):
+        ctx.restart()
+
+
+async def no_block(ctx):
+    ctx.undo("refund", int)
+    await ctx.step("charge", int)
+
+
+async def plain_block(ctx):
+    with ctx.undo("refund", int):
+        pass
+
+
+async def entered_twice(ctx):
+    block = ctx.undo("refund", int)
+    async with block, block:
+        pass
+
+
+@pytest.mark.parametrize(
+    ("function", "message"),
+    [
+        (restart_inside, "restart after"),
+        (no_block, "has no block"),
+        (plain_block, "async with"),
+        (entered_twice, "twice"),
+    ],
+)
+def test_local_misuse_is_a_bug(function, message):
+    with pytest.raises(TaskError, match=message):
+        asyncio.run(workflow(function)())
