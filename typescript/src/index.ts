@@ -11,7 +11,7 @@ export type { AppPlan } from "./authoring/app_plan.js";
 export type { AppConfig, AppFunction, AppHandle, AppKeyedHandle } from "./authoring/app_types.js";
 export type { BatchOptions } from "./authoring/batch.js";
 export type { ServeOptions } from "./authoring/entities.js";
-export type { DirectOptions } from "./authoring/direct.js";
+export type { DirectMessage, DirectOptions } from "./authoring/direct.js";
 export type { CacheOptions } from "./client/cache.js";
 export type { PlanFile, PlanFilter, PlanOptions, ScheduleAction, TaskFilter } from "./client/client.js";
 export { Client, getClient, setClient } from "./client/client.js";
@@ -25,7 +25,10 @@ export type { EarlierArrays, PlanFields } from "./client/plan.js";
 export { PlanBuilder, type PlanLike, type StepOptions, type StepRef, type WithSteps } from "./client/plan.js";
 export type { LimitOptions, QueueOptions, ScheduleOptions, Throttle } from "./client/specs.js";
 export type { WaitOptions } from "./client/waiter.js";
-export type { DurableStepOptions, Winner } from "./durable/front.js";
+export type { Winner } from "./durable/front.js";
+export type { MessageTarget } from "./durable/messages.js";
+export type { DurableStepOptions, StepArguments } from "./durable/step_calls.js";
+export type { UndoCalls } from "./durable/undo.js";
 export type { Started } from "./durable/handles.js";
 export type { ArrayCounts, ChildArray, ChildOptions, ChildPlan } from "./durable/children.js";
 export type { Approval } from "./durable/outcomes.js";
@@ -34,11 +37,13 @@ export type { IncomingRequest } from "./durable/requests.js";
 export { Restarting } from "./durable/restarts.js";
 export type { Duration, DurationText } from "./base/duration.js";
 export {
+  ApprovalRejectedError,
   type ErrorCode,
   HiveError,
   RequestRejectedError,
   RequestTimeoutError,
   RequestUnansweredError,
+  SignalTimeoutError,
   StepFailed,
   TaskCanceledError,
   TaskFailedError,
@@ -55,7 +60,7 @@ export type { DurableOptions, Target, TaskConfig, TaskRef } from "./base/target.
 export type { FileRef, Schema, Stored } from "./base/values.js";
 export type { Rehearsal, RehearsedRun, RehearseOptions } from "./worker/rehearse.js";
 export type { Around } from "./worker/services.js";
-export type { Context, Share } from "./authoring/context.js";
+export type { Context, Share, TaskContext, WorkflowContext } from "./authoring/context.js";
 export { TaskError, type TaskErrorOptions } from "./reports/failures.js";
 export type { OnFailure } from "./worker/failure_log.js";
 export { Worker, type WorkerOptions } from "./worker/worker.js";

@@ -1,10 +1,13 @@
 import { format } from "node:util";
 import { checkMethods, promises, takes } from "../base/arguments.js";
+import type { Duration, DurationText, WithUnits } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import { READ_INPUTS, UNREAD_INPUTS } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
+import type { Stored } from "../base/values.js";
 import { Runtime } from "../durable/extension.js";
 import { type CallSource, Front } from "../durable/front.js";
+import type { DurableStepOptions, StepArguments } from "../durable/step_calls.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Reporter } from "../reports/reporter.js";
@@ -42,12 +45,12 @@ export interface Share {
  * Programs for release 1.1.0 may keep their own values on a context, under names that it has gained since. So newer
  * getters have setters, and `batch` and `serve` make their calls on a context of their own.
  */
-function shadow(context: Context, name: string, value: unknown): void {
+function shadow(context: object, name: string, value: unknown): void {
   Object.defineProperty(context, name, { value, writable: true, enumerable: true, configurable: true });
 }
 
 /** What a handler knows about its task. Its journal calls, such as `step`, make the handler a durable function. */
-export class Context extends Front {
+export class Context<Time extends Duration = Duration, TimedOut = undefined> extends Front<Time, TimedOut> {
   readonly #attempt: Attempt;
 
   constructor(attempt: Attempt) {
@@ -168,7 +171,7 @@ export class Context extends Front {
   }
 
   /** Waits for a signal of this name, collects more until a limit is reached, and returns their values. */
-  batch<Value = unknown>(name: string, options: BatchOptions<Value>): Promise<Value[]> {
+  batch<Value = unknown>(name: string, options: WithUnits<BatchOptions<Value>, Time>): Promise<Value[]> {
     return collectBatch(new Context(this.#attempt), this.#runtime, name, options);
   }
 
@@ -182,8 +185,8 @@ export class Context extends Front {
    */
   serve<State extends object, Values>(
     state: State,
-    handlers: Handlers<NoInfer<State>, Values, Context>,
-    options: ServeOptions = {},
+    handlers: Handlers<NoInfer<State>, Values, this>,
+    options: WithUnits<ServeOptions, Time> = {},
   ): Promise<State> {
     const { payload, context } = this.#attempt;
     const attempt = { payload, context, runtime: this.#runtime };
@@ -204,6 +207,28 @@ export class Context extends Front {
       this.#attempt.reporter.log(String(text), stream);
   }
 }
+
+/** The context of an app's workflow. Its durations need a unit, and `signal` throws at its timeout. */
+export interface WorkflowContext extends Context<DurationText, never> {
+  // Context itself has one signature, because released programs assign functions to its `step`.
+
+  /**
+   * Calls `run` unless its result is recorded, and resolves once the result is durable. An error is retried, by default
+   * for about 4 minutes, and then this throws StepFailed. With `maxAttempts: 1`, `run` is never called twice.
+   *
+   * A replay knows this step only by its name and count, so in a loop pass the item in `args`.
+   */
+  step<Value>(name: string, run: () => Value, how?: WithUnits<DurableStepOptions>): Promise<Stored<Awaited<Value>>>;
+  /** A step that a replay finds by its arguments, as in `ctx.step("pay", pay, { args: [person, cents] })`. */
+  step<Args extends unknown[], Value>(
+    name: string,
+    run: (...args: Args) => Value,
+    how: WithUnits<DurableStepOptions> & StepArguments<Args>,
+  ): Promise<Stored<Awaited<Value>>>;
+}
+
+/** The context of an app's task. Only a workflow can make journal calls, such as `step`. */
+export type TaskContext = Omit<Context, Exclude<keyof Front, "publish"> | "batch" | "serve" | "shouldRestart">;
 
 checkMethods("ctx", Context, {
   batch: promises("name", BATCH_OPTIONS),

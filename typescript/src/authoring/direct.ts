@@ -4,7 +4,19 @@ import type { TaskRef } from "../base/target.js";
 import type { StreamItem } from "../client/stream.js";
 import type { Approval } from "../durable/outcomes.js";
 
-/** What a direct call gets in place of a node. Children share only `approvals`, `tasks` and `onLog`. */
+/** A message from `ctx.send` or `ctx.ask` in a direct call. */
+export interface DirectMessage {
+  /** The receiver's id or key. */
+  target: string;
+  name: string;
+  value: unknown;
+  /** True for `ctx.ask`. */
+  isRequest: boolean;
+  /** 0 without a delay. */
+  delayMs: number;
+}
+
+/** What a direct call gets in place of a node. Children share only `approvals`, `tasks`, `onMessage` and `onLog`. */
 export interface DirectOptions {
   /** The values of the signals that have already arrived, by name. */
   signals?: Record<string, readonly unknown[]>;
@@ -12,7 +24,7 @@ export interface DirectOptions {
   requests?: readonly (readonly [name: string, value?: unknown])[];
   /** The answers to approvals, by name and in order. */
   approvals?: Record<string, readonly (boolean | Partial<Omit<Approval, "timedOut">>)[]>;
-  /** Task functions that run in place of the children of the same type. */
+  /** Task functions that run in place of the children, and of the keyed receivers, of the same type. */
   tasks?: readonly TaskRef[];
   /** `ctx.attempt`. Default: 1. */
   attempt?: number;
@@ -28,6 +40,8 @@ export interface DirectOptions {
   onProgress?: (fraction: number, message: string) => void;
   /** Gets the answer to each request: its `value`, or the message of a `rejection`. */
   onReply?: (reply: { name: string; value?: unknown; rejection?: string }) => void;
+  /** Gets the messages to runs outside this call at once. Return the reply, or throw a TaskError to reject. */
+  onMessage?: (message: DirectMessage) => unknown;
   /** Gets the published values that a node would get. */
   onPublish?: (name: string, value: unknown) => void;
   /** Gets the items of the stream, with its discards. */
@@ -39,7 +53,7 @@ export interface DirectOptions {
 export const DIRECT_OPTIONS = optionsOf<DirectOptions>()(
   [
     "signals", "requests", "approvals", "tasks", "attempt", "isLastAttempt", "inputs", "item", "itemIndex",
-    "onProgress", "onReply", "onPublish", "onStream", "onLog",
+    "onProgress", "onReply", "onMessage", "onPublish", "onStream", "onLog",
   ],
   { isStrict: true, hasOtherForms: true },
 );

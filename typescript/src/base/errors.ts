@@ -16,6 +16,8 @@ export type ErrorCode =
   | "task_failed"
   | "task_canceled"
   | "step_failed"
+  | "signal_timeout"
+  | "approval_rejected"
   | "request_rejected"
   | "request_unanswered";
 
@@ -92,6 +94,44 @@ export class StepFailed extends HiveError {
   }
 }
 
+/** In an app, `ctx.signal` has reached its timeout. If uncaught, the run undoes its blocks and fails. */
+export class SignalTimeoutError extends HiveError {
+  override name = "SignalTimeoutError";
+  /** The signal's name. */
+  readonly signal: string;
+
+  constructor(signal: string) {
+    super("signal_timeout", `no signal '${signal}' came in time`, { nextStep: "catch this error, or pass a default" });
+    this.signal = signal;
+  }
+}
+
+/** The answer to `ctx.approval`. */
+export interface Approval {
+  approved: boolean;
+  timedOut: boolean;
+  message: string;
+  data: unknown;
+  /** Who answered. */
+  by: string;
+  /** When, in ISO 8601. */
+  at: string;
+}
+
+/** In an app, an approval was rejected or has timed out. If uncaught, the run undoes its blocks and fails. */
+export class ApprovalRejectedError extends HiveError {
+  override name = "ApprovalRejectedError";
+  /** Who has rejected it and why, or `timedOut`. */
+  readonly answer: Approval;
+
+  constructor(approval: string, answer: Approval) {
+    const rejection = `was rejected${answer.by && ` by ${answer.by}`}${answer.message && `: ${answer.message}`}`;
+    const message = `the approval ${approval} ${answer.timedOut ? "has no answer in time" : rejection}`;
+    super("approval_rejected", message, { nextStep: "to go on, catch this error, or pass allowRejection: true" });
+    this.answer = answer;
+  }
+}
+
 interface RequestIdentity {
   taskId: string;
   idempotencyKey: string;
@@ -101,7 +141,7 @@ interface RequestIdentity {
 class RequestError extends HiveError {
   /** The task that has the request; empty if no node has said which. */
   readonly taskId: string;
-  /** Repeat the request with this key to ask for its reply again. */
+  /** Repeat the request with this key to ask for its reply again. Empty for `ctx.ask`. */
   readonly idempotencyKey: string;
 
   constructor(code: ErrorCode, message: string, request: RequestIdentity) {

@@ -1,5 +1,7 @@
 // The children of a durable function, and their form in the journal.
 import { joined, optionsOf, type Parameter, STRICT } from "../base/arguments.js";
+import { optionsFor } from "../base/edition.js";
+import { invalid } from "../base/errors.js";
 import { isRecord } from "../base/json.js";
 import { ITEM_MARKER } from "../base/markers.js";
 import {
@@ -12,7 +14,7 @@ import {
   taskSpec,
 } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
-import { validate } from "../base/values.js";
+import { outputOf, roundTrip, type Schema, validate } from "../base/values.js";
 import { withoutSourceHashes } from "../client/cache.js";
 import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
 import type * as Api from "../generated/api.js";
@@ -25,6 +27,8 @@ export interface ChildOptions {
   detach?: boolean;
   /** The name of its journal entry. Default: the task's type, or the plan's name. */
   name?: string;
+  /** Says that no result is expected. An app needs this to call an array, or a plan that has no `result`. */
+  result?: false;
 }
 
 /** An array, which runs the task once for each item. */
@@ -57,22 +61,42 @@ function taskChild(task: Api.TaskSpec, args: unknown, { detach, name }: ChildOpt
   return { name: name ?? (task.type as string), call, args, outcome };
 }
 
-function arrayChild({ task, items }: ChildArray<unknown>, { detach, name, ...given }: Options = {}): Child {
+/** An app refuses a call whose value would be mistaken for the results of its work. */
+function needsResult({ detach, result }: ChildOptions, isFromApp: boolean): boolean {
+  return isFromApp && !detach && result !== false;
+}
+
+function refusePlan(): never {
+  throw invalid("plan", "has no result", "give it a result expression, or pass { result: false }");
+}
+
+function arrayChild({ task, items }: ChildArray<unknown>, isFromApp: boolean, how: Options = {}): Child {
+  if (needsResult(how, isFromApp)) {
+    const advice = "use ctx.all(items.map((item) => ctx.call(task, item))), or pass { result: false }";
+    throw invalid("items", "a called array gives only its counts, and not its items' results", advice);
+  }
+  const { detach, name, result: _, ...given } = how;
   const ref = refOf(task);
-  const spec = arraySpec(ref.type, ITEM_MARKER, items, { ...ref.options, ...given });
+  const spec = arraySpec(ref.type, ITEM_MARKER, items, optionsFor(ref, given, isFromApp));
   return { ...taskChild(spec, { items }, { detach, name }), task: ref };
 }
 
-function planChild(plan: ChildPlan, { detach, name }: ChildOptions = {}): Child {
+function planChild(plan: ChildPlan, isFromApp: boolean, how: ChildOptions = {}): Child {
+  const { detach, name } = how;
   if (!("definition" in plan)) {
     const document = documentOf(plan);
+    if (!document.result && needsResult(how, isFromApp)) refusePlan();
     const call = { plan: document, is_detached: detach };
     const args = withoutSourceHashes(document); // editing a step's handler does not change the caller
     return { name: name ?? (document.name || "plan"), call, args, outcome: callOutcome };
   }
   const { definition, params } = plan;
   const call = { definition, arguments: params, is_detached: detach };
-  return { name: name ?? splitDefinition(definition).name, call, args: params, outcome: callOutcome };
+  const outcome = (entry: Entry) => {
+    const value = callOutcome(entry); // only the node knows the definition, so its lack of a result shows only now
+    return value === undefined && needsResult(how, isFromApp) ? refusePlan() : value;
+  };
+  return { name: name ?? splitDefinition(definition).name, call, args: params, outcome };
 }
 
 function isPlan(target: unknown): target is ChildPlan {
@@ -83,7 +107,7 @@ function isArray(target: unknown): target is ChildArray<unknown> {
   return isRecord(target) && "items" in target;
 }
 
-const CHILD_OPTIONS = optionsOf<ChildOptions>()(["detach", "name"], STRICT);
+const CHILD_OPTIONS = optionsOf<ChildOptions>()(["detach", "name", "result"], STRICT);
 const CHILD_TASK_OPTIONS = joined(TASK_OPTIONS, CHILD_OPTIONS);
 const CHILD_ARRAY_OPTIONS = joined(ARRAY_OPTIONS, CHILD_OPTIONS);
 const ARRAY = optionsOf<ChildArray<unknown>>()(["task", "items"], { isStrict: true, nested: { items: ITEMS } });
@@ -95,13 +119,25 @@ export function childParameters(target: unknown): Parameter[] {
   return isArray(target) ? [ARRAY, CHILD_ARRAY_OPTIONS] : ["target", "input", CHILD_TASK_OPTIONS];
 }
 
-/** The child that the arguments of `ctx.call` describe. */
-export function childOf(target: unknown, second?: unknown, { detach, name, ...given }: Options = {}): Child {
-  if (isPlan(target)) return planChild(target, second as ChildOptions);
-  if (isArray(target)) return arrayChild(target, second as Options);
+/** A call cannot wait for an async schema, which is left to the child's worker. */
+function checkInput(schema: Schema, input: unknown): void {
+  const verdict = schema["~standard"].validate(roundTrip(input, "payload"));
+  if (verdict instanceof Promise) verdict.catch(() => {});
+  else outputOf(verdict, "payload");
+}
+
+/** The arguments of `ctx.call`. */
+export type ChildArguments = [target: unknown, second?: unknown, how?: object];
+
+/** The child that they describe. */
+export function childOf(target: unknown, second?: unknown, how: object = {}, isFromApp = false): Child {
+  if (isPlan(target)) return planChild(target, isFromApp, second as ChildOptions);
+  if (isArray(target)) return arrayChild(target, isFromApp, second as Options);
+  const { detach, name, result: _, ...given } = how as Options;
   const task = refOf(target as Target<never, unknown>);
-  const { type, options, config } = task;
-  const { output } = config;
+  const { input, output } = task.config;
+  if (input && isFromApp) checkInput(input, second);
+  const spec = taskSpec(task.type, second, optionsFor(task, given, isFromApp));
   const outcome = output && ((entry: Entry) => validate(output, callOutcome(entry), "result"));
-  return { ...taskChild(taskSpec(type, second, { ...options, ...given }), second, { detach, name }, outcome), task };
+  return { ...taskChild(spec, second, { detach, name }, outcome), task };
 }

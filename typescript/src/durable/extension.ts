@@ -1,7 +1,7 @@
 // All that entities and batches may use of the runtime, beside the context's public calls.
 import type { Raw } from "../base/json.js";
 import { isBug } from "./bugs.js";
-import type { Entry, Key } from "./entries.js";
+import type { Entry, Key, WireRun } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { Branch, Call, Group } from "./machine/calls.js";
 import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
@@ -116,10 +116,18 @@ export class Runtime {
 
   // Calls and branches
 
-  /** Records a completed step without running anything. `isQuiet`: another record follows, which brings the news. */
-  record(name: string, value: Raw | undefined, how: { isRejection: boolean; isQuiet: boolean }): Promise<void> {
+  /**
+   * Records a completed step without running anything. `isQuiet`: another record follows, which brings the news.
+   * `droppedMessage` tells the node of a signal that has failed for good.
+   */
+  record(
+    name: string,
+    value: Raw | undefined,
+    how: { isRejection: boolean; isQuiet: boolean; droppedMessage?: string },
+  ): Promise<void> {
     const fingerprint = how.isRejection ? "rejection" : "state";
-    const body = { step: { outcome: "completed" as const, value } };
+    const dropped_message = this.#machine.policy.hasUndo ? how.droppedMessage : undefined;
+    const body = { step: { outcome: "completed" as const, value, dropped_message } };
     const call = this.#journal.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
     return Pending.of(this.#journal, call, () => undefined);
   }
@@ -164,7 +172,22 @@ export class Runtime {
     this.#journal.tell((machine) => machine.endBatch(claim, end));
   }
 
+  /** The batch with this last wait may have lost a race. In an app, another wait for its signals then parks the run. */
+  noteIgnored(call: Call): void {
+    if (this.#machine.policy.bugs.includes("lost_signal")) this.#journal.races.noteIgnored(call);
+  }
+
   // The attempt
+
+  /** Whether an entity must lose no message. A journal that began outside an app keeps its rules. */
+  get keepsMessages(): boolean {
+    return Boolean((this.#journal.link.assignment as WireRun).is_guarded);
+  }
+
+  /** Whether the run is pinned to a version that waits for its last runs to leave. */
+  get isVersionDraining(): boolean {
+    return Boolean((this.#journal.link.assignment as WireRun).is_version_draining);
+  }
 
   /** Whether an error that the function does not catch calls for a fix of its code. */
   isBug(error: unknown): boolean {

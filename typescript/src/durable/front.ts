@@ -1,6 +1,7 @@
-import { checkMethods, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../base/arguments.js";
-import { type Duration, milliseconds } from "../base/duration.js";
-import { HiveError, invalid, TaskStoppedError } from "../base/errors.js";
+import { randomUUID } from "node:crypto";
+import { checkMethods, EDITION, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../base/arguments.js";
+import { type Duration, milliseconds, requireUnit, type WithUnits } from "../base/duration.js";
+import { HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../base/errors.js";
 import { stringify } from "../base/json.js";
 import * as options from "../base/options.js";
 import type { Target } from "../base/target.js";
@@ -8,41 +9,45 @@ import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base
 import { IGNORED_SOURCE, withoutSourceHashes } from "../client/cache.js";
 import {
   type ArrayCounts,
+  type ChildArguments,
   type ChildArray,
   childOf,
   type ChildOptions,
   childParameters,
   type ChildPlan,
 } from "./children.js";
-import { fingerprintOf, MARKER_FINGERPRINT, STEP_FINGERPRINT } from "./digests.js";
-import { checkName, type Kind } from "./entries.js";
+import { fingerprintOf, MARKER_FINGERPRINT } from "./digests.js";
+import { checkName, type Entry, type Kind } from "./entries.js";
 import { batches, Started, startBranch, startPromise } from "./handles.js";
 import type { Journal } from "./journal.js";
-import { type Call, type CallSpec, Group, MARK, type RecordBody, RUN } from "./machine/calls.js";
+import { type Call, type CallSpec, Group, MARK, type RecordBody } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
-import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome } from "./outcomes.js";
+import { askFor, type MessageTarget, sendMessage } from "./messages.js";
+import {
+  type Approval,
+  approvalOutcome,
+  consentOutcome,
+  firstOf,
+  signalOutcome,
+  stepOutcome,
+  throwFor,
+} from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { type Activity, currentScope, type StepTry } from "./places.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
-import { Restarting } from "./restarts.js";
+import { checkNextInput, Restarting, type RunInput } from "./restarts.js";
 import { requireLevel } from "./rules.js";
 import { runShielded } from "./shields.js";
+import {
+  type DurableStepOptions,
+  prepareStep,
+  recordValue,
+  STEP_OPTIONS,
+  type StepArguments,
+  type StepFunction,
+} from "./step_calls.js";
 import { BIND_ADVICE } from "./streaming.js";
-import { classesByName, type ErrorClass, typedOutcome } from "./typed_errors.js";
-
-/** The options of `ctx.step`. The retry options default to those of the task. */
-export interface DurableStepOptions extends options.RetryOptions {
-  /**
-   * Limits each try. It aborts the step's `ctx.abortSignal`, and the try fails with the error type `StepTimeout`. A
-   * body that goes on for 5 s more is abandoned.
-   */
-  timeout?: Duration;
-  /**
-   * After the last try, an error of one of these classes is thrown in place of StepFailed. It is rebuilt without its
-   * constructor, from its name, its message and up to 16 KiB of JSON fields. A subclass comes back as the listed class.
-   */
-  raises?: readonly ErrorClass[];
-}
+import type { UndoCalls, Undos } from "./undo.js";
 
 /** What the calls need of their attempt. */
 export interface CallSource {
@@ -51,9 +56,20 @@ export interface CallSource {
   /** Returns the journal, and marks the task type as a durable function. */
   useJournal(): Journal;
   readonly activity: Activity;
+  readonly undos: Undos;
+  readonly payload: RunInput;
   /** The step whose body runs here. */
   readonly stepTry: StepTry | undefined;
 }
+
+interface SignalOptions {
+  schema?: Schema;
+  timeout?: Duration;
+  default?: unknown;
+}
+
+type ChildTaskOptions<Time> = WithUnits<options.TaskOptions, Time> & ChildOptions;
+type ChildArrayOptions<Time> = WithUnits<options.ArrayOptions, Time> & ChildOptions;
 
 type ResultOf<Member> = Member extends Started<infer Value> ? Value : Awaited<Member>;
 
@@ -66,18 +82,20 @@ export type Winner<List extends readonly unknown[]> = {
 }[number];
 
 /** Like one member of `Promise.allSettled`, but a restart passes through. */
-async function endOf(promise: unknown): Promise<PromiseSettledResult<unknown>> {
+async function endOf(promise: unknown, onEnd?: () => void): Promise<PromiseSettledResult<unknown>> {
   try {
     return { status: "fulfilled", value: await promise };
   } catch (reason) {
     if (reason instanceof Restarting) throw reason;
     return { status: "rejected", reason };
+  } finally {
+    onEnd?.();
   }
 }
 
 /** Waits for all, and then throws a cancel, or else the first failure, unless failures count as results. */
-async function allOf(promises: readonly unknown[], returnsErrors: boolean): Promise<unknown[]> {
-  const ends = await Promise.all(Array.from(promises, endOf));
+async function allOf(promises: readonly unknown[], returnsErrors: boolean, onEnd?: () => void): Promise<unknown[]> {
+  const ends = await Promise.all(Array.from(promises, (promise) => endOf(promise, onEnd)));
   const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
   const cancel = errors.find((error) => error instanceof TaskStoppedError);
   if (cancel || (errors.length > 0 && !returnsErrors)) throw cancel ?? firstOf(errors);
@@ -94,13 +112,19 @@ function snapshotOf(body: RecordBody): RecordBody {
  * Names have 1 to 128 bytes and no `#`, and may repeat. A call starts by itself, and may be awaited later.
  *
  * A function that waits for long is suspended: its promises never settle, and a later attempt starts from the top.
- * A cancel reaches the function as a TaskStoppedError from these calls. Make the calls that clean up inside `shield`.
+ * A cancel reaches the function as a TaskStoppedError from these calls. To clean up after one, use `undo`.
+ *
+ * `Time` is the type of a duration, and `TimedOut` is what `signal` returns at its timeout. Both differ in an app.
  */
-export class Front {
+export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   readonly #source: CallSource;
 
   constructor(source: CallSource) {
     this.#source = source;
+  }
+
+  get [EDITION](): boolean {
+    return this.#source.policy.refusesTraps;
   }
 
   get #journal(): Journal {
@@ -127,21 +151,80 @@ export class Front {
    *
    * A replay knows a step only by its name and count, so in a loop the name should identify the item.
    */
-  step<Value>(name: string, run: () => Value, how: DurableStepOptions = {}): Promise<Stored<Awaited<Value>>> {
+  step<Value>(
+    name: string,
+    run: () => Value,
+    how: WithUnits<DurableStepOptions, Time> = {},
+  ): Promise<Stored<Awaited<Value>>> {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
-    const [retry, { timeout, raises: listed }] = options.splitRetry(how);
-    encodeJson(retry, "retry"); // throws here, and not when a try has failed
-    const raises = listed === undefined ? undefined : classesByName(listed);
-    const body = { run, retry, raises, timeoutMs: milliseconds(timeout, "timeout") ?? 0 };
-    const journal = this.#journal;
-    if (raises?.size) requireLevel(this.#source.policy, "the step option raises");
-    const call = journal.call({ kind: "step", name, body: RUN, fingerprint: STEP_FINGERPRINT });
-    journal.steps.add(call, body);
-    return Pending.of(journal, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
+    return prepareStep(this.#journal, name, run, how)() as Promise<Stored<Awaited<Value>>>;
+  }
+
+  /**
+   * Runs `block`, and returns its value. If a cancel or an expected failure, such as StepFailed or TaskError, leaves
+   * the block, this stops and awaits the block's work, runs `undo` as a step that no cancel reaches, and throws the
+   * error again. A bug undoes nothing, and neither does an error after the block. Nested blocks undo in reverse order.
+   *
+   * `undo` also runs if the effect has never happened, as after a declined card, so it must check that. In an app it is
+   * retried until it succeeds, unless `how` sets `maxAttempts`. To undo with a message or a child, pass `{ calls }`.
+   *
+   *     await ctx.undo("refund", () => refundIfCharged(id), async () => {
+   *       await ctx.step("charge", () => charge(id));
+   *       await ctx.step("ship", () => ship(id));
+   *     });
+   */
+  undo<Value>(
+    name: string,
+    undo: (() => unknown) | UndoCalls,
+    block: () => Value,
+    how?: WithUnits<DurableStepOptions, Time>,
+  ): Promise<Awaited<Value>>;
+  /** The same for an undo that takes arguments. They are copied when the block begins. */
+  undo<Args extends unknown[], Value>(
+    name: string,
+    undo: (...args: Args) => unknown,
+    block: () => Value,
+    how: WithUnits<DurableStepOptions, Time> & StepArguments<Args>,
+  ): Promise<Awaited<Value>>;
+  undo(name: string, undo: StepFunction | UndoCalls, block: () => unknown, how: object = {}): Promise<unknown> {
+    return this.#source.undos.enter(name, undo, block, how);
+  }
+
+  /**
+   * Sends a signal to a run or an entity, exactly once. Throws StepFailed if the receiver cannot take it. With `delay`,
+   * this resolves at once, and the node sends the signal later, even if this run has ended by then.
+   */
+  send(target: MessageTarget, name: string, value?: unknown, how: { delay?: Time } = {}): Promise<void> {
+    return sendMessage(this.#journal, { target, name, value }, how);
+  }
+
+  /**
+   * Sends a request to a run or an entity, exactly once, and waits for the reply without holding a slot. Throws
+   * RequestRejectedError, RequestUnansweredError, RequestTimeoutError, or StepFailed if the receiver cannot take it.
+   * A timeout or a cancel ends only the wait: the receiver may still handle the request.
+   */
+  ask<Reply = unknown>(
+    target: MessageTarget,
+    name: string,
+    value?: unknown,
+    how: { timeout?: Time; schema?: Schema<unknown, Reply> } = {},
+  ): Promise<Reply> {
+    return askFor(this.#journal, { target, name, value }, how);
+  }
+
+  /** The current time, by the node's clock. It is recorded, so a replay gets the same. */
+  now(): Promise<Date> {
+    return recordValue(this.#journal, "ctx.now", undefined, (entry) => new Date(entry.closed_at as string));
+  }
+
+  /** A new random UUID. It is recorded, so a replay gets the same. */
+  uuid(): Promise<string> {
+    return recordValue(this.#journal, "ctx.uuid", randomUUID(), stepOutcome);
   }
 
   /** Waits for a duration or until a time, without holding a slot. */
-  sleep(name: string, time: Duration | Date): Promise<void> {
+  sleep(name: string, time: Time | Date): Promise<void> {
+    if (this.#source.policy.refusesTraps) requireUnit(time, "time");
     if (time === undefined && this.#source.policy.needsSleepTime)
       throw invalid("time", "must be a duration or a Date, got undefined");
     const wait =
@@ -149,14 +232,32 @@ export class Front {
     return Pending.of(this.#journal, this.#wait("sleep", name, wait), () => undefined);
   }
 
-  /** Takes the next signal of this name, and returns its value. After `timeout` it returns undefined. */
+  /** Takes the next signal of this name, and returns its value. */
   signal<Value = unknown>(name: string, how?: { schema?: Schema<unknown, Value>; timeout?: undefined }): Promise<Value>;
+  /** After `timeout`, it returns `default`. */
+  signal<Value = unknown, const Default = Value>(
+    name: string,
+    how: { schema?: Schema<unknown, Value>; timeout: Time | undefined; default: Default },
+  ): Promise<Value | Default>;
   signal<Value = unknown>(
     name: string,
-    how: { schema?: Schema<unknown, Value>; timeout?: Duration },
-  ): Promise<Value | undefined>;
-  signal(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
-    return Pending.of(this.#journal, this.#waitForSignal(name, timeout), (entry) => signalOutcome(entry, schema));
+    how: { schema?: Schema<unknown, Value>; timeout: Time | undefined; default: null },
+  ): Promise<Value | null>;
+  /** After `timeout`, it throws SignalTimeoutError in an app, and returns undefined elsewhere. */
+  signal<Value = unknown>(
+    name: string,
+    how: { schema?: Schema<unknown, Value>; timeout?: Time },
+  ): Promise<Value | TimedOut>;
+  signal(name: string, how: SignalOptions = {}): Promise<unknown> {
+    const { signalTimeoutRaises } = this.#source.policy;
+    const { schema, timeout, default: fallback } = how;
+    const throws = signalTimeoutRaises && !("default" in how);
+    const outcome = (entry: Entry) => {
+      if (entry.key.kind !== "signal") return throws ? throwFor(entry, new SignalTimeoutError(name)) : fallback;
+      const value = signalOutcome(entry, schema);
+      return signalTimeoutRaises ? (value ?? null) : value; // an empty signal must not look like a timeout
+    };
+    return Pending.of(this.#journal, this.#waitForSignal(name, timeout), outcome);
   }
 
   /** Like `signal`, but gives a request that can be answered. It also takes plain signals of this name. */
@@ -166,7 +267,7 @@ export class Front {
   ): Promise<IncomingRequest<Value>>;
   request<Value = unknown>(
     name: string,
-    how: { schema?: Schema<unknown, Value>; timeout?: Duration },
+    how: { schema?: Schema<unknown, Value>; timeout?: Time },
   ): Promise<IncomingRequest<Value> | undefined>;
   request(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
     const journal = this.#journal;
@@ -197,6 +298,7 @@ export class Front {
     }
     checkName(name);
     const text = stringify(value, "value");
+    journal.races.noteAction();
     journal.tell((machine) => machine.publish(name, text));
   }
 
@@ -214,28 +316,35 @@ export class Front {
     stepTry.emit(value);
   }
 
-  /** Waits for a person's answer. `by` says who may answer; by default, whoever may change the task. */
+  /**
+   * Waits for a person's answer. `by` says who may answer; by default, whoever may change the task. The answer holds
+   * only for this `prompt`, so a replay must give the same one.
+   *
+   * In an app, a rejection or a timeout throws ApprovalRejectedError. With `allowRejection`, and outside an app, this
+   * returns every answer, so check its `approved`.
+   */
   approval(
     name: string,
-    how: { prompt?: string; by?: readonly string[]; timeout?: Duration } = {},
+    how: { prompt?: string; by?: readonly string[]; timeout?: Time; allowRejection?: boolean } = {},
   ): Promise<Approval> {
-    const { prompt, by, timeout } = how;
+    const { prompt, by, timeout, allowRejection = !this.#source.policy.refusesTraps } = how;
     const duration_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
-    return Pending.of(this.#journal, this.#wait("approval", name, wait), approvalOutcome);
+    const call = this.#wait("approval", name, wait, prompt ?? "");
+    return Pending.of(this.#journal, call, allowRejection ? approvalOutcome : consentOutcome);
   }
 
   /** Runs a child plan or definition. */
   call(plan: ChildPlan, how?: ChildOptions): Promise<unknown>;
   /** Runs a child array, and returns its counts. */
-  call<Input = unknown>(array: ChildArray<Input>, how?: options.ArrayOptions & ChildOptions): Promise<ArrayCounts>;
+  call<Input = unknown>(array: ChildArray<Input>, how?: ChildArrayOptions<Time>): Promise<ArrayCounts>;
   /** Runs a child task, and returns its result. Throws TaskFailedError or TaskCanceledError. */
   call<Input = unknown, Result = unknown>(
     target: Target<Input, Result>,
     input?: NoInfer<Input>,
-    how?: options.TaskOptions & ChildOptions,
+    how?: ChildTaskOptions<Time>,
   ): Promise<Result>;
-  call(...args: Parameters<typeof childOf>): Promise<unknown> {
+  call(...args: ChildArguments): Promise<unknown> {
     return this.#call(args);
   }
 
@@ -244,14 +353,14 @@ export class Front {
   /** Runs a function as a branch, whose handle can cancel its calls. */
   start<Value>(branch: () => Value): Started<Awaited<Value>>;
   start(plan: ChildPlan, how?: ChildOptions): Started;
-  start<Input = unknown>(array: ChildArray<Input>, how?: options.ArrayOptions & ChildOptions): Started<ArrayCounts>;
+  start<Input = unknown>(array: ChildArray<Input>, how?: ChildArrayOptions<Time>): Started<ArrayCounts>;
   /** Like `call`, but returns a handle. */
   start<Input = unknown, Result = unknown>(
     target: Target<Input, Result>,
     input?: NoInfer<Input>,
-    how?: options.TaskOptions & ChildOptions,
+    how?: ChildTaskOptions<Time>,
   ): Started<Result>;
-  start(...args: Parameters<typeof childOf>): Started {
+  start(...args: ChildArguments): Started {
     const [call] = args;
     if (typeof call === "function") return startBranch(this.#journal, call as () => unknown);
     if (call instanceof Promise) return startPromise(this.#source.activity, call);
@@ -285,7 +394,8 @@ export class Front {
     const promises = this.#promisesOf(list);
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
-    if (calls.length < promises.length) return allOf(promises, returnExceptions);
+    const noteResult = () => this.#source.activity.owner.isDurable && this.#source.journal.races.noteAction();
+    if (calls.length < promises.length) return allOf(promises, returnExceptions, noteResult);
     const waits = calls.map(({ wait }) => wait);
     const values = () => calls.map(async (call) => call.value());
     return new Pending(this.#journal, new Group(waits, true), () => allOf(values(), returnExceptions));
@@ -323,7 +433,7 @@ export class Front {
       const isThenable = member !== promise && !(promise instanceof Pending);
       const outcome = () => {
         if (!isThenable) return won(index, () => promise);
-        if (journal.callCount === callsBefore) return won(index, () => member);
+        if (journal.callCount === callsBefore || journal.link.policy.refusesTraps) return won(index, () => member);
         // A lazy thenable starts again here. Stored journals have the calls of both starts, so that must stay.
         return this.#warnOfRepeat(won(index, () => promise));
       };
@@ -353,18 +463,22 @@ export class Front {
    *
    * Write `return ctx.restart(input)`. In a workflow, the `finally` blocks around it run first, and awaiting it throws
    * {@link Restarting}. From the call on, only shielded waits take signals. In a plain task it never settles, and later
-   * calls start nothing.
+   * calls start nothing. In an app, `input` must have every field that this run was given.
    */
   restart(input?: unknown): Promise<never> {
     const { value, contentType = JSON_TYPE } = encode(input, "payload");
     const journal = this.#journal;
     const report = { restarted: { payload: value, content_type: contentType } };
     journal.scopeFor("restart");
+    if (this.#source.policy.refusesTraps) checkNextInput(this.#source.payload, input);
+    this.#source.undos.checkRestart();
+    journal.races.noteAction();
+    journal.races.check({ isRestart: true });
     return journal.restart.begin(report) ?? Pending.never(journal);
   }
 
-  #call(given: Parameters<typeof childOf>): Promise<unknown> {
-    const { name, call, args, outcome, task } = childOf(...given);
+  #call([target, second, how]: ChildArguments): Promise<unknown> {
+    const { name, call, args, outcome, task } = childOf(target, second, how, this.#source.policy.refusesTraps);
     const { link } = this.#journal;
     if (task?.handler) link.noteChild?.(task);
     const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;
@@ -388,8 +502,8 @@ export class Front {
     return this.#wait("timeout", name, duration_ms === undefined ? undefined : { duration_ms });
   }
 
-  #wait(kind: Kind, name: string, wait: RecordBody["wait"]): Call {
-    return this.#journal.call({ kind, name, body: wait && snapshotOf({ wait }), isQuiet: true });
+  #wait(kind: Kind, name: string, wait: RecordBody["wait"], prompt?: string): Call {
+    return this.#journal.call({ kind, name, body: wait && snapshotOf({ wait }), prompt, isQuiet: true });
   }
 
   /** The members of a list for `all` or `first`, with promises in place of handles. */
@@ -399,7 +513,9 @@ export class Front {
       const problem = "ctx.all and ctx.first do not call a function in their list";
       this.#source.journal.findInCode("uncalled", `${problem}; call it, or pass it to ctx.start`);
     }
-    return list.map((member) => (member instanceof Started ? member.result() : member));
+    const promises = list.map((member) => (member instanceof Started ? member.result() : member));
+    for (const promise of promises) if (promise instanceof Pending) promise.journal.races.noteRead(promise.wait);
+    return promises;
   }
 
   /** Warns if the second wait for a thenable makes journal calls. Returns that wait. */
@@ -420,9 +536,13 @@ export class Front {
   }
 }
 
-const STEP_OPTIONS = optionsOf<DurableStepOptions>()([...options.RETRY_OPTIONS.names, "timeout", "raises"], STRICT);
-const RECEIVE_OPTIONS = optionsOf<OptionsAt<Front["signal"], 1>>()(["schema", "timeout"], STRICT);
-const APPROVAL_OPTIONS = optionsOf<OptionsAt<Front["approval"], 1>>()(["prompt", "by", "timeout"], STRICT);
+const SIGNAL_OPTIONS = optionsOf<SignalOptions>()(["schema", "timeout", "default"], STRICT);
+const RECEIVE_OPTIONS = optionsOf<OptionsAt<Front["request"], 1>>()(["schema", "timeout"], STRICT);
+const SEND_OPTIONS = optionsOf<OptionsAt<Front["send"], 3>>()(["delay"], STRICT);
+const APPROVAL_OPTIONS = optionsOf<OptionsAt<Front["approval"], 1>>()(
+  ["prompt", "by", "timeout", "allowRejection"],
+  STRICT,
+);
 const ALL_OPTIONS = optionsOf<OptionsAt<Front["all"], 1>>()(["returnExceptions"], STRICT);
 
 function startParameters(first: unknown): Parameter[] {
@@ -432,8 +552,13 @@ function startParameters(first: unknown): Parameter[] {
 
 checkMethods("ctx", Front, {
   step: takes("name", "run", STEP_OPTIONS),
+  undo: takes("name", "undo", "block", STEP_OPTIONS),
+  send: takes("target", "name", "value", SEND_OPTIONS),
+  ask: takes("target", "name", "value", RECEIVE_OPTIONS),
+  now: takes(),
+  uuid: takes(),
   sleep: takes("name", "time"),
-  signal: takes("name", RECEIVE_OPTIONS),
+  signal: takes("name", SIGNAL_OPTIONS),
   request: takes("name", RECEIVE_OPTIONS),
   publish: takes("name", "value"),
   emit: takes("value"),

@@ -1,10 +1,12 @@
 // Connects the machine of one attempt with the function's promises, the event loop and a link.
 import { setTimeout as sleep } from "node:timers/promises";
 import { HiveError, TaskStoppedError } from "../base/errors.js";
+import { isWorkflow } from "../base/target.js";
 import type { Answer } from "../reports/advice.js";
 import { finalFailure } from "../reports/failures.js";
 import type { Body } from "../reports/reporter.js";
-import { checkName } from "./entries.js";
+import { STEP_FINGERPRINT } from "./digests.js";
+import { checkName, type WireRecord } from "./entries.js";
 import { FunctionEnd } from "./function_end.js";
 import type { Link } from "./link.js";
 import { type Branch, Call, type CallSpec, type Wait } from "./machine/calls.js";
@@ -16,6 +18,7 @@ import type { Action, End, Exit, Host, Idle, Send } from "./machine/protocol.js"
 import type { Thrown } from "./outcomes.js";
 import { OutsideWork } from "./outside.js";
 import { type Scope, unscoped } from "./places.js";
+import { Races } from "./races.js";
 import { Restart } from "./restarts.js";
 import { requireLevel } from "./rules.js";
 import { Steps } from "./steps.js";
@@ -30,6 +33,7 @@ export class Journal {
   readonly functionEnd: FunctionEnd;
   readonly outside: OutsideWork;
   readonly restart = new Restart(this);
+  readonly races = new Races((message) => this.findInCode("lost_signal", message));
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
   readonly #resumers = new Map<Wait, () => void>();
@@ -70,12 +74,14 @@ export class Journal {
 
   /** The scope of the running code. A step's body must not use the journal, because a replay would skip that call. */
   scopeFor(what: string): Scope {
-    const { activity } = this.link;
+    const { activity, policy, task } = this.link;
+    if (policy.refusesTraps && !isWorkflow(task)) {
+      this.refuse(`the task calls ${what}, but only a workflow can use the journal; declare it with app.workflow`);
+    }
     const { scope } = activity;
     if (!scope.step?.isRunning) return scope.step ? activity.root : scope;
-    const message = `the step ${scope.step.name} calls ${what}, but a step cannot use the journal`;
-    this.bug(message);
-    throw new HiveError("failed_precondition", message);
+    const advice = scope.step.call.undoAfter === undefined ? "" : "; write the undo as { calls: () => ... }";
+    return this.refuse(`the step ${scope.step.name} calls ${what}, but a step cannot use the journal${advice}`);
   }
 
   /** The same for a call that older nodes do not know. */
@@ -95,13 +101,15 @@ export class Journal {
     this.#calledAt = performance.now();
     if (this.#isSuspended) this.outside.noteLateCall(call.title);
     this.tell((machine) => machine.call(call, scope));
-    if (call.runsCode) this.outside.noteStep(call.key, { followsOutsideWork: this.#isWaiting });
+    this.races.noteCall(call);
+    if (spec.fingerprint === STEP_FINGERPRINT) this.outside.noteStep(call.key, { followsOutsideWork: this.#isWaiting });
     return call;
   }
 
   /** Calls `resume` when the result has its turn. After a suspension or a bug, that never happens. */
   watch(wait: Wait, resume: () => void): void {
     this.#resumers.set(wait, resume);
+    this.races.noteWatch(wait);
     this.tell((machine) => machine.watch(wait));
   }
 
@@ -112,11 +120,18 @@ export class Journal {
 
   cancel(target: Wait | Branch): void {
     const { shields } = this.scopeForNew("cancel()");
+    this.races.noteAction();
     this.tell((machine) => machine.cancel(target, shields));
   }
 
   bug(message: string): void {
     this.find("usage", message);
+  }
+
+  /** The same for a call that must not return. */
+  refuse(message: string): never {
+    this.bug(message);
+    throw new HiveError("failed_precondition", message);
   }
 
   /** Warns, or ends the attempt if the policy counts this kind as a bug. */
@@ -242,7 +257,7 @@ export class Journal {
     const { link } = this;
     const { record, note, call } = send;
     const onAnswer = (answer: Answer) => this.#answered(send, answer);
-    const renewal = link.renewFiles(record.call ?? record.send?.value);
+    const renewal = link.renewFiles(record.call ?? record.send?.value ?? (record as WireRecord).deliver);
     if (!renewal) {
       link.ask({ record, journal: note }, onAnswer);
       return;
@@ -279,6 +294,7 @@ export class Journal {
   }
 
   #rest(): void {
+    if (!this.machine.closing) this.races.check();
     const verdict = this.tell((machine) => machine.atRest(performance.now(), this.#host));
     this.#isWaiting = verdict.type === "idle" && this.machine.waits.roots.size > 0;
     switch (verdict.type) {
@@ -302,6 +318,7 @@ export class Journal {
   }
 
   #deliver(waits: readonly Wait[]): void {
+    this.races.noteDelivery(waits);
     for (const wait of waits) {
       this.#resumers.get(wait)?.();
       this.#resumers.delete(wait);

@@ -1,5 +1,13 @@
 // The values and errors that a function gets for its entries.
-import { hasCode, StepFailed, TaskCanceledError, TaskFailedError, TaskStoppedError } from "../base/errors.js";
+import {
+  type Approval,
+  ApprovalRejectedError,
+  hasCode,
+  StepFailed,
+  TaskCanceledError,
+  TaskFailedError,
+  TaskStoppedError,
+} from "../base/errors.js";
 import { decode, type Schema, validate } from "../base/values.js";
 import { type Entry, Key } from "./entries.js";
 
@@ -8,17 +16,7 @@ export interface Thrown {
   readonly error: unknown;
 }
 
-/** The answer to `ctx.approval`. */
-export interface Approval {
-  approved: boolean;
-  timedOut: boolean;
-  message: string;
-  data: unknown;
-  /** Who answered. */
-  by: string;
-  /** When, in ISO 8601. */
-  at: string;
-}
+export type { Approval };
 
 /** The number of the failed entry that an error stands for. A retry of the task does that entry again. */
 const failedNumbers = new WeakMap<object, number>();
@@ -114,4 +112,10 @@ export function approvalOutcome(entry: Entry): Approval {
     timedOut ? { message: entry.message } : entry.value
   ) as Partial<Approval>;
   return { approved: approved === true, timedOut, message: message ?? "", data, by: by ?? "", at: at ?? "" };
+}
+
+/** The same, but throws unless the answer is a yes. */
+export function consentOutcome(entry: Entry): Approval {
+  const answer = approvalOutcome(entry);
+  return answer.approved ? answer : throwFor(entry, new ApprovalRejectedError(String(Key.of(entry)), answer));
 }

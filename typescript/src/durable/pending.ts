@@ -77,6 +77,7 @@ export class Pending<Value> implements Promise<Value> {
     onValue?: ((value: Value) => Next | PromiseLike<Next>) | null,
     onError?: ((error: unknown) => Rescued | PromiseLike<Rescued>) | null,
   ): Promise<Next | Rescued> {
+    this.journal.races.noteRead(this.wait);
     this.#promise ??= new Promise<void>((resolve) => {
       this.journal.scopeFor("for the result of another entry");
       this.journal.watch(this.wait, resolve);

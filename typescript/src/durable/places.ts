@@ -7,7 +7,7 @@ import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { FETCH_CHANNEL, watchWrites } from "../base/interpreter.js";
 import type { Logger } from "../base/logger.js";
-import type { Branch, Place } from "./machine/calls.js";
+import type { Branch, Call, Place } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
 import { OutsideWaits } from "./outside_waits.js";
 import { Restarting } from "./restarts.js";
@@ -136,6 +136,7 @@ export interface StepTry {
   /** As messages name the step. */
   readonly name: string;
   readonly stepKey: string;
+  readonly call: Call;
   /** Whether the body has not ended yet. */
   readonly isRunning: boolean;
   readonly abortSignal: AbortSignal;

@@ -1,6 +1,6 @@
 // The requests that a function has taken, and its answers to them.
 import { checkMethods, takes } from "../base/arguments.js";
-import { HiveError, invalid, TooLargeError } from "../base/errors.js";
+import { invalid, TooLargeError } from "../base/errors.js";
 import { encodeJson, type Schema } from "../base/values.js";
 import { finalFailure } from "../reports/failures.js";
 import { type Entry, Key, withSuffix } from "./entries.js";
@@ -57,11 +57,7 @@ export class IncomingRequest<Value = unknown> {
   #send(answer: Answer): Promise<void> {
     const journal = this.#journal;
     const key = this.#key;
-    if (this.#isAnswered) {
-      const message = `the request ${key} is answered twice; call reply or reject only once`;
-      journal.bug(message);
-      throw new HiveError("failed_precondition", message);
-    }
+    if (this.#isAnswered) journal.refuse(`the request ${key} is answered twice; call reply or reject only once`);
     this.#answer = journal.call({
       kind: "step",
       name: withSuffix(key.name, `.reply:${key.ordinal}`),

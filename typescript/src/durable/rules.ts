@@ -1,16 +1,23 @@
 // Chooses the policy of one attempt: some of its traits come from the run, and the others from the code.
 import { HiveError } from "../base/errors.js";
-import { isWorkflow, type TaskRef } from "../base/target.js";
+import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
 import { type Policy, policyOf } from "./machine/policy.js";
 
 /** The journal protocol that this package implements. */
-export const JOURNAL_LEVEL = 21;
+export const JOURNAL_LEVEL = 22;
+const WORKFLOW_LEVEL = 21;
 
 /** Throws for a call that older nodes do not know. */
 export function requireLevel(policy: Policy, what: string): void {
   if (policy.hasLevel) return;
   throw new HiveError("failed_precondition", `${what} needs release 1.2.0 or later on all nodes`);
+}
+
+/** The same for undos, and for messages between runs. */
+export function requireUndoLevel(policy: Policy, what: string): void {
+  if (policy.hasUndo) return;
+  throw new HiveError("failed_precondition", `${what} needs a cluster in which all members run release 1.3.0 or later`);
 }
 
 /** Where an attempt runs: on a worker, which may replay always, in a direct call, or in a dry run. */
@@ -26,12 +33,14 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
     warn: onChange === "warn",
     fail: onChange === "fail",
     strict: onChange === "strict",
+    edition: hasEdition(task),
     parks: onBug === "park",
     limits: hasLimits && !keepLimits,
     kept_limits: hasLimits && keepLimits,
     replay_always: mode === "replay_always",
     old_journal: !assignment.step_key_prefix,
-    old_node: (assignment.journal_level ?? 0) < JOURNAL_LEVEL,
+    level_21: (assignment.journal_level ?? 0) < JOURNAL_LEVEL,
+    old_node: (assignment.journal_level ?? 0) < WORKFLOW_LEVEL,
     local: mode === "local",
     dry: mode === "dry",
   });

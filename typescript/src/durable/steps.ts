@@ -35,6 +35,8 @@ interface StepJournal {
 export interface Body {
   run: () => unknown;
   retry: Api.RetryPolicy | undefined;
+  /** It is retried without limit, unless `retry` has one. */
+  isPersistent: boolean;
   /** Of each try. 0: none. */
   timeoutMs: number;
   /** The classes whose errors are recorded with their fields, by name. */
@@ -67,13 +69,12 @@ class Step implements StepTry {
   #abandonTimer: NodeJS.Timeout | undefined;
 
   constructor(
-    readonly key: Key,
+    readonly call: Call,
     readonly number: number,
     readonly stepKey: string,
-    readonly isShielded: boolean,
     readonly steps: Steps,
   ) {
-    this.name = String(key);
+    this.name = String(call.key);
   }
 
   /** Created on first use. So its existence tells whether the body can have noticed an interruption. */
@@ -98,7 +99,7 @@ class Step implements StepTry {
     } else if (this.reason instanceof StepTimeout) {
       this.streamError ??= this.reason;
     } else {
-      this.output ??= new TryOutput(link, this.key, this.number, (answer) => this.#onRefusal(answer));
+      this.output ??= new TryOutput(link, this.call.key, this.number, (answer) => this.#onRefusal(answer));
       this.output.add(streamBudget.admit(value));
     }
   }
@@ -180,7 +181,7 @@ export class Steps {
     const { body, context } = this.#bodies.get(call) as { body: Body; context: AsyncResource };
     if (this.#isUnwanted(call)) return this.#report(call, { outcome: "canceled" }); // an earlier body has met a bug
     const { run, timeoutMs } = body;
-    const one = new Step(call.key, tryNumber, this.#stepKeyOf(call.key), call.isShielded, this);
+    const one = new Step(call, tryNumber, this.#stepKeyOf(call.key), this);
     const onTimeout = () => one.interruptFirmly(new StepTimeout(`the try has exceeded its timeout of ${timeoutMs} ms`));
     const clearTimer = timeoutMs > 0 ? startTimer(timeoutMs, onTimeout) : undefined;
     this.#running.set(call, one);
@@ -195,7 +196,7 @@ export class Steps {
       const effect = "it may still be running, and its result will be dropped";
       this.journal.find("abandoned", `the step ${call.key} is abandoned, because ${why}; ${effect}`);
       end = failed(one.reason);
-    } else if ("error" in outcome || one.streamError || (outcome.value === undefined && hasNoticed)) {
+    } else if ("error" in outcome || one.streamError || (hasNoticed && this.#mayBePartial(outcome.value))) {
       end = failed("error" in outcome ? outcome.error : one.reason);
     } else {
       if (reason) this.#noteLateValue(one, hasNoticed);
@@ -248,7 +249,12 @@ export class Steps {
   /** The cleanup is over, so a plain task's cancel now reaches whatever its earlier steps have left running. */
   close(): void {
     if (!this.#stopReason || this.link.policy.ownsWork) return;
-    for (const one of this.listening) if (!one.isShielded) one.interrupt(this.#stopReason);
+    for (const one of this.listening) if (!one.call.isShielded) one.interrupt(this.#stopReason);
+  }
+
+  /** Whether this value of a body that has noticed its stop is no result. */
+  #mayBePartial(value: unknown): boolean {
+    return value === undefined || this.link.policy.dropsStoppedValues;
   }
 
   /** A try that was asked to stop has returned a value. A body that has not read its signal has done all its work. */
@@ -272,7 +278,7 @@ export class Steps {
     return call.isWithdrawn || this.journal.machine.ending !== undefined;
   }
 
-  #failed(call: Call, { retry, raises }: Body, one: Step, thrown: unknown): StepEnd {
+  #failed(call: Call, { retry, raises, isPersistent }: Body, one: Step, thrown: unknown): StepEnd {
     const { link } = this;
     if (one.isStopped || this.#isUnwanted(call)) return { outcome: "canceled" };
     const reason = one.streamError ?? one.reason;
@@ -280,7 +286,7 @@ export class Steps {
     const details = reason ? failure.message : failure.error?.traceback;
     link.log(`a try of the step ${call.key} failed\n${details ?? ""}`);
     const fields = raises && !reason ? errorFields(thrown, raises, (message) => link.warn(message)) : undefined;
-    return { outcome: "failed", ...failure, retry, error_fields: fields };
+    return { outcome: "failed", ...failure, retry, error_fields: fields, is_persistent: isPersistent || undefined };
   }
 
   #report(call: Call, end: StepEnd): void {

@@ -2,7 +2,7 @@
 import { inspect } from "node:util";
 import { AppPlan, type AppPlanFields } from "../authoring/app_plan.js";
 import type { AppConfig, AppFunction, AppHandler, Sendable } from "../authoring/app_types.js";
-import type { Context as TaskContext, Context as WorkflowContext } from "../authoring/context.js";
+import type { TaskContext, WorkflowContext } from "../authoring/context.js";
 import { type Handler, TaskFunction, WORKFLOW_DEFAULTS } from "../authoring/task.js";
 import { checkArguments, checkMethods, EDITION, optionsOf, type Signature, takes } from "../base/arguments.js";
 import { type DurationText, milliseconds, type WithUnits } from "../base/duration.js";

@@ -5,9 +5,10 @@ import type { Handler } from "../authoring/task.js";
 import { hasCode, TaskStoppedError } from "../base/errors.js";
 import { copyOf, stringify } from "../base/json.js";
 import { inputsOf } from "../base/markers.js";
-import { isWorkflow, type TaskRef } from "../base/target.js";
+import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
 import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
+import { attemptsCeiling, missingOptions } from "../durable/declared.js";
 import { hasHistory } from "../durable/entries.js";
 import { Journal } from "../durable/journal.js";
 import type { Link } from "../durable/link.js";
@@ -19,6 +20,7 @@ import { failedNumber, misfitSignal } from "../durable/outcomes.js";
 import { Activity, type StepTry } from "../durable/places.js";
 import { policyFor } from "../durable/rules.js";
 import { stallOf } from "../durable/stalls.js";
+import { Undos } from "../durable/undo.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
@@ -53,6 +55,7 @@ export class Attempt implements Link {
   #isInterrupted = false;
   #policy: Policy | undefined;
   #journal: Journal | undefined;
+  #undos: Undos | undefined;
   #activity: Activity | undefined;
   /** When the handler was called. 0 before that, and after its end. */
   #invokedAt = 0;
@@ -156,6 +159,11 @@ export class Attempt implements Link {
     return this.journal;
   }
 
+  get undos(): Undos {
+    this.#undos ??= new Undos(this.useJournal());
+    return this.#undos;
+  }
+
   get activity(): Activity {
     this.#activity ??= new Activity(this);
     return this.#activity;
@@ -180,8 +188,9 @@ export class Attempt implements Link {
 
   /** Whether the task has no retry left. */
   get isLast(): boolean {
-    if (this.#attemptsLeft && !this.#machine?.work.willResetFailures) return this.#attemptsLeft === 1;
-    const most = this.spec.retry?.max_attempts || 1;
+    const sent = this.spec.retry?.max_attempts || 1;
+    const most = Math.min(sent, attemptsCeiling(this));
+    if (this.#attemptsLeft && !this.#machine?.work.willResetFailures) return this.#attemptsLeft <= 1 + sent - most;
     return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
   }
 
@@ -244,6 +253,7 @@ export class Attempt implements Link {
     try {
       if (this.#needsPreparation()) await this.#prepare();
       this.isPrepared = true;
+      if (hasEdition(this.task)) this.#warnOfMissingOptions();
       // The wait for inputs or resources may have outlasted the lease.
       while (!this.stopReason && !this.services.holdsLeases()) await sleep(LEASE_CHECK_MS);
       const { around } = this.services;
@@ -388,6 +398,10 @@ export class Attempt implements Link {
     this.#endCall?.reject(error);
   }
 
+  #warnOfMissingOptions(): void {
+    if (this.assignment.attempt === 1 && this.policy.hasNode) for (const text of missingOptions(this)) this.log(text);
+  }
+
   #needsPreparation(): boolean {
     return Boolean(isIncomplete(this.assignment) || this.spec.input_files?.length || this.spec.outputs?.length);
   }
@@ -435,8 +449,9 @@ export class Attempt implements Link {
     return this.#machine?.isCanceledForGood ?? false;
   }
 
-  /** Another attempt could not resume the branches that the function's end has canceled. */
+  /** Another attempt could not resume the branches that the function's end has canceled, or redo what is undone. */
   #isFinal(error: unknown): boolean {
+    if (this.#undos?.hasBegun || this.#machine?.changes.hasUndo) return true;
     return this.#machine?.closing?.leftovers?.hasBranches || isFinalFailure(error, this.task.config.retryIf);
   }
 
@@ -493,6 +508,7 @@ export class Attempt implements Link {
     this.thrown = { error };
     const { retryIf } = this.task.config;
     const failed: Failure = failureOf(error, retryIf);
+    if (attemptsCeiling(this) < (this.spec.retry?.max_attempts ?? 0) && this.isLast) failed.is_retryable = false;
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");
     const signal = this.policy.hasLevel ? misfitSignal(error) : undefined;

@@ -3,8 +3,10 @@ import type { DirectOptions } from "../authoring/direct.js";
 import { HiveError } from "../base/errors.js";
 import { isWorkflow, type TaskRef } from "../base/target.js";
 import { roundTrip } from "../base/values.js";
-import { Client, getClient } from "../client/client.js";
+import { Client, clientOf } from "../client/client.js";
+import { ATTEMPTS } from "../durable/declared.js";
 import type { Entry, Key } from "../durable/entries.js";
+import type { Delivery } from "../durable/messages.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
@@ -15,12 +17,13 @@ import { type Body, Reporter } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { Audience } from "./direct_audience.js";
 import type { Clock } from "./direct_clock.js";
-import { ATTEMPTS, type Child, type Host, MemoryJournal } from "./direct_journal.js";
+import { type Child, type Host, MemoryJournal, type Outcome } from "./direct_journal.js";
 import { assignmentOf, servicesOf } from "./dry_run.js";
 
 /** What the attempts of one direct call share. */
 export interface Family {
   readonly clock: Clock;
+  readonly mail: Pick<Host, "deliver">;
   join(attempt: DirectAttempt): void;
   leave(attempt: DirectAttempt): void;
   startChild(name: string, spec: Api.TaskSpec | undefined, task: TaskRef | undefined): Child;
@@ -67,7 +70,7 @@ export class DirectAttempt extends Attempt implements Host {
     const { attempt = 1, item, itemIndex = 0, itemCount = item === undefined ? 0 : itemIndex + 1 } = given;
     const page = { generation, step_key_prefix: `${id}/${generation}`, is_structured: task.config.structured };
     const entries: Entry[] = [];
-    const assignment = assignmentOf({
+    const assignment = assignmentOf(task, {
       task_id: id,
       attempt,
       spec: given.spec,
@@ -76,7 +79,7 @@ export class DirectAttempt extends Attempt implements Host {
       item_count: itemCount,
       journal: { ...page, entries } as Api.JournalPage,
     });
-    const services = servicesOf(task, "local", () => Client.connectionOf(getClient()));
+    const services = servicesOf(task, "local", () => Client.connectionOf(clientOf(task)));
     super("", assignment, task, services, new DirectReporter(services.outbox, given));
     this.memory = new MemoryJournal(this, entries);
     this.#family = family;
@@ -120,7 +123,7 @@ export class DirectAttempt extends Attempt implements Host {
   }
 
   override get files(): Files {
-    return getClient().files;
+    return clientOf(this.task).files;
   }
 
   /** Stores no outputs. */
@@ -187,6 +190,14 @@ export class DirectAttempt extends Attempt implements Host {
 
   get maxAttempts(): number {
     return this.spec.retry?.max_attempts || ATTEMPTS;
+  }
+
+  get now(): Date {
+    return this.#family.clock.now;
+  }
+
+  deliver(delivery: Delivery, isRequest: boolean): Promise<Outcome> {
+    return this.#family.mail.deliver(delivery, isRequest);
   }
 
   startTimer(wait: NonNullable<Api.JournalRecord["wait"]>, fire: () => void): void {

@@ -1,6 +1,7 @@
 // Calls a task function and its children in this process, without a node.
 import { Context } from "../authoring/context.js";
 import type { DirectOptions } from "../authoring/direct.js";
+import { optionsFor } from "../base/edition.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { isRecord } from "../base/json.js";
 import { taskSpec } from "../base/options.js";
@@ -14,6 +15,7 @@ import { startArray } from "./direct_array.js";
 import { DirectAttempt, type Family } from "./direct_attempt.js";
 import { Clock } from "./direct_clock.js";
 import type { Child } from "./direct_journal.js";
+import { Mail } from "./direct_mail.js";
 import { Run } from "./direct_run.js";
 import { isExecuting } from "./executing.js";
 
@@ -31,7 +33,7 @@ function checkOptions(options: DirectOptions): void {
     throw invalid("options", "must be an object", "a task takes one input");
   const { signals = {}, approvals = {}, tasks = [], attempt = 1, itemIndex = 0 } = options;
   const { inputs = {}, isLastAttempt = false, requests = [] } = options;
-  const { onProgress, onLog, onReply, onPublish, onStream } = options;
+  const { onProgress, onLog, onReply, onPublish, onStream, onMessage } = options;
   if (!Array.isArray(requests) || !requests.every((one) => Array.isArray(one) && typeof one[0] === "string")) {
     throw invalid("requests", 'must list names with values, as in [["add", 1], ["get"]]');
   }
@@ -43,7 +45,7 @@ function checkOptions(options: DirectOptions): void {
     if (answers.every((answer) => typeof answer === "boolean" || isRecord(answer))) continue;
     throw invalid(`approvals.${name}`, "must list booleans, or objects such as { approved: true }");
   }
-  for (const [field, hook] of Object.entries({ onProgress, onLog, onReply, onPublish, onStream })) {
+  for (const [field, hook] of Object.entries({ onProgress, onLog, onReply, onPublish, onStream, onMessage })) {
     if (hook !== undefined && typeof hook !== "function") throw invalid(field, "must be a function");
   }
   if (!Array.isArray(tasks) || tasks.some((task) => !task?.handler)) {
@@ -60,6 +62,7 @@ class DirectCall implements Family {
     () => this.#giveUp(this.#stuckError()),
     () => this.#maySkipTime(),
   );
+  readonly mail: Mail;
   readonly #attempts = new Set<DirectAttempt>();
   readonly #options: DirectOptions;
   readonly #approvals: Map<string, (boolean | object)[]>;
@@ -72,13 +75,15 @@ class DirectCall implements Family {
 
   constructor(options: DirectOptions) {
     this.#options = options;
+    this.mail = new Mail(this, options);
     this.#approvals = new Map(Object.entries(options.approvals ?? {}).map(([name, answers]) => [name, [...answers]]));
   }
 
   async run(task: TaskRef, spec: Api.TaskSpec): Promise<unknown> {
-    const run = new Run(this, task, { ...this.#options, spec });
+    const run = this.mail.add(new Run(this, task, { ...this.#options, spec }));
     const { outcome, value, content_type, message = "" } = await run.ended;
     this.#hasReturned = true;
+    this.mail.close();
     for (const child of this.#children) await child; // the list grows while detached children run
     if (this.#failure) throw this.#failure.error;
     if (outcome !== "completed") throw run.thrown ? run.thrown.error : refusal(message);
@@ -100,7 +105,7 @@ class DirectCall implements Family {
     const { tasks, onLog } = this.#options;
     const task = tasks?.find(({ type }) => type === spec.type) ?? named;
     if (!task?.handler) throw refusal(`the child ${spec.type} has no handler`, "pass one in the option tasks");
-    const start = (item = {}) => new Run(this, task, { ...item, spec, onLog });
+    const start = (item = {}) => this.mail.add(new Run(this, task, { ...item, spec, onLog }));
     const child = spec.fan_out ? startArray(spec.fan_out, start) : start();
     this.#children.push(child.ended);
     return child;
@@ -165,7 +170,7 @@ export async function callDirectly(task: TaskRef, input: unknown, options: Direc
   if (scope && !scope.step && scope.activity.isFollowed && scope.activity.owner.isFunction) {
     throw refusal(`a durable function calls ${task.type} directly, which every replay would repeat`, CHILD_ADVICE);
   }
-  const spec = roundTrip(taskSpec(task.type, input, task.options), "task") as Api.TaskSpec;
+  const spec = roundTrip(taskSpec(task.type, input, optionsFor(task)), "task") as Api.TaskSpec;
   if (task.config.input) await validate(task.config.input, roundTrip(input, "payload"), "payload");
   const release = tolerateJournalErrors();
   const result = await new DirectCall(options).run(task, spec).finally(release);

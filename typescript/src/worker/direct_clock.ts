@@ -27,6 +27,11 @@ export class Clock {
     readonly mayJump: () => boolean,
   ) {}
 
+  /** Includes the skipped time. */
+  get now(): Date {
+    return new Date(this.#beganAt + this.#nowMs);
+  }
+
   startTimer(owner: object, time: { duration_ms?: number; until_at?: string }, fire: () => void): void {
     const dueMs = time.until_at ? Date.parse(time.until_at) - this.#beganAt : this.#nowMs + (time.duration_ms ?? 0);
     this.#timers.splice(this.#timers.findLastIndex((timer) => timer.dueMs <= dueMs) + 1, 0, { owner, dueMs, fire });

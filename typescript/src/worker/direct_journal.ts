@@ -1,9 +1,12 @@
 // The node's side of a journal, in memory.
-import { type Entry, Key } from "../durable/entries.js";
+import { HiveError } from "../base/errors.js";
+import { type Entry, Key, type WireRecord } from "../durable/entries.js";
+import type { StepEnd } from "../durable/machine/calls.js";
+import type { Delivery } from "../durable/messages.js";
 import type * as Api from "../generated/api.js";
 
-/** The node's default. */
-export const ATTEMPTS = 3;
+/** A node would retry such a step for ever. */
+const PERSISTENT_TRIES_MAX = 100;
 
 /** The fields that close an entry. */
 export type Outcome = Partial<Entry>;
@@ -13,6 +16,8 @@ export interface Message {
   name: string;
   value: unknown;
   isRequest?: boolean;
+  /** Closes the entry of the `ctx.ask` that has sent it. */
+  onReply?(outcome: Outcome): void;
 }
 
 /** A running child task or array. */
@@ -27,6 +32,9 @@ export interface Child {
 /** What a journal needs of its direct call. */
 export interface Host {
   readonly maxAttempts: number;
+  readonly now: Date;
+  /** Resolves with the outcome of the sender's entry. */
+  deliver(delivery: Delivery, isRequest: boolean): Promise<Outcome>;
   startTimer(wait: NonNullable<Api.JournalRecord["wait"]>, fire: () => void): void;
   /** Throws if the child needs a node. */
   startChild(name: string, spec: Api.TaskSpec | undefined): Child;
@@ -36,7 +44,13 @@ export interface Host {
   wake(): void;
 }
 
+/** The outcome of a message that has failed, with one of the node's error types. */
+export function failedMessage(type: "Rejected" | "Unanswered" | "Undeliverable", message = ""): Outcome {
+  return { outcome: "failed", error: { type }, message };
+}
+
 export class MemoryJournal {
+  readonly #messages = new Map<string, Message>();
   readonly #entries = new Map<string, Entry>();
   readonly #children = new Map<string, { child: Child; isDetached: boolean }>();
   readonly #signalCounts = new Map<string, number>();
@@ -47,20 +61,30 @@ export class MemoryJournal {
     readonly closed: Entry[],
   ) {}
 
-  addSignal({ name, value, isRequest }: Message): void {
+  addSignal(message: Message): void {
+    const { name, value, isRequest } = message;
     const count = (this.#signalCounts.get(name) ?? 0) + 1;
     this.#signalCounts.set(name, count);
-    this.#close(new Key("signal", name, count), { outcome: "completed", value, is_request: isRequest });
+    const key = new Key("signal", name, count);
+    this.#messages.set(key.id, message);
+    this.#close(key, { outcome: "completed", value, is_request: isRequest });
   }
 
   /** The signals that a restart carries over. */
   untakenSignals(taken: readonly Api.JournalKey[]): Message[] {
     const counts = new Map(taken.map(({ name, count }) => [name, count]));
     return this.closed.flatMap((entry) => {
-      const { kind, name, ordinal } = Key.of(entry);
+      const { kind, name, ordinal, id } = Key.of(entry);
       const isUntaken = kind === "signal" && ordinal > (counts.get(name) ?? 0);
-      return isUntaken ? [{ name, value: entry.value, isRequest: entry.is_request }] : [];
+      return isUntaken ? [this.#messages.get(id) as Message] : [];
     });
+  }
+
+  /** The function has ended or restarted. Only the requests that it has `carried` over can still get a reply. */
+  endRequests(carried: readonly Message[]): void {
+    for (const message of this.#messages.values()) {
+      if (!carried.includes(message)) message.onReply?.(failedMessage("Unanswered", "the task has ended or restarted"));
+    }
   }
 
   answer(record: Api.JournalRecord): Api.JournalAnswer {
@@ -83,18 +107,21 @@ export class MemoryJournal {
   }
 
   /** Returns undefined if the entry stays open. */
-  #apply(key: Key, { step, wait, call, send, reply, withdraw }: Api.JournalRecord): Outcome | undefined {
+  #apply(key: Key, { step, wait, call, send, reply, withdraw, deliver }: WireRecord): Outcome | undefined {
     const { host } = this;
     if (withdraw) {
       this.#children.get(key.id)?.child.stop();
       return { outcome: "withdrawn" };
     }
     if (send) return this.#send(send);
-    if (reply) return { outcome: "completed" };
+    if (reply) return this.#reply(reply);
     if (step) {
-      const hasTriesLeft = (step.try_number ?? 1) < (step.retry?.max_attempts || host.maxAttempts);
-      if (!step.is_retryable || !hasTriesLeft) return step as Outcome;
+      if (!step.is_retryable || !this.#hasTriesLeft(key, step)) return step as Outcome;
       host.noteRetry();
+    } else if (deliver) {
+      const duration_ms = deliver.timeout_ms;
+      void host.deliver(deliver, key.kind === "ask").then((outcome) => this.#closeAndWake(key, outcome));
+      if (duration_ms) host.startTimer({ duration_ms }, () => this.#closeAndWake(key, { outcome: "timed_out" }));
     } else if (call) {
       const child = host.startChild(key.name, call.task);
       this.#children.set(key.id, { child, isDetached: Boolean(call.is_detached) });
@@ -107,6 +134,19 @@ export class MemoryJournal {
       host.startTimer(wait, () => this.#closeAndWake(key, { outcome: "completed" }));
     }
     return undefined;
+  }
+
+  #hasTriesLeft(key: Key, { try_number = 1, retry, is_persistent, message }: StepEnd): boolean {
+    if (retry?.max_attempts || !is_persistent) return try_number < (retry?.max_attempts || this.host.maxAttempts);
+    if (try_number < PERSISTENT_TRIES_MAX) return true;
+    const problem = `the step ${key} has failed ${try_number} times, and would keep its run parked`;
+    throw new HiveError("failed_precondition", `${problem}: ${message}`);
+  }
+
+  #reply({ request, value, is_rejected, message }: NonNullable<Api.JournalRecord["reply"]>): Outcome {
+    const sender = this.#messages.get(Key.of({ key: request } as Entry).id);
+    sender?.onReply?.(is_rejected ? failedMessage("Rejected", message) : { outcome: "completed", value });
+    return { outcome: "completed" };
   }
 
   #send({ call, signal, value }: NonNullable<Api.JournalRecord["send"]>): Outcome {
@@ -124,7 +164,8 @@ export class MemoryJournal {
   }
 
   #close(key: Key, outcome: Outcome): void {
-    const entry = { ...this.#entries.get(key.id), ...outcome, key: key.toJSON(), number: this.closed.length + 1 };
+    const end = { key: key.toJSON(), number: this.closed.length + 1, closed_at: this.host.now.toISOString() };
+    const entry = { ...this.#entries.get(key.id), ...outcome, ...end };
     this.#entries.set(key.id, entry as Entry);
     this.closed.push(entry as Entry);
   }

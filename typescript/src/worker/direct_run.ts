@@ -32,6 +32,7 @@ export class Run implements Child {
   readonly ended: Promise<Outcome>;
   /** What the handler has thrown. */
   thrown: { error: unknown } | undefined;
+  hasEnded = false;
   #attempt: DirectAttempt | undefined;
 
   constructor(family: Family, task: TaskRef, given: Given) {
@@ -50,7 +51,11 @@ export class Run implements Child {
   }
 
   signal(name: string, value: unknown): void {
-    this.#attempt?.memory.addSignal({ name, value });
+    this.receive({ name, value });
+  }
+
+  receive(message: Message): void {
+    this.#attempt?.memory.addSignal(message);
     this.#attempt?.wake();
   }
 
@@ -72,8 +77,10 @@ export class Run implements Child {
       this.thrown = thrown;
       // On a node, the parent of a parked child waits for a fix, and never gets an error that it could catch.
       if (parked) family.fail(thrown ? thrown.error : new Error(parked.message));
-      if (!restarted || attempt.stopReason) return outcomeOf(report);
-      signals = attempt.memory.untakenSignals(report.journal?.taken_signals ?? []);
+      this.hasEnded = !restarted || Boolean(attempt.stopReason);
+      signals = this.hasEnded ? [] : attempt.memory.untakenSignals(report.journal?.taken_signals ?? []);
+      attempt.memory.endRequests(signals);
+      if (!restarted || this.hasEnded) return outcomeOf(report);
       spec = { ...spec, payload: roundTrip(restarted.payload, "payload"), content_type: restarted.content_type };
     }
   }

@@ -2,10 +2,10 @@
 import { startTimer } from "../base/duration.js";
 import { HiveError } from "../base/errors.js";
 import { parse, type Raw } from "../base/json.js";
-import type { TaskRef } from "../base/target.js";
+import { hasEdition, type TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
 import { isBug } from "../durable/bugs.js";
-import { type Entry, Key } from "../durable/entries.js";
+import { type Entry, Key, type WireRun } from "../durable/entries.js";
 import { misfitSignal } from "../durable/outcomes.js";
 import { tolerateJournalErrors } from "../durable/rejections.js";
 import { JOURNAL_LEVEL, type Mode } from "../durable/rules.js";
@@ -71,11 +71,12 @@ export function servicesOf(task: TaskRef, mode: Mode, connection: () => Connecti
 }
 
 /** Fills in what a node would add to an assignment. */
-export function assignmentOf(given: Given): Api.TaskAssignment {
+export function assignmentOf(task: TaskRef, given: Given): Api.TaskAssignment {
   const { step_key_prefix, is_structured } = given.journal;
+  const { is_guarded = is_structured && hasEdition(task) } = given.journal as WireRun;
   const journal = { ...given.journal, now_at: undefined }; // so that every retry is due
   const blank = { task_id: "", attempt: 1, inputs: [], inputs_omitted: 0, item_index: 0, item_count: 0 };
-  const run = { journal, journal_level: JOURNAL_LEVEL, step_key_prefix, is_structured };
+  const run = { journal, journal_level: JOURNAL_LEVEL, step_key_prefix, is_structured, is_guarded };
   return { ...blank, ...given, ...run } as Api.TaskAssignment;
 }
 
@@ -87,7 +88,7 @@ export class DryRun extends Attempt {
   /** `given` needs the spec and the whole journal. */
   constructor(task: TaskRef, given: Given, { connection, around }: Surroundings = {}) {
     const services = servicesOf(task, "dry", () => required(connection), around);
-    super("", assignmentOf(given), task, services);
+    super("", assignmentOf(task, given), task, services);
     const { entries, last_number = 0 } = given.journal;
     this.#lastNumber = entries.reduce((last, { number }) => Math.max(last, number || 0), last_number);
   }
@@ -181,7 +182,8 @@ export class DryRun extends Attempt {
       }
     } else if (matcher.unaskedWork.size > 0 && !this.#hasDiverged) {
       const message = `the code has changed: it does not ask for ${changes.passedBy().join(", ")}`;
-      this.#findings.push({ message, isBug: policy.bugs.includes("unasked") && !isFinished });
+      const stops = Boolean(changes.skippedUndo) || (policy.bugs.includes("unasked") && !isFinished);
+      this.#findings.push({ message, isBug: stops });
     }
   }
 }

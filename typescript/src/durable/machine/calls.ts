@@ -1,11 +1,11 @@
 // A function's journal calls, and groups of them. The driver makes and reads these objects; the machine changes them.
-import type * as Api from "../../generated/api.js";
-import { type Entry, Key, type Kind } from "../entries.js";
+import { type Entry, Key, type Kind, type WireRecord } from "../entries.js";
 
 /** The number of a result that has no entry: that of an empty group or a dropped call. */
 export const AT_ONCE = -1;
 
-export type RecordBody = Pick<Api.JournalRecord, "step" | "wait" | "call" | "open" | "withdraw" | "send" | "reply">;
+type BodyField = "step" | "wait" | "call" | "open" | "withdraw" | "send" | "reply" | "deliver";
+export type RecordBody = Pick<WireRecord, BodyField>;
 export type StepEnd = NonNullable<RecordBody["step"]>;
 
 /** The body of a step whose function the driver runs. */
@@ -49,6 +49,10 @@ export interface CallSpec {
   readonly isAnswer?: boolean;
   /** The answer to its record need not bring news. */
   readonly isQuiet?: boolean;
+  /** A step that has only one try. */
+  readonly isSingle?: boolean;
+  /** An approval's question. */
+  readonly prompt?: string;
 }
 
 /** A result that a function can wait for. */
@@ -62,6 +66,8 @@ export class Call {
   /** The id of the innermost shield around the call; 0 for none. */
   shield = 0;
   origin = START;
+  /** Set if it is a part of an undo. See {@link BranchTraits}. */
+  undoAfter: number | undefined;
   /** Set once the function has canceled it. */
   withdrawnAt: Origin | undefined;
   /** The result's place in the journal; 0 until it has been delivered. */
@@ -119,7 +125,8 @@ export class Call {
     return this.withdrawnAt !== undefined;
   }
 
-  place(shield: number, origin: Origin): void {
+  place(shield: number, origin: Origin, branches: readonly Branch[]): void {
+    this.undoAfter = branches.find(({ traits }) => traits.undoAfter !== undefined)?.traits.undoAfter;
     this.shield = shield;
     this.origin = origin;
   }
@@ -151,14 +158,12 @@ export class Group {
   number = 0;
   /** The member with that result. */
   winner: Wait | undefined;
-  readonly isShielded: boolean;
 
   constructor(
     readonly members: readonly Wait[],
     readonly isAll: boolean,
-  ) {
-    this.isShielded = members.every((member) => member.isShielded);
-  }
+    readonly isShielded: boolean = members.every((member) => member.isShielded),
+  ) {}
 
   settle(winner: Wait | undefined): void {
     this.winner = winner;
@@ -171,13 +176,23 @@ export function reaches(shields: readonly number[], shield: number): boolean {
   return shield === 0 || shields.includes(shield);
 }
 
+/** What holds for all calls of a branch. */
+export interface BranchTraits {
+  /** The branch's cancel leaves its detached children running. */
+  readonly sparesDetached?: boolean;
+  /** Its steps are retried without limit, unless they have one of their own. */
+  readonly persists?: boolean;
+  /** Its calls undo a block, which the function had entered after it received this number. */
+  readonly undoAfter?: number;
+}
+
 /** Code whose calls can be canceled together, also those that it has yet to make. */
 export class Branch {
   readonly calls: Call[] = [];
   /** The shields around each cancel. */
   readonly #cancels = new Set<readonly number[]>();
 
-  constructor(private readonly how = { sparesDetached: false }) {}
+  constructor(readonly traits: BranchTraits = {}) {}
 
   add(call: Call): void {
     this.calls.push(call);
@@ -186,7 +201,7 @@ export class Branch {
   /** Returns the calls to cancel. */
   cancel(shields: readonly number[]): Call[] {
     this.#cancels.add(shields);
-    return this.calls.filter(({ spec }) => !(spec.isDetached && this.how.sparesDetached));
+    return this.calls.filter(({ spec }) => !(spec.isDetached && this.traits.sparesDetached));
   }
 
   refuses(shield: number): boolean {

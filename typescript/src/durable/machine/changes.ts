@@ -1,6 +1,6 @@
 // Compares the code with its journal: what lies ahead of a call, and whether the two have diverged.
 import { type Entry, Key } from "../entries.js";
-import type { Finding } from "./findings.js";
+import { type Finding, misuse } from "./findings.js";
 import type { Page } from "./ledger.js";
 import { ADVICE, type Matcher } from "./matching.js";
 import { changeFinding, type Policy } from "./policy.js";
@@ -30,6 +30,7 @@ export class Changes {
   readonly #workByPosition: Entry[];
   /** All of those before this index have been asked for. */
   #firstUnasked = 0;
+  readonly #undos: readonly Entry[];
   readonly #lastWork: Entry | undefined;
   /** The true markers after which an attempt was lost before it had recorded anything else. */
   #lastOfLost: Entry[];
@@ -41,6 +42,7 @@ export class Changes {
   ) {
     this.suspendedPosition = page.suspended_position ?? -1;
     this.#entries = page.entries ?? [];
+    this.#undos = this.#entries.filter((entry) => entry.undo);
     const placed = policy.hasDigests ? [...matcher.unasked] : [];
     this.#byPosition = placed.sort((left, right) => positionOf(left) - positionOf(right));
     this.#workByPosition = placed.filter((entry) => !entry.is_marker);
@@ -78,6 +80,16 @@ export class Changes {
     return entry;
   }
 
+  /** Whether an earlier attempt has begun an undo. */
+  get hasUndo(): boolean {
+    return this.#undos.length > 0;
+  }
+
+  /** An undo that the code has not asked for. The function would go on as if the undone effects still held. */
+  get skippedUndo(): Entry | undefined {
+    return this.#undos.find((entry) => this.matcher.unaskedWork.has(Key.of(entry).id));
+  }
+
   /** The names of the first unasked entries. */
   passedBy(): string[] {
     return [...this.matcher.unaskedWork.values()].slice(0, NAMES_TOLD).map(String);
@@ -96,7 +108,11 @@ export class Changes {
 
   /** The function does `act`, although entries are unasked. */
   divergence(act: string, position: number, timers: RivalTimers): Finding {
-    const { policy } = this;
+    const { policy, skippedUndo } = this;
+    if (skippedUndo) {
+      const problem = `an earlier attempt has run the undo ${Key.of(skippedUndo)}, but this one goes on without it`;
+      return misuse(`${problem}; restore the code, or cancel the run`);
+    }
     const message = `the code has changed: it ${act}, but has not asked for ${this.passedBy().join(", ")}`;
     const guard = this.#skippedGuard(this.matcher.unasked, position);
     if (guard) return this.#blameGuard(message, guard);

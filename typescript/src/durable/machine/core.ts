@@ -10,7 +10,7 @@ import type { Body } from "../../reports/reporter.js";
 import { Branch, Call, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
 import { Changes } from "./changes.js";
 import { Closing } from "./closing.js";
-import { type Finding, type FindingKind, isRemark, misuse } from "./findings.js";
+import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
 import { Ledger, type Page } from "./ledger.js";
 import { Matcher } from "./matching.js";
 import { bugReport, type Policy } from "./policy.js";
@@ -99,7 +99,7 @@ export class Machine {
   call(call: Call, { shields, branches }: Place): void {
     const shield = shields.at(-1) ?? 0;
     if (!this.#refusals.admit(call, shield, branches)) return;
-    call.place(shield, this.progress.origin);
+    call.place(shield, this.progress.origin, branches);
     for (const branch of branches) branch.add(call);
     if (call.spec.child) this.work.need(call.spec.child);
     this.matcher.match(call);
@@ -256,7 +256,8 @@ export class Machine {
   }
 
   /** Warns, or ends the attempt for a bug. No cleanup runs then, as in a suspension. */
-  found(finding: Finding): void {
+  found(given: Finding): void {
+    const finding = this.ledger.hasCancel && YIELD_TO_CANCEL.includes(given.kind) ? { ...given, isBug: false } : given;
     if (finding.isBug && this.ending) return;
     const count = this.#warnings.get(finding.kind) ?? 0;
     if (!finding.isBug && count >= WARNINGS_MAX) return;
@@ -426,7 +427,7 @@ export class Machine {
     const due = this.work.due(now);
     const mustFinish = this.#phase >= Phase.CLOSING || this.ledger.isCancelPending;
     if (due.length === 0 || mustFinish || !host.isDraining()) return due;
-    const brief = due.filter((job) => !job.runsCode);
+    const brief = due.filter((job) => !job.runsCode || this.work.hasUsedOnlyTry(job));
     this.#isWithholding ||= brief.length < due.length;
     return brief;
   }
@@ -598,7 +599,8 @@ export class Machine {
 
   /** How the code ends the run, if it may do that only after it has asked for all entries. */
   #prematureAct({ exit }: Closing): string | undefined {
-    return this.policy.checksEnd && this.matcher.unaskedWork.size > 0 ? exit.act : undefined;
+    const isChecked = this.policy.checksEnd || this.changes.skippedUndo;
+    return isChecked && this.matcher.unaskedWork.size > 0 ? exit.act : undefined;
   }
 
   get #hasDuties(): boolean {

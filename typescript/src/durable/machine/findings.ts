@@ -8,6 +8,7 @@ const REMARKS = [
   "hidden_timer", // an unreferenced timer has fired during a call
   "lazy_shield", // a shield returns a thenable whose calls it would not cover
   "leftover", // the function's end drops a signal, a cancel or unfinished work
+  "lost_signal", // a wait that the function has left behind has taken a signal
   "order", // outside work has decided which of two equal steps came first
   "overrun", // a step has finished after its timeout
   "partial", // a step that was asked to stop has returned a value
@@ -24,10 +25,14 @@ export type FindingKind =
   | "foreign_key"
   | "missed_wait"
   | "outside"
+  | "prompt"
   | "shared_key"
   | "skipped"
   | "stall"
   | "usage";
+
+/** These only warn once the task is canceled, so that the cancel reaches the function's cleanup. */
+export const YIELD_TO_CANCEL: readonly FindingKind[] = ["hidden_timer", "lost_signal", "order", "prompt"];
 
 /** A warning for the user, or a bug that ends the attempt. */
 export interface Finding {

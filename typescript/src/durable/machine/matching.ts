@@ -3,11 +3,12 @@ import { digestOf } from "../digests.js";
 import { type Entry, Key } from "../entries.js";
 import type { Call } from "./calls.js";
 import type { Finding, FindingKind } from "./findings.js";
-import { changeFinding, type Policy } from "./policy.js";
+import { changeFinding, findingOf, type Policy } from "./policy.js";
 
 export const ADVICE =
   "if the code has not changed, sort sets, read clocks inside steps, and do not change arguments inside steps";
 const GUARD_ADVICE = "to add a call before a recorded one of the same name, rename it or guard it with ctx.changed";
+const PROMPT_ADVICE = "restore the prompt, or ask again under another name behind ctx.changed";
 const ANSWER_ADVICE =
   "its sender may have that answer, so keep the earlier code for this run, or guard the change with ctx.changed";
 
@@ -181,11 +182,19 @@ export class Matcher {
     if (entry) {
       this.unasked.delete(entry);
       this.unaskedWork.delete(call.key.id);
+      this.#comparePrompts(call, entry);
     }
     // A rerun may leave out an approval or a step about a child, and copy later entries. Those cannot be reached before
     // its result, and another answer may lead elsewhere.
     const isRepeatable = call.key.kind === "approval" || call.spec.child;
     if (isRepeatable && !entry?.is_copied) for (const { id } of this.#copied.splice(0)) this.unaskedWork.delete(id);
+  }
+
+  /** An answer holds only for the question that the person was shown. */
+  #comparePrompts({ key, spec }: Call, { prompt = "", outcome = "completed" }: Entry): void {
+    if (spec.prompt === undefined || spec.prompt === prompt || outcome !== "completed") return;
+    const problem = `the approval ${key} was asked as '${prompt}', but the code now asks '${spec.prompt}'`;
+    this.onFinding(findingOf(this.policy, "prompt", `${problem}; ${PROMPT_ADVICE}`));
   }
 
   #find(kind: FindingKind, message: string): void {

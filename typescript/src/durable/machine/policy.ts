@@ -42,10 +42,27 @@ const PLAIN = {
   needsStepForCreates: false,
   /** A sleep without a time is an error. */
   needsSleepTime: false,
+  /** A call that would silently do something else than it seems to is an error. */
+  refusesTraps: false,
+  /** `ctx.signal` throws at its timeout, unless it has a default. */
+  signalTimeoutRaises: false,
+
+  /** The function's declared options also hold for a task that was created without them. */
+  heedsDeclared: false,
+  /** The tries of a step for which nobody has chosen a number. 0: as many as the task has attempts. */
+  stepAttempts: 0,
+  /** A step with one try fails if an earlier attempt has left it open. */
+  runsSingleOnce: false,
+  /** An undo step is retried without limit. */
+  undoPersists: false,
+  /** The value of a step that has noticed its stop or timeout may be partial, and does not count. */
+  dropsStoppedValues: false,
 
   hasNode: true,
   /** The node takes shields, withdrawals, sends and parking. */
   hasLevel: true,
+  /** The node takes undos, and messages between runs. */
+  hasUndo: true,
   /** A function that only waits may keep its slot for a moment. */
   lingers: true,
   /** New results are withheld, so that only a replay receives them. */
@@ -85,12 +102,23 @@ const ROWS = {
     opensSteps: true,
     outsideMs: 60_000,
   },
+  edition: {
+    bugs: ["foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "order", "prompt", "uncalled"],
+    dropsStoppedValues: true,
+    heedsDeclared: true,
+    refusesTraps: true,
+    runsSingleOnce: true,
+    signalTimeoutRaises: true,
+    stepAttempts: 10,
+    undoPersists: true,
+  },
   parks: { parks: true },
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },
   replay_always: { avoidsReplays: false, lingers: false, replaysAlways: true },
   old_journal: { hasDigests: false },
-  old_node: { hasLevel: false, opensSteps: false, parks: false },
+  level_21: { hasUndo: false },
+  old_node: { hasLevel: false, hasUndo: false, opensSteps: false, parks: false },
   local: { avoidsReplays: false, awaitsUnknownWork: false, hasNode: false, lingers: false, suspends: false },
   dry: {
     abandonsStalls: true,

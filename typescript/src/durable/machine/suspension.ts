@@ -61,7 +61,7 @@ export class Suspension {
     const each = this.keys.map(({ kind, id }): number => {
       if (kind === "signal") return hasRequests ? LINGER_MS : SIGNAL_LINGER_MS;
       const dueAt = ledger.due.get(id) ?? Number.POSITIVE_INFINITY;
-      return kind === "call" || dueAt < activeAt + LINGER_MS ? LINGER_MS : 0;
+      return kind === "call" || kind === "ask" || dueAt < activeAt + LINGER_MS ? LINGER_MS : 0;
     });
     return each.reduce((left, right) => (this.needsAll ? Math.min(left, right) : Math.max(left, right)));
   }

@@ -122,12 +122,17 @@ export class Waits {
   /** The number of the result whose turn it is, or 0. With `onlyShielded`, the other waits lose their turn for good. */
   nextNumber(onlyShielded: boolean): number {
     for (let first = this.#ready.first; first; first = this.#ready.first) {
-      const isWanted = this.isWatched(first.wait) && (first.wait.isShielded || !onlyShielded);
+      const isWanted = this.isWatched(first.wait) && (!onlyShielded || this.#concernsShield(first.wait));
       if (isWanted && this.#numberOf(first.wait) === first.number) return first.number;
       this.#ready.dropFirst();
       if (isWanted) this.#place(first.turn, first.wait); // another wait has taken its signal
     }
     return 0;
+  }
+
+  /** An undo awaits the unshielded calls of its block in a shielded group. */
+  #concernsShield(wait: Wait): boolean {
+    return [wait, ...(this.#watchers.get(wait) ?? [])].some((one) => one !== "function" && one.isShielded);
   }
 
   /** Whether the result that {@link nextNumber} has found is the marker of a false guard. */

@@ -2,8 +2,8 @@
 //
 // A job is queued, and then sends one record. The job of a step may first open its entry, then runs, and then sends its
 // outcome. It is queued again if the entry stays open for another try.
-import type * as Api from "../../generated/api.js";
 import { finalFailure } from "../../reports/failures.js";
+import type { WireRecord } from "../entries.js";
 import { type Call, MARK, type Origin, type RecordBody, RUN, type StepEnd } from "./calls.js";
 import type { Changes } from "./changes.js";
 import type { Ledger } from "./ledger.js";
@@ -13,6 +13,14 @@ import type { Records } from "./records.js";
 
 const OPEN: RecordBody = { open: {} };
 const WITHDRAW: RecordBody = { withdraw: {} };
+const OUTCOME_UNKNOWN: StepEnd = {
+  outcome: "failed",
+  is_retryable: false,
+  error: { type: "OutcomeUnknown" },
+  message:
+    "OutcomeUnknown: an earlier attempt began this step, which has only one try, and did not record its end; " +
+    "check whether it had its effect before you retry the task",
+};
 
 /** One record about a call, or the tries of a step. */
 export class Job {
@@ -137,6 +145,15 @@ export class Work {
     return this.ledger.hasClosed(call.key) || Boolean(this.ledger.open.get(call.key.id)?.is_withdrawing);
   }
 
+  /** Whether this attempt has opened a step that no later attempt could run. */
+  hasUsedOnlyTry(job: Job): boolean {
+    return job.sent === OPEN && this.#runsOnce(job.call);
+  }
+
+  #runsOnce(call: Call): boolean {
+    return this.policy.runsSingleOnce && Boolean(call.spec.isSingle);
+  }
+
   isBusyWith(call: Call): boolean {
     return this.#busy.has(call);
   }
@@ -207,8 +224,10 @@ export class Work {
     job.isInterrupted = false;
     if (this.#isReachedByCancel(call)) {
       this.#sendEnd(job, { outcome: "canceled" }, now);
-    } else if ((this.#opensSteps || call.isShielded) && !this.ledger.has(call.key)) {
+    } else if ((this.#opensSteps || call.isShielded || this.#runsOnce(call)) && !this.ledger.has(call.key)) {
       this.#send(job, OPEN);
+    } else if (this.#runsOnce(call) && job.sent !== OPEN) {
+      this.#sendEnd(job, OUTCOME_UNKNOWN, now);
     } else {
       this.hasRun = true;
       this.#running.set(call, job);
@@ -279,8 +298,11 @@ export class Work {
 
   #send(job: Job, body: RecordBody): void {
     const { call, origin } = job;
-    const record: Api.JournalRecord = { key: call.key.toJSON(), seen_number: origin.seenNumber, ...body };
+    const record: WireRecord = { key: call.key.toJSON(), seen_number: origin.seenNumber, ...body };
     if (call.isShielded) record.is_shielded = true;
+    if (call.undoAfter !== undefined && (job.runsCode || body.call || body.deliver)) {
+      record.undo = { after_number: call.undoAfter };
+    }
     if (this.policy.hasDigests) {
       record.digest = call.digest;
       record.position = origin.position;

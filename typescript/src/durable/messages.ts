@@ -1,0 +1,81 @@
+// The messages that a function sends to other runs. The node delivers each in the command that records it.
+import { type Duration, milliseconds } from "../base/duration.js";
+import { invalid, RequestRejectedError, RequestTimeoutError, RequestUnansweredError } from "../base/errors.js";
+import { encodeJson, type Schema, validate } from "../base/values.js";
+import type { Handle } from "../client/handle.js";
+import type { KeyedHandle } from "../client/keyed.js";
+import { addressOf, Reader } from "../client/reader.js";
+import { fingerprintOf } from "./digests.js";
+import { checkName, cutName, type Entry } from "./entries.js";
+import type { Journal } from "./journal.js";
+import type { Call, RecordBody } from "./machine/calls.js";
+import { stepOutcome, throwFor } from "./outcomes.js";
+import { Pending } from "./pending.js";
+import { requireUndoLevel } from "./rules.js";
+
+/** Where a message goes: a task's id or handle, or a keyed handle, which starts its run or entity if there is none. */
+export type MessageTarget = string | Handle | KeyedHandle;
+
+export type Delivery = NonNullable<RecordBody["deliver"]>;
+
+interface Message {
+  target: MessageTarget;
+  name: string;
+  value: unknown;
+}
+
+function receiverOf(target: MessageTarget): Delivery {
+  if (typeof target === "string") return { task_id: target };
+  if (!(target instanceof Reader)) {
+    throw invalid("target", "must be a task's id or handle, or a keyed handle", "for a child, pass await child.id()");
+  }
+  const { taskId, uniqueKey, start } = addressOf(target);
+  return { task_id: taskId, unique_key: uniqueKey, start };
+}
+
+function deliver(journal: Journal, verb: "send" | "ask", { target, name, value }: Message, times: Delivery): Call {
+  const { policy, assignment } = journal.link;
+  requireUndoLevel(policy, `ctx.${verb}`);
+  checkName(name);
+  const receiver = receiverOf(target);
+  const isToItself = receiver.task_id === assignment.task_id; // a rerun has another id, and a saved journal none
+  if (receiver.task_id === "" && !isToItself) throw invalid("target", "must not be empty");
+  const stored = encodeJson(value, "value");
+  return journal.call({
+    kind: verb === "ask" ? "ask" : "step",
+    name: cutName(`${verb}:${name}`),
+    body: { deliver: { ...receiver, name, value: stored, ...times } },
+    fingerprint: fingerprintOf([isToItself || receiver.task_id, receiver.unique_key, stored]),
+    isQuiet: verb === "ask",
+  });
+}
+
+function replyOf(entry: Entry, name: string): unknown {
+  const request = { taskId: entry.receiver_task_id ?? "", idempotencyKey: "" };
+  const silence = `the request ${name} to ${request.taskId} has no reply`;
+  if (entry.outcome === "timed_out") {
+    throwFor(entry, new RequestTimeoutError(`${silence} in time, and is not withdrawn`, request));
+  } else if (entry.error?.type === "Rejected") {
+    throwFor(entry, new RequestRejectedError(entry.message ?? "", request));
+  } else if (entry.error?.type === "Unanswered") {
+    throwFor(entry, new RequestUnansweredError(`${silence}: ${entry.message}`, request));
+  }
+  return stepOutcome(entry);
+}
+
+export function sendMessage(journal: Journal, message: Message, { delay }: { delay?: Duration }): Promise<void> {
+  const call = deliver(journal, "send", message, { delay_ms: milliseconds(delay, "delay") });
+  return Pending.of(journal, call, (entry) => void stepOutcome(entry));
+}
+
+export function askFor<Reply>(
+  journal: Journal,
+  message: Message,
+  { timeout, schema }: { timeout?: Duration; schema?: Schema },
+): Promise<Reply> {
+  const timeout_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
+  return Pending.of(journal, deliver(journal, "ask", message, { timeout_ms }), (entry) => {
+    const reply = replyOf(entry, message.name);
+    return schema ? validate(schema, reply, "reply") : reply;
+  });
+}

@@ -1,0 +1,101 @@
+// Turns the arguments of `ctx.step` into a call, with the retry policy that applies to it.
+import { optionsOf, STRICT } from "../base/arguments.js";
+import { type Duration, milliseconds } from "../base/duration.js";
+import { invalid } from "../base/errors.js";
+import { stringify } from "../base/json.js";
+import { RETRY_OPTIONS, type RetryOptions, splitRetry } from "../base/options.js";
+import { encodeJson } from "../base/values.js";
+import type * as Api from "../generated/api.js";
+import { stepRetry } from "./declared.js";
+import { fingerprintOf, STEP_FINGERPRINT } from "./digests.js";
+import type { Entry } from "./entries.js";
+import type { Journal } from "./journal.js";
+import { RUN } from "./machine/calls.js";
+import { stepOutcome } from "./outcomes.js";
+import { Pending } from "./pending.js";
+import { requireLevel } from "./rules.js";
+import { classesByName, type ErrorClass, typedOutcome } from "./typed_errors.js";
+
+/** The node's limit. */
+const TRIES_MAX = 1000;
+
+/** The options of `ctx.step`. The retry options default to those of the task. */
+export interface DurableStepOptions extends RetryOptions {
+  /**
+   * Limits each try. It aborts the step's `ctx.abortSignal`, and the try fails with the error type `StepTimeout`. A
+   * body that goes on for 5 s more is abandoned.
+   */
+  timeout?: Duration;
+  /**
+   * After the last try, an error of one of these classes is thrown in place of StepFailed. It is rebuilt without its
+   * constructor, from its name, its message and up to 16 KiB of JSON fields. A subclass comes back as the listed class.
+   */
+  raises?: readonly ErrorClass[];
+}
+
+/** The option of a step whose function takes arguments. */
+export interface StepArguments<Args extends readonly unknown[] = readonly unknown[]> {
+  /**
+   * The function's arguments, each JSON or bytes. A replay finds the step by them, so steps of one name cannot swap
+   * their results. Each try gets its own copies of plain objects and arrays.
+   */
+  args: Readonly<Args>;
+}
+
+export type StepFunction = (...args: never) => unknown;
+export type GivenStepOptions = DurableStepOptions & Partial<StepArguments>;
+
+export const STEP_OPTIONS = optionsOf<GivenStepOptions>()(
+  [...RETRY_OPTIONS.names, "timeout", "raises", "args"],
+  STRICT,
+);
+
+/** Instances of classes are shared, because a copy would lose their private fields. */
+function copyPlain<Value>(value: Value): Value {
+  if (Array.isArray(value)) return value.map(copyPlain) as Value;
+  if (!value || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyPlain(part)])) as Value;
+}
+
+function withArguments(run: StepFunction, args: unknown): { run: () => unknown; fingerprint: string } {
+  if (args === undefined) return { run: run as () => unknown, fingerprint: STEP_FINGERPRINT };
+  if (!Array.isArray(args)) throw invalid("args", "must be an array", "write { args: [value] }");
+  for (const [index, arg] of args.entries()) if (!(arg instanceof Uint8Array)) stringify(arg, `args[${index}]`);
+  const kept = copyPlain(args);
+  return { run: () => Reflect.apply(run, undefined, copyPlain(kept)), fingerprint: fingerprintOf(args) };
+}
+
+function withinLimit(journal: Journal, name: string, retry: Api.RetryPolicy | undefined): Api.RetryPolicy | undefined {
+  if (!(Number(retry?.max_attempts) > TRIES_MAX)) return retry;
+  const warning = `maxAttempts of the step '${name}' is above the limit, so it gets ${TRIES_MAX} tries`;
+  if (!journal.machine.isReplaying) journal.link.log(warning);
+  return { ...retry, max_attempts: TRIES_MAX };
+}
+
+/** Checks and copies the arguments of a step now. Returns a function that makes the call. */
+export function prepareStep(journal: Journal, name: string, code: StepFunction, how: GivenStepOptions) {
+  const { link } = journal;
+  const [stated, { timeout, raises: listed, args }] = splitRetry(how);
+  const own = withinLimit(journal, name, stated);
+  encodeJson(own, "retry"); // throws here, and not when a try has failed
+  const raises = listed === undefined ? undefined : classesByName(listed);
+  const timeoutMs = milliseconds(timeout, "timeout") ?? 0;
+  if (raises?.size) requireLevel(link.policy, "the step option raises");
+  const { run, fingerprint } = withArguments(code, args);
+  return (): Promise<unknown> => {
+    const isPersistent = link.activity.scope.branches.some(({ traits }) => traits.persists);
+    const retry = stepRetry(link, own, isPersistent);
+    const call = journal.call({ kind: "step", name, body: RUN, fingerprint, isSingle: retry?.max_attempts === 1 });
+    journal.steps.add(call, { run, retry, raises, timeoutMs, isPersistent });
+    return Pending.of(journal, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
+  };
+}
+
+/** A step without a body, whose one record keeps a value for replays. `name` is that of the context's method. */
+export function recordValue<Value>(journal: Journal, name: string, value: unknown, outcome: (entry: Entry) => unknown) {
+  const call = journal.call({ kind: "step", name, body: { step: { outcome: "completed", value } }, fingerprint: name });
+  // As text, every promise is the same "[object Promise]".
+  const refuse = () => journal.refuse(`${name}() is used without await; write await ${name}()`);
+  const pending: Promise<Value> = Pending.of(journal, call, outcome);
+  return Object.defineProperties(pending, { [Symbol.toPrimitive]: { value: refuse }, toJSON: { value: refuse } });
+}

@@ -1,0 +1,124 @@
+// Runs the blocks of `ctx.undo`, and their undos. An undo depends only on the error that leaves its block, and on the
+// results that the function has received, so every replay decides in the same way.
+import { invalid } from "../base/errors.js";
+import { isBug } from "./bugs.js";
+import { checkName } from "./entries.js";
+import type { Journal } from "./journal.js";
+import { Branch, type Call, Group, reaches } from "./machine/calls.js";
+import { withdrawal } from "./outcomes.js";
+import { Pending } from "./pending.js";
+import { Scope } from "./places.js";
+import { Restarting } from "./restarts.js";
+import { requireUndoLevel } from "./rules.js";
+import { runShielded } from "./shields.js";
+import { type GivenStepOptions, prepareStep, type StepFunction } from "./step_calls.js";
+
+const USAGE = "write ctx.undo(name, () => refund(), async () => { ... })";
+
+/** An undo that makes journal calls, as in `{ calls: () => ctx.send(stock, "release", 2) }`. */
+export interface UndoCalls {
+  /** Runs like the function's own code, in a shield. */
+  calls(): unknown;
+}
+
+/** A block, from its entry to the end of its undo. */
+class Block {
+  readonly branch = new Branch({ sparesDetached: true });
+  /** Leaves the block with this error, whatever its code is waiting for. */
+  abort: (error: Error) => void = () => {};
+  noteEnd = () => {};
+  readonly ended = new Promise<void>((resolve) => {
+    this.noteEnd = resolve;
+  });
+
+  constructor(
+    readonly name: string,
+    readonly outer: Scope,
+  ) {}
+
+  run(code: () => unknown): Promise<unknown> {
+    const scope = new Scope(this.outer.activity, this.outer, { branches: [this.branch] });
+    return new Promise((resolve, reject) => {
+      this.abort = reject;
+      scope.run(async () => code()).then(resolve, reject);
+    });
+  }
+}
+
+/** The blocks of one attempt. */
+export class Undos {
+  readonly #open = new Set<Block>();
+  /** Whether a block has begun to undo. A retry would then reuse steps whose effects are gone. */
+  hasBegun = false;
+
+  constructor(private readonly journal: Journal) {}
+
+  /** Throws a mistake in the arguments at once, and not when the undo is needed. */
+  enter(name: string, undo: StepFunction | UndoCalls, code: () => unknown, how: GivenStepOptions): Promise<unknown> {
+    const { journal } = this;
+    const outer = journal.scopeFor("ctx.undo");
+    requireUndoLevel(journal.link.policy, "ctx.undo");
+    checkName(name);
+    if (typeof code !== "function") throw invalid("block", "must be a function", USAGE);
+    const block = new Block(name, outer);
+    if (typeof undo === "function") return this.#run(block, code, prepareStep(journal, name, undo, how));
+    if (typeof undo?.calls !== "function") throw invalid("undo", "must be a function, or { calls }", USAGE);
+    const [option] = Object.keys(how);
+    if (option) throw invalid(option, "is an option of a step", "pass it to the call inside calls");
+    // The same entry as that of a plain undo, so that a parked run can go on after its code has changed to this form.
+    const begin = prepareStep(journal, name, () => {}, {});
+    return this.#run(block, code, () => begin().then(() => undo.calls()));
+  }
+
+  /** Throws if a block is open. */
+  checkRestart(): void {
+    for (const { name } of this.#open) {
+      const problem = `ctx.restart was called inside ctx.undo(${name}), which could then never run`;
+      this.journal.refuse(`${problem}; restart after the block`);
+    }
+  }
+
+  async #run(block: Block, code: () => unknown, undo: () => unknown): Promise<unknown> {
+    const { machine, link } = this.journal;
+    const traits = { undoAfter: machine.progress.seenNumber, persists: link.policy.undoPersists };
+    this.#open.add(block);
+    try {
+      return await block.run(code);
+    } catch (error) {
+      if (machine.ending || error instanceof Restarting || isBug(error, link.task.config.retryIf)) throw error;
+      this.hasBegun = true;
+      const scope = new Scope(link.activity, block.outer, { branches: [new Branch(traits)] });
+      await scope.run(() => runShielded(this.journal, () => this.#stop(block).then(undo)));
+      throw error;
+    } finally {
+      this.#open.delete(block);
+      block.noteEnd();
+    }
+  }
+
+  /** Cancels the block's work, and waits for that, for its shielded work, and for the undos of the blocks inside it. */
+  async #stop({ branch, outer }: Block): Promise<void> {
+    const { waits } = this.journal.machine;
+    this.journal.tell((machine) => machine.cancel(branch, outer.shields));
+    for (;;) {
+      const inner = [...this.#open].filter((other) => other.outer.branches.includes(branch));
+      for (const other of inner) {
+        const isReached = reaches(outer.shields, other.outer.shields.at(-1) ?? 0);
+        if (isReached) other.abort(withdrawal(`the block of the undo ${other.name}`));
+      }
+      await Promise.all(inner.map(({ ended }) => ended));
+      await this.#waitFor([], { isAll: true }); // the block's branches make their next calls
+      const unfinished = branch.calls.filter((call) => !call.number && !call.spec.isDetached);
+      const work = unfinished.filter((call) => call.isOwnWork || call.isWithdrawn);
+      const awaited = unfinished.filter((call) => waits.isWatched(call));
+      if (work.length > 0) await this.#waitFor(work, { isAll: true });
+      else if (awaited.length > 0) await this.#waitFor(awaited, { isAll: false }); // the others may lose a race
+      else if (inner.length === 0) return;
+    }
+  }
+
+  #waitFor(calls: readonly Call[], { isAll }: { isAll: boolean }): Promise<unknown> {
+    const isShielded = true;
+    return new Pending(this.journal, new Group(calls, isAll, isShielded), () => undefined);
+  }
+}

@@ -1,0 +1,282 @@
+// What the context's calls do in an app, and the calls undo, send, ask, now and uuid, without a node.
+import { AsyncResource } from "node:async_hooks";
+import { once } from "node:events";
+import {
+  type Context,
+  type DirectMessage,
+  type DirectOptions,
+  Hive,
+  type StepFailed,
+  TaskError,
+  task,
+  workflow,
+  type WorkflowContext,
+} from "hive-orchestration";
+import { describe, expect, expectTypeOf, test } from "vitest";
+import { echo, hang, nameOf } from "./flows.js";
+import { gate } from "./scene.js";
+
+type Code = (ctx: WorkflowContext) => unknown;
+
+const newApp = () => new Hive("shop", { edition: 2027 });
+
+function invoke(code: Code, options?: DirectOptions): Promise<unknown> {
+  return newApp().workflow("flow", (_, ctx) => code(ctx)).invoke(undefined, options);
+}
+
+function decline(): never {
+  throw new TaskError("declined", { isRetryable: false });
+}
+
+describe("ctx.undo", () => {
+  test("stops the block's work, and then undoes the blocks from the inside out", async () => {
+    const events: string[] = [];
+    const note = (event: string) => () => events.push(event);
+    const begun = gate();
+    const run = invoke((ctx) =>
+      ctx.undo("trip", note("undo trip"), () =>
+        Promise.all([
+          ctx.undo("hotel", note("undo hotel"), () =>
+            ctx.step("book", () => hang(ctx, begun.open)().finally(note("stopped"))),
+          ),
+          ctx.shield(() => ctx.sleep("pause", "1h").then(() => ctx.step("audit", note("shielded")))),
+          ctx.step("pay", () => begun.opened.then(decline)),
+        ]),
+      ),
+    );
+    await expect(run).rejects.toThrow("the step pay failed");
+    expect(events).toEqual(["stopped", "undo hotel", "shielded", "undo trip"]);
+  });
+
+  test("in a loop, undoes only the blocks that have failed", async () => {
+    const undone: number[] = [];
+    const values = await invoke(async (ctx) => {
+      const results = [];
+      for (const item of [1, 2, 3]) {
+        const charge = () => ctx.step("charge", () => (item === 2 ? decline() : item));
+        results.push(await ctx.undo("refund", (id: number) => undone.push(id), charge, { args: [item] }).catch(nameOf));
+      }
+      return results;
+    });
+    expect([values, undone]).toEqual([[1, "StepFailed", 3], [2]]);
+  });
+
+  test.each<[string, Code, string, number]>([
+    ["a bug", () => JSON.parse("{"), "JSON", 0],
+    ["a restart", (ctx) => ctx.restart(), "ctx.restart was called inside ctx.undo(refund)", 0],
+    ["a signal's timeout", (ctx) => ctx.signal("paid", { timeout: "1d" }), "no signal 'paid' came in time", 1],
+    ["a rejection", (ctx) => ctx.approval("no"), "the approval no was rejected", 1],
+    ["an approval's timeout", (ctx) => ctx.approval("late", { timeout: "1d" }), "has no answer in time", 1],
+    ["a failed inner undo", (ctx) => ctx.undo("inner", decline, decline), "the step inner failed", 1],
+  ])("after %s", async (_, block, message, count) => {
+    let undos = 0;
+    const run = invoke((ctx) => ctx.undo("refund", () => ++undos, () => block(ctx)), { approvals: { no: [false] } });
+    await expect(run).rejects.toThrow(message);
+    expect(undos).toBe(count);
+  });
+
+  test("reaches an inner block that awaits something from outside", async () => {
+    const undone: string[] = [];
+    const run = invoke((ctx) => {
+      const never = ctx.signal("never");
+      const inner = () => ctx.undo("inner", () => undone.push("inner"), () => never);
+      return ctx.undo("outer", () => undone.push("outer"), () => Promise.all([inner(), ctx.step("pay", decline)]));
+    });
+    await expect(run).rejects.toThrow("declined");
+    expect(undone).toEqual(["inner", "outer"]);
+  });
+
+  test("in a plain task, finishes although another branch has ended the function", async () => {
+    const stopping = gate();
+    let undos = 0;
+    const plain = task("plain", (_, ctx) => {
+      const slow = () => hang(ctx)().finally(stopping.open);
+      const block = () => Promise.all([ctx.step("slow", slow), ctx.step("pay", decline)]);
+      return Promise.race([ctx.undo("refund", () => ++undos, block), stopping.opened]);
+    });
+    await plain.invoke();
+    expect(undos).toBe(1);
+  });
+
+  test("is retried beyond the usual tries, unless it has a limit", async () => {
+    const down = () => Promise.reject(new Error("down"));
+    await expect(invoke((ctx) => ctx.undo("refund", down, decline))).rejects.toThrow("would keep its run parked");
+    const limited = invoke((ctx) => ctx.undo("refund", down, decline, { maxAttempts: 2 }));
+    await expect(limited).rejects.toThrow("the step refund failed");
+  });
+});
+
+describe("messages", () => {
+  const stock = newApp().workflow("stock", (_: object, ctx) =>
+    ctx.serve({ count: 0 }, { add: (state, count: number) => (state.count += count), take: decline }),
+  );
+
+  test("reach an entity that runs in place", async () => {
+    const code: Code = async (ctx) => {
+      const books = stock.keyed("books", {});
+      await ctx.send(books, "add", 100, { delay: "1h" });
+      await ctx.send(books, "add", 1);
+      const early = await ctx.ask<number>(books, "add", 2);
+      const unknown = await ctx.ask(books, "unknown", null, { timeout: "2h" }).catch(nameOf);
+      return [early, unknown, await ctx.ask(books, "add", 0), await ctx.ask(books, "take").catch(nameOf)];
+    };
+    expect(await invoke(code, { tasks: [stock] })).toEqual([3, "RequestTimeoutError", 103, "RequestRejectedError"]);
+  });
+
+  test("otherwise go to the hook", async () => {
+    const seen: DirectMessage[] = [];
+    const onMessage = (message: DirectMessage) => seen.push(message);
+    expect(await invoke((ctx) => ctx.ask("task-1", "count", 7), { onMessage })).toBe(1);
+    expect(seen).toEqual([{ target: "task-1", name: "count", value: 7, isRequest: true, delayMs: 0 }]);
+  });
+});
+
+describe("a signal and a race", () => {
+  type Round = (ctx: Context) => Promise<unknown>;
+  const month = (ctx: Context) => ctx.sleep("month", "30d");
+  const native: Round = (ctx) => Promise.race([ctx.signal("stop"), month(ctx)]);
+
+  /** The signal comes during the second race, or else between the first two. */
+  async function subscribe(ctx: Context, round: Round, delay: "45d" | "31d"): Promise<unknown> {
+    await ctx.send(ctx.taskId, "stop", true, { delay });
+    await round(ctx);
+    await ctx.sleep("billing", "2d");
+    return round(ctx);
+  }
+
+  test.each<[string, Round]>([
+    ["Promise.race", native],
+    ["Promise.any", (ctx) => Promise.any([ctx.request("stop"), month(ctx)])],
+    ["an async function", (ctx) => Promise.race([(async () => await ctx.signal("stop"))(), month(ctx)])],
+    ["then", (ctx) => ctx.first([ctx.signal("stop").then(Boolean), month(ctx)])],
+    ["a group", (ctx) => Promise.race([ctx.first([ctx.signal("stop"), ctx.signal("pause")]), month(ctx)])],
+  ])("a loser in %s that takes the signal is a bug", async (_, round) => {
+    for (const delay of ["45d", "31d"] as const) {
+      await expect(invoke((ctx) => subscribe(ctx, round, delay))).rejects.toThrow("the signal stop may be lost");
+    }
+  });
+
+  test("also before a restart", async () => {
+    const rounds: Round[] = [native, (ctx) => ctx.restart()];
+    const run = invoke((ctx) => subscribe(ctx, () => (rounds.shift() as Round)(ctx), "31d"));
+    await expect(run).rejects.toThrow("the signal stop may be lost");
+  });
+
+  test("outside an app it is a warning", async () => {
+    const logs: string[] = [];
+    await workflow("old", (_, ctx) => subscribe(ctx, native, "45d")).invoke(undefined, { onLog: (t) => logs.push(t) });
+    expect(logs).toEqual([expect.stringContaining("the signal stop may be lost")]);
+  });
+
+  test.each(["45d", "31d"] as const)("a wait that is raced again gets a signal after %s", async (delay) => {
+    const run = invoke(async (ctx) => {
+      const stop = ctx.signal("stop");
+      const first = await subscribe(ctx, () => Promise.race([stop, month(ctx)]), delay);
+      return [first, await ctx.signal("stop", { timeout: "1d", default: "none" })];
+    });
+    expect(await run).toEqual([true, "none"]);
+  });
+
+  test("branches of ctx.all may wait for one name", async () => {
+    const run = invoke(async (ctx) => {
+      for (const value of [1, 2]) await ctx.send(ctx.taskId, "done", value, { delay: "9d" });
+      return ctx.all([1, 2].map((days) => ctx.sleep("work", `${days}d`).then(() => ctx.signal("done"))));
+    });
+    expect(await run).toEqual([1, 2]);
+  });
+});
+
+test("a signal's default, an empty signal and an allowed rejection are values", async () => {
+  const code: Code = async (ctx) => {
+    const empty = await ctx.signal<string>("empty", { timeout: "1d" });
+    const absent = await ctx.signal<string>("absent", { timeout: "1d", default: null });
+    expectTypeOf(empty).toEqualTypeOf<string>();
+    expectTypeOf(absent).toEqualTypeOf<string | null>();
+    return [empty === null, absent, (await ctx.approval("ship", { allowRejection: true })).approved];
+  };
+  const given = { signals: { empty: [undefined] }, approvals: { ship: [false] } };
+  expect(await invoke(code, given)).toEqual([true, null, false]);
+});
+
+test("a step gets ten tries, each with its own copy of the arguments", async () => {
+  const lengths: number[] = [];
+  const spoil = (list: number[]) => Promise.reject(new Error(String(lengths.push(list.push(0)))));
+  await expect(invoke((ctx) => ctx.step("spoil", spoil, { args: [[1]] }))).rejects.toThrow("the step spoil failed");
+  expect(lengths).toEqual(Array(10).fill(2));
+});
+
+test("a value that a step returns after it has noticed its timeout does not count", async () => {
+  const run = invoke((ctx) => {
+    const partial = () => once(ctx.abortSignal, "abort").then(() => "half");
+    return ctx.step("export", partial, { timeout: "1ms", maxAttempts: 1 }).catch((error: StepFailed) => error.errorType);
+  });
+  expect(await run).toBe("StepTimeout");
+});
+
+test("ctx.now includes the time that was skipped", async () => {
+  const run = invoke(async (ctx) => {
+    const before = await ctx.now();
+    await ctx.sleep("nap", "1h");
+    return (await ctx.now()).getTime() - before.getTime();
+  });
+  expect(await run).toBe(3_600_000);
+});
+
+test("ctx.first starts a lazy thenable once, and an array can be called for its counts", async () => {
+  let runs = 0;
+  const run = invoke(async (ctx) => {
+    // biome-ignore lint/suspicious/noThenProperty: it stands for a query builder
+    await ctx.first([{ then: (resolve: () => void) => ctx.step("query", () => ++runs).then(resolve) }]);
+    return (await ctx.call({ task: echo, items: [1, 2] }, { result: false })).completed;
+  });
+  expect([await run, runs]).toEqual([2, 1]);
+});
+
+async function readStaleKey(ctx: Context): Promise<void> {
+  let read: (() => string) | undefined;
+  await ctx.step("a", () => {
+    read = AsyncResource.bind(() => ctx.stepKey);
+  });
+  await ctx.step("b", () => read?.());
+}
+
+const picky = task("picky", {
+  input: { "~standard": { validate: () => ({ issues: [{ message: "is unfit" }] }) } },
+});
+
+test.each<[string, Code]>([
+  // @ts-expect-error
+  ["time: needs a unit", (ctx) => ctx.sleep("nap", 600)],
+  // @ts-expect-error
+  ["delay: needs a unit", (ctx) => ctx.send("task-1", "go", 1, { delay: 600 })],
+  ["maxAttempts: must be more than 0", (ctx) => ctx.step("pay", decline, { maxAttempts: 0 })],
+  ["args[0]: JSON cannot hold a Map", (ctx) => ctx.step("pay", String, { args: [new Map()] })],
+  ["args: must be an array", (ctx) => ctx.step("pay", String, { args: 1 as never })],
+  ["plan: has no result", (ctx) => ctx.call({ steps: [] })],
+  ["gives only its counts", (ctx) => ctx.call({ task: echo, items: [1] })],
+  ["payload: is unfit", (ctx) => ctx.call(picky)],
+  ["ctx.uuid() is used without await", (ctx) => `order-${ctx.uuid()}`],
+  ["target: must be a task's id", (ctx) => ctx.send(7 as never, "go")],
+  ["target: must not be empty", (ctx) => ctx.send("", "go")],
+  ["pass the option onMessage", (ctx) => ctx.send("task-1", "go")],
+  ["block: must be a function", (ctx) => ctx.undo("refund", decline, undefined as never)],
+  ["undo: must be a function", (ctx) => ctx.undo("refund", undefined as never, decline)],
+  ["is an option of a step", (ctx) => ctx.undo("refund", { calls: decline }, decline, { maxAttempts: 2 })],
+  ["do not call a function in their list", (ctx) => ctx.all([decline])],
+  ["the step a, which has ended", readStaleKey],
+])("a mistake is refused: %s", async (message, code) => {
+  await expect(invoke(code)).rejects.toThrow(message);
+});
+
+test("an app's task cannot use the journal", async () => {
+  // @ts-expect-error its context has no step
+  const plain = newApp().task("plain", (_, ctx) => ctx.step("charge", () => 1));
+  await expect(plain.invoke()).rejects.toThrow("only a workflow can use the journal");
+});
+
+test("a restart must pass on every field that the run was given", async () => {
+  type Input = { round: number; dryRun?: boolean };
+  const sync = newApp().workflow("sync", async ({ round }: Input, ctx) => round || ctx.restart({ round: 1 }));
+  expect(await sync.invoke({ round: 0 })).toBe(1);
+  await expect(sync.invoke({ round: 0, dryRun: true })).rejects.toThrow("given dryRun, which the restart leaves out");
+});
