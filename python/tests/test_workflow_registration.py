@@ -9,7 +9,7 @@ import pytest
 from fake_node import FakeNode
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import InvalidArgumentError, PlanBuilder, Worker, task, workflow
+from hive_orchestration import Hive, InvalidArgumentError, PlanBuilder, Worker, task, workflow
 from hive_orchestration.authoring.durable_options import DurableOptions
 from hive_orchestration.worker import offer
 
@@ -84,7 +84,8 @@ class Cluster:
 
     def __call__(self, _action, place, body):
         if place == "sessions":
-            if field := next((name for name in body if name in self.fields), ""):
+            names = [*body, *(f"workflows[0].{name}" for one in body.get("workflows", ()) for name in one)]
+            if field := next((name for name in names if name in self.fields), ""):
                 self.refused += 1
                 return 400, {"code": self.code, "detail": "refused", "field": field}
             self.accepted.append(body)
@@ -158,3 +159,22 @@ def test_a_version_that_a_new_node_rejects_is_not_dropped():
     with FakeNode(cluster) as node, pytest.raises(InvalidArgumentError, match="version"):
         Worker(tasks=[mail], url=node.url, version="v42").run()
     assert not cluster.accepted
+
+
+@pytest.mark.parametrize("code", ["invalid_argument", "failed_precondition"])
+@pytest.mark.parametrize("others", [[], [order, mail]])
+def test_an_app_takes_its_workflows_once_the_cluster_supports_the_edition(code, others, monkeypatch, caplog):
+    monkeypatch.setattr(offer, "_RETRY_SECONDS_FIRST", 0.001)
+    cluster = Cluster(code, ("workflows[0].is_guarded",))
+    with FakeNode(cluster) as node:
+        app = Hive("shop", edition=2027, url=node.url, worker_name="w", tasks=others)
+        app.workflow("pay")(print_nothing)
+        with app:
+            eventually(lambda: cluster.refused > 2, "the worker has asked again")
+            reduced = list(cluster.accepted)
+            cluster.fields = ()
+            eventually(lambda: cluster.accepted != reduced, "the worker has registered again")
+    assert [spec["task_types"] for spec in reduced] == ([["order", "mail"]] if others else [])
+    guarded = {"type": "shop.pay", "is_structured": True, "keeps_limits": True, "is_guarded": True}
+    assert cluster.accepted[-1]["workflows"][-1] == guarded
+    assert caplog.text.count("does not support edition 2027 yet name=w: the worker takes no shop.pay tasks") == 1

@@ -6,9 +6,10 @@ import logging
 import math
 import secrets
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from typing import Any
 
+from ..authoring.edition import EDITION
 from ..authoring.tasks import TaskFunction
 from ..errors import FailedPreconditionError, HiveError, InvalidArgumentError
 from ..messages.entries import JOURNAL_LEVEL
@@ -17,6 +18,8 @@ _log = logging.getLogger("hive_orchestration.worker")
 
 _NEWER_FIELDS = ("journal_level", "type_modules", "supports_files", "features", "resources")
 _WORKFLOW_FIELDS = frozenset(("workflows", "version"))
+_GUARDED = "is_guarded"  # a field of the workflows of an app
+_AWAITED_FIELDS = _WORKFLOW_FIELDS | {_GUARDED}
 _RETRY_SECONDS_FIRST = 1.0
 _RETRY_SECONDS_MAX = 30.0
 
@@ -26,6 +29,7 @@ def spec_of_functions(functions: Mapping[str, TaskFunction[Any, Any, Any]]) -> d
     modules = {name: one.type_module or "__main__" for name, one in functions.items() if one.is_default_type}
     workflows = [
         {"type": name, "is_structured": one.durable.structured, "keeps_limits": one.durable.keep_limits}
+        | ({_GUARDED: True} if one.durable.has_edition and one.durable.structured else {})
         for name, one in functions.items()
         if one.durable.is_workflow
     ]
@@ -40,13 +44,18 @@ class Offer:
         self._whole = dict(spec)
         self._refused: set[str] = set()
         self._has_warned = False
+        has_edition = self._withheld_types({_GUARDED})
+        self._need = f"edition {EDITION}" if has_edition else "workflows and versions"
+        self._needed_release = "1.3.0" if has_edition else "1.2.0"
         self._retry_seconds = _RETRY_SECONDS_FIRST
         self._retry_at = math.inf
 
     def spec(self) -> dict[str, Any]:
         """What to register with now."""
         spec = {name: value for name, value in self._whole.items() if name not in self._refused}
-        if "workflows" in self._refused and (withheld := self._workflow_types()):
+        if withheld := self._withheld_types(self._refused):
+            if workflows := spec.get("workflows"):
+                spec["workflows"] = [one for one in workflows if one["type"] not in withheld]
             spec["task_types"] = [name for name in spec["task_types"] if name not in withheld]
             if modules := spec.get("type_modules"):
                 spec["type_modules"] = {name: module for name, module in modules.items() if name not in withheld}
@@ -66,8 +75,8 @@ class Offer:
 
     def reduce(self, refusal: HiveError) -> bool:
         """Leaves out what an older node has refused. Returns whether there is a smaller offer to try."""
-        refused = self._fields_in(refusal) & (self._whole.keys() - self._refused)
-        if refused & _WORKFLOW_FIELDS:
+        refused = self._fields_in(refusal) & ({*self._whole, _GUARDED} - self._refused)
+        if refused & _AWAITED_FIELDS:
             self._warn(refused)
         if self._lacks_types_without(refused):  # A worker without task types would get tasks of any type.
             return False
@@ -80,13 +89,13 @@ class Offer:
 
     def note_accepted(self) -> None:
         """The node has registered the worker with :meth:`spec`."""
-        if self._refused & _WORKFLOW_FIELDS:
+        if self._refused & _AWAITED_FIELDS:
             self.postpone_retry()
             return
         self._retry_at = math.inf
         if self._has_warned:
             self._has_warned = False
-            _log.info("the cluster now supports workflows and versions name=%s", self._whole["name"])
+            _log.info("the cluster now supports %s name=%s", self._need, self._whole["name"])
 
     def postpone_retry(self) -> None:
         """Sets the time at which to offer everything again."""
@@ -97,16 +106,19 @@ class Offer:
         """Until the worker should offer everything again; infinite if it is registered with all that matters."""
         return max(self._retry_at - time.monotonic(), 0.0)
 
-    def _workflow_types(self) -> list[str]:
-        return [one["type"] for one in self._whole.get("workflows", ())]
+    def _withheld_types(self, refused: Set[str]) -> list[str]:
+        workflows = self._whole.get("workflows", ())
+        return [one["type"] for one in workflows if "workflows" in refused or one.keys() & refused]
 
     def _lacks_types_without(self, refused: frozenset[str]) -> bool:
-        return "workflows" in refused and 0 < len(self._workflow_types()) == len(self._whole["task_types"])
+        return 0 < len(self._withheld_types(refused)) == len(self._whole["task_types"])
 
     @staticmethod
     def _fields_in(refusal: HiveError) -> frozenset[str]:
         """An invalid ``version`` is the user's mistake. A node that does not know the field refuses ``journal_level``
         first, because that comes first in the request."""
+        if refusal.field.endswith(_GUARDED):
+            return frozenset((_GUARDED,))
         if isinstance(refusal, FailedPreconditionError) and refusal.field in _WORKFLOW_FIELDS:
             return _WORKFLOW_FIELDS
         if not isinstance(refusal, InvalidArgumentError):
@@ -118,12 +130,14 @@ class Offer:
         if self._has_warned:
             return
         self._has_warned = True
-        effects = [f"takes no {', '.join(self._workflow_types())} tasks"] if "workflows" in refused else []
+        withheld = self._withheld_types(refused)
+        effects = [f"takes no {', '.join(withheld)} tasks"] if withheld else []
         if "version" in refused:
             effects.append(f"pins no run to its version {self._whole['version']}")
         _log.warning(
-            "the cluster does not support workflows and versions yet name=%s: the worker %s until all members run"
-            " release 1.2.0 or later",
+            "the cluster does not support %s yet name=%s: the worker %s until all members run release %s or later",
+            self._need,
             self._whole["name"],
             ", and ".join(effects),
+            self._needed_release,
         )
