@@ -8,7 +8,7 @@ import copy
 import threading
 from collections import deque
 from contextlib import suppress
-from typing import Any, Awaitable, Callable, Deque, Dict, Iterator, List, Mapping, Optional, Sequence, Set, Union
+from typing import Any, Awaitable, Callable, Deque, Dict, Iterator, List, Optional, Sequence, Set, Union
 
 from ..base.time_limit import current_deadline
 from ..errors import HiveError, InvalidArgumentError, UnavailableError, error_of
@@ -19,6 +19,7 @@ from ..messages.specs import Spec
 _BATCH_MAX = 1000
 _BATCH_BYTES_MAX = 1024 * 1024
 _SAME_DEADLINE_SECONDS = 0.02
+_WARNED_MAX = 1000
 
 Outcome = Union[TaskChange, HiveError]
 
@@ -77,13 +78,14 @@ def take_batch(line: Deque[Creation]) -> List[Creation]:
     return batch
 
 
-def send_batch(batch: Sequence[Creation]) -> Steps[None]:
-    """Creates the tasks of ``batch`` and sets their outcomes. Does not raise."""
+def send_batch(batch: Sequence[Creation], warned: Optional[Set[str]] = None) -> Steps[None]:
+    """Creates the tasks of ``batch`` and sets their outcomes. Does not raise. ``warned``: the node's warnings that
+    were logged already. One about a limit would otherwise come with every task."""
     body = b"[" + b",".join([creation.spec for creation in batch]) + b"]"
     try:
         # Repeatable, for every spec has an idempotency key. Adding the call id later would copy the request.
         reply = yield Request("POST", API + "/tasks", body, is_repeatable=True, call_id=new_call_id())
-        for creation, outcome in zip(batch, _outcomes(reply)):
+        for creation, outcome in zip(batch, _outcomes(reply, set() if warned is None else warned)):
             creation.outcome = outcome
     except InvalidArgumentError as failure:
         if len(batch) == 1:
@@ -98,9 +100,13 @@ def send_batch(batch: Sequence[Creation]) -> Steps[None]:
             creation.outcome = copy.copy(failure)  # each is raised somewhere else
 
 
-def _outcomes(reply: Reply) -> Iterator[Outcome]:
-    items: Sequence[Mapping[str, Any]] = reply.json()["items"]
+def _outcomes(reply: Reply, warned: Set[str]) -> Iterator[Outcome]:
+    items: Sequence[Dict[str, Any]] = reply.json()["items"]
     for item in items:
+        if (warning := item.get("warning")) in warned:
+            del item["warning"]
+        elif warning and len(warned) < _WARNED_MAX:
+            warned.add(warning)
         refusal = item.get("status")
         yield error_of(refusal) if refusal else TaskChange.of(item)
 
@@ -125,6 +131,7 @@ class BlockingCreator:
 
     def __init__(self, run: Callable[[Steps[None]], None]) -> None:
         self._run = run
+        self._warned: Set[str] = set()
         self._line: List[Creation] = []
         self._threads: Set[int] = set()
 
@@ -133,7 +140,7 @@ class BlockingCreator:
         creation, thread = Creation(spec), threading.get_ident()
         # A signal handler must not wait behind the call that it has interrupted.
         if thread in self._threads or current_deadline() is not None:
-            self._run(send_batch([creation]))
+            self._run(send_batch([creation], self._warned))
             return _value_of(creation)
         creation.told = threading.Lock()  # A semaphore is Python code, which an exception can leave locked.
         creation.told.acquire()
@@ -145,7 +152,7 @@ class BlockingCreator:
                 creation.told.acquire()
             if creation.outcome is None:
                 batch = [creation] if len(self._line) == 1 else take_batch(deque(self._line[:_BATCH_MAX]))
-                self._run(send_batch(batch))
+                self._run(send_batch(batch, self._warned))
                 self._leave(creation, batch)
             self._threads.discard(thread)
         except BaseException:  # not `finally`, because the exception may come from within the first _leave
@@ -185,6 +192,7 @@ class AsyncCreator:
 
     def __init__(self, run: Callable[[Steps[None]], Awaitable[None]]) -> None:
         self._run = run
+        self._warned: Set[str] = set()
         self._line: Deque[Creation] = deque()
         self._sender: Optional[asyncio.Task[None]] = None
         self._groups: Dict[float, List[Creation]] = {}
@@ -237,7 +245,7 @@ class AsyncCreator:
         while line:
             batch = take_batch(line)
             try:
-                await self._run(send_batch(batch))
+                await self._run(send_batch(batch, self._warned))
             finally:
                 _tell(batch)
 

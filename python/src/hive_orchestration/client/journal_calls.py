@@ -10,7 +10,7 @@ from ..context.creates import check_create, check_send
 from ..errors import DeadlineExceededError, FailedPreconditionError, InvalidArgumentError
 from ..messages.answers import Task
 from ..messages.durations import Duration, seconds_of
-from ..messages.entries import Key, SavedJournal, check_name, page_request, with_later_pages
+from ..messages.entries import APPROVAL, Key, SavedJournal, check_name, page_request, with_later_pages
 from ..messages.exchange import Steps, change, get, in_path, milliseconds, once, text_of, texts_of
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Items, Record
@@ -43,7 +43,8 @@ class JournalCalls(Calls):
 
     def wait_until_asked(self, task_id: str, name: str | None = None, timeout: Duration | None = None) -> Record:
         """Waits until a durable function has an open approval or is suspended for a signal, and returns that entry.
-        With a ``name``, only an approval or signal of that name counts.
+        With a ``name``, only an approval or signal of that name counts. An approval has a ``prompt``, and an ``id``
+        with which :meth:`approve_task` answers exactly this question.
 
         Raises FailedPreconditionError if the task ends first, and DeadlineExceededError after ``timeout`` seconds."""
         in_path(task_id, "task_id")
@@ -83,6 +84,9 @@ class JournalCalls(Calls):
     ) -> Record:
         """Answers the open approval ``name``, or the task's only one. Returns its ``name`` and the task's ``state``.
 
+        ``name`` should be a question's ``id``. Once the task has asked twice, a bare name could be meant for the
+        earlier question. That logs a warning, and an app's workflow refuses it.
+
         Raises FailedPreconditionError if it is not open: an answer cannot come early, late or twice."""
         if name is not None and not isinstance(name, str):  # False would count as no name, and approve
             advice = "to reject, pass reject=True"
@@ -92,7 +96,7 @@ class JournalCalls(Calls):
             body["data"] = plain_value(data, "data")
         return self.ask(
             change("POST", f"/tasks/{in_path(task_id, 'task_id')}/approve", body),
-            lambda answer: Record(name=str(Key.of(answer["key"])), state=answer.get("state", "")),
+            lambda answer: _answered(task_id, answer),
         )
 
     def rerun_task(
@@ -108,6 +112,11 @@ class JournalCalls(Calls):
         Returns its ``task_id``, ``kept_count``, and the first 1,000 names in ``kept``."""
         in_path(task_id, "task_id")
         return self.run(rerun_of(task_id, start_at, idempotency_key, keep_approvals=keep_approvals, dry_run=dry_run))
+
+
+def _answered(task_id: str, answer: Mapping[str, Any]) -> Record:
+    log_warnings(task_id, answer)
+    return Record(name=str(Key.of(answer["key"])), state=answer.get("state", ""))
 
 
 def rerun_of(task_id: str, start_at: str, idempotency_key: str = "", **flags: bool) -> Steps[Record]:
@@ -148,11 +157,16 @@ def _question_of(task_id: str, name: str, timeout: float | None) -> Steps[Record
             why = f": {task.message}" if task.message else ""
             raise FailedPreconditionError(f"{task_id} has ended as {answer['state']}, and does not ask for {what}{why}")
         for entry in answer.get("journal", {}).get("entries", ()):
-            return _entry_of(entry)
+            return Record(_entry_of(entry), id=entry.get("id") or _default_id(Key.of(entry["key"])))
         if not deadline.seconds_left():
             raise DeadlineExceededError(
                 f"{task_id} did not ask for {what} within {timeout:g} s", next_step="explain_task says what it is doing"
             )
+
+
+def _default_id(key: Key) -> str:
+    """Only approvals have an id, and only from release 1.3.0. A signal is sent by its name."""
+    return f"{key.name}#{key.ordinal}" if key.kind == APPROVAL else key.name
 
 
 def plain_value(value: Any, field: str) -> Any:

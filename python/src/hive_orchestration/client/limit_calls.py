@@ -6,6 +6,7 @@ from typing import Any, Dict, Mapping, Optional, Tuple
 
 from ..messages.durations import Duration
 from ..messages.exchange import change, get, in_path, milliseconds, text_of
+from ..messages.node_warnings import log_warnings
 from ..messages.records import Items, Record
 from ..transport.calls import Calls
 
@@ -148,10 +149,12 @@ def _settings(max_running: int = 0, rate: Rate = None, burst: int = 0) -> Dict[s
 
 
 def _limit_of(answer: Any) -> Record:
+    log_warnings(f"limit {answer['limit'].get('name')}", answer)
     return Record(answer["limit"])
 
 
 def _queue_of(answer: Any) -> Record:
+    log_warnings(f"queue {answer['queue'].get('name')}", answer)
     return Record(answer["queue"])
 
 

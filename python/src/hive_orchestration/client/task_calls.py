@@ -16,7 +16,7 @@ from ..messages.durations import Duration
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, seconds_text, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.platform_fields import annotations_of, with_title_first
-from ..messages.records import Id, Items
+from ..messages.records import Id, Items, Record
 from ..messages.specs import ArrayItems, Limits, Spec, converted_spec
 from ..messages.states import state_to_set, states_of
 from ..transport.calls import Calls
@@ -219,6 +219,13 @@ class TaskCalls(Calls):
         }
         return self.run(_list_tasks(query, limit, page_token, with_counts))
 
+    def list_failure_groups(self, *, task_type: str = "") -> Items[Record]:
+        """Failures by their cause, as ``hivectl task failures`` lists them. They include the cleanups and the signals of
+        entities that have failed for good. Each group has a ``type``, ``reason``, ``message`` and ``count``, and its
+        newest task as ``task_id``."""
+        request = get("/tasks", {"type": task_type, "with_error_groups": True, "limit": 1})
+        return self.ask(request, lambda answer: Items(map(Record, answer.get("error_groups", ()))))
+
     def update_task_status(
         self,
         task_id: str,
@@ -299,7 +306,8 @@ class TaskCalls(Calls):
         )
 
     def retry_task(self, task_id: str, *, expected_revision: str = "") -> TaskChange:
-        """Queues a task anew that failed or was canceled. A parked task is retried now."""
+        """Queues a task anew that failed or was canceled. A parked task is retried now. An app's entity continues
+        with its state and its messages."""
         body = texts_of(expected_revision=expected_revision)
         return self.ask(change("POST", f"/tasks/{in_path(task_id, 'task_id')}/retry", body), TaskChange.of)
 
@@ -328,7 +336,7 @@ class TaskCalls(Calls):
         return self.ask(change("POST", path, body, is_repeatable=True), TaskChange.of)
 
     def delete_task(self, task_id: str, *, expected_revision: str = "") -> TaskChange:
-        """Forgets a task that has ended."""
+        """Forgets a task that has ended. That resets an entity: its next message starts from the initial state."""
         body = texts_of(expected_revision=expected_revision)
         return self.ask(change("DELETE", f"/tasks/{in_path(task_id, 'task_id')}", body), TaskChange.of)
 

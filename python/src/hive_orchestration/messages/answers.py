@@ -86,7 +86,10 @@ class Task(Record):
     is_parked: bool
     """Whether a bug has parked it. This stays true while it is being retried."""
     parking: Dict[str, Any]
-    """While it is parked: the bug's ``message``, the ``count`` of attempts that met it, and ``since_at``."""
+    """While it is parked: the bug's ``message``, the ``count`` of attempts that met it, and ``since_at``. The
+    ``cause`` is ``step`` for a step that keeps failing, and ``attempts`` for a run that needs a retry or a cancel."""
+    lost_work: Dict[str, Any]
+    """If a cleanup or an entity's signal has failed for good: the ``count``, and the last ``reason`` and ``message``."""
 
     @property
     def is_final(self) -> bool:
@@ -129,6 +132,7 @@ class Task(Record):
             version=status.get("run", {}).get("version", ""),
             is_parked=bool(parking),
             parking=parking,
+            lost_work=status.get("lost_work", {}),
             description=spec.get("description", ""),
             updated_at=status.get("updated_at") or status.get("finished_at") or status.get("created_at", ""),
             stage=status.get("stage", ""),
