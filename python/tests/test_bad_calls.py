@@ -314,8 +314,8 @@ CASES: Dict[str, Case] = {
     "cluster: number is a text": (lambda c: c.change_cluster("add", "2"), InvalidArgumentError, "node_id"),
     "cluster: endpoint is bytes": (lambda c: c.change_cluster("add", 2, b"[::1]:5"), InvalidArgumentError, "endpoint"),
     "token: name is bytes": (lambda c: c.create_token(b"a", "reader"), InvalidArgumentError, "name"),
-    "token: lifetime is a text": (
-        lambda c: c.create_token("a", "reader", lifetime="1h"),
+    "token: lifetime has no unit": (
+        lambda c: c.create_token("a", "reader", lifetime="1"),
         InvalidArgumentError,
         "lifetime",
     ),

@@ -281,7 +281,7 @@ def test_schedules_can_be_turned_off(client):
     [
         ({"cron": OLD, "every": 5}, "every"),
         ({"every": 0}, "every"),
-        ({"every": "5m"}, "every"),
+        ({"every": "5"}, "every"),
         ({"cron": "* * * * * *"}, "cron"),
         ({"cron": []}, "cron"),
         ({"every": 5, "time_zone": "UTC"}, "time_zone"),

@@ -111,7 +111,7 @@ def test_a_text_has_the_units_of_plan_files(text, ms):
 @pytest.mark.parametrize("text", ["30", "s", "-1s", "1s1m", "1.2.3s", "2 weeks"])
 def test_a_text_that_is_no_duration_names_its_option(text):
     for field, call in (("deadline", hive.PlanBuilder), ("drain_timeout", hive.Worker)):
-        with pytest.raises(hive.InvalidArgumentError, match=f"{field}: .*needs a unit"):
+        with pytest.raises(hive.InvalidArgumentError, match=f"field: {field}.*needs a unit"):
             call(**{field: text})
 
 

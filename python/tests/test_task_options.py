@@ -48,7 +48,7 @@ def test_backoff_start_time_timeouts_and_trace_reach_the_node(hive_server):
 
 
 @pytest.mark.parametrize(
-    "wrong", [{"backoff": "1s"}, {"backoff_jitter": 20}, {"backoff_multiplier": 0.5}, {"start_at": 5}, {"include": [1]}]
+    "wrong", [{"backoff": "1"}, {"backoff_jitter": 20}, {"backoff_multiplier": 0.5}, {"start_at": 5}, {"include": [1]}]
 )
 def test_a_wrong_value_names_its_option(wrong, hive_server):
     with pytest.raises(InvalidArgumentError) as refused:

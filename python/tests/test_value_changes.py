@@ -314,7 +314,7 @@ def test_a_value_that_only_takes_its_annotated_type_has_not_changed(caplog):
     assert job.title == Path("b")
     assert received(Job, sent(Job, job, strict=True)).at == datetime(2030, 10, 27, 0, 30, tzinfo=timezone.utc)
     assert sent(Price, {"gross": 1}, strict=True) == {"gross": 1}
-    assert sent(dict, {1: (2, 3)}, strict=True) == {"1": [2, 3]}
+    assert sent(dict, {"1": (2, 3)}, strict=True) == {"1": [2, 3]}
     assert caplog.messages == []
 
 

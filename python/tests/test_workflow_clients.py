@@ -60,7 +60,7 @@ def test_waiting_for_a_question_raises_when_the_task_ends(scene):
         function.submit().wait_until_asked("release", SECONDS)
     with pytest.raises(NotFoundError):
         scene.client.wait_until_asked("task-0000000zzzzzz")
-    for field, arguments in (("name", ("a#2",)), ("timeout", ("a", "1s"))):
+    for field, arguments in (("name", ("a#2",)), ("timeout", ("a", "1"))):
         with pytest.raises(InvalidArgumentError) as caught:
             function.submit().wait_until_asked(*arguments)
         assert caught.value.field == field

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import weakref
 from collections.abc import Sequence
-from typing import Any
+from contextlib import AbstractContextManager
+from typing import Any, Callable
 
-from ..client import Client, get_client
+from ..client import Client, KeyedHandle, get_client
+from ..client.targets import Target, checked_key
+from ..messages.specs import Spec
+from ..values.references import files_at
 
 
 class AppLink:
@@ -29,7 +33,7 @@ class AppLink:
             return get_client()
         own, url = self._own, self._url or get_client().settings.urls
         if own is None or (not self._url and own.settings.urls != url):
-            own = self._own = Client(url, token=self._token)
+            own = self._own = _OwnClient(url, token=self._token)
             weakref.finalize(own, own.blocking.close)  # The program did not create it, so it will not close it.
         return own
 
@@ -39,3 +43,31 @@ class AppLink:
 
     def __deepcopy__(self, _memo: object) -> AppLink:
         return self
+
+
+class _OwnClient(Client):
+    """The default client may not reach these nodes, so this one also carries the files of its calls."""
+
+    def _with_files(self) -> AbstractContextManager[None]:
+        return files_at(self)
+
+
+class AppKeyedHandle(KeyedHandle):
+    """The keyed handle of an app's function. It looks for its client at each call, so a module can create it before a
+    test or a command has chosen the node."""
+
+    def __init__(
+        self, key: str, find_client: Callable[[], Client], new_spec: Callable[[], Spec], submit_timeout: float | None
+    ) -> None:
+        self.key = checked_key(key, "key")
+        self._find_client = find_client
+        self._new_spec = new_spec
+        self._submit_timeout = submit_timeout
+
+    @property
+    def client(self) -> Client:  # type: ignore[override]
+        """The client of the function."""
+        return self._find_client()
+
+    def _message_target(self) -> Target:
+        return Target(unique_key=self.key, runs_eagerly=True)

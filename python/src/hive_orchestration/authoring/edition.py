@@ -1,4 +1,4 @@
-"""Edition 2027: the values that it chooses for options, and the values that it refuses. A released edition is frozen."""
+"""Edition 2027: the values that it chooses for options, and those that it refuses. A released edition is frozen."""
 
 from __future__ import annotations
 
@@ -58,7 +58,8 @@ def check_map(options: Mapping[str, Any]) -> None:
 
 
 def options_of_call(options: Mapping[str, Any], key_prefix: str) -> dict[str, Any]:
-    """The options with the edition's retries, and with ``key_prefix`` before the unique key."""
+    """The options with the edition's retries, and with ``key_prefix`` before the unique key. A key without a prefix
+    refuses a holder of another type."""
     chosen = dict(options)
     has_retries = any(options.get(name) is not None for name in ("max_attempts", "max_retries"))
     if not has_retries and not options.get("queue"):  # Retries that are sent would override those of the queue.
@@ -68,12 +69,20 @@ def options_of_call(options: Mapping[str, Any], key_prefix: str) -> dict[str, An
     return chosen
 
 
+def with_unique_settings(options: dict[str, Any], declared: object) -> dict[str, Any]:
+    """A call that gives only a unique key keeps the settings that its function declares, such as ``lasting``."""
+    key = options.get("unique")
+    if key and isinstance(key, str) and isinstance(declared, Mapping):
+        return {**options, "unique": {**declared, "key": key}}
+    return options
+
+
 def _unique_of(unique: Mapping[str, Any], key_prefix: str) -> Mapping[str, Any]:
     key = unique.get("key", "")
     if not isinstance(key, str):
         raise InvalidArgumentError(f"must be a string, got {key!r:.200}", field="unique", next_step="pass str(key)")
     if not key or not key_prefix:
-        return unique
+        return {"is_type_checked": True, **unique}
     whole = (key_prefix + key).encode(errors="surrogatepass")
     is_hashed = len(whole) > _KEY_BYTES_MAX and "${{" not in key  # The node must be able to read a template.
     return {**unique, "key": hashlib.sha256(whole).hexdigest() if is_hashed else key_prefix + key}

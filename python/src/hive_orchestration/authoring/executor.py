@@ -36,6 +36,7 @@ class HiveExecutor(concurrent.futures.Executor):
 
     def __init__(self, client: Optional[Client] = None) -> None:
         self._client = client or get_client()
+        self._has_own_client = client is not None
         self._is_shut_down = False
         self.renew()
         renew_in_children(self)
@@ -92,21 +93,24 @@ class HiveExecutor(concurrent.futures.Executor):
         if wait:
             self._thread.join()
 
-    async def _create(self, spec: Spec, clock: SubmitClock) -> TaskChange:
+    async def _create(self, function: TaskFunction[..., Any, Any], spec: Spec, clock: SubmitClock) -> TaskChange:
         with clock:
-            return await self._client.here().creator.create(spec)
+            return await self._client_of(function).here().creator.create(spec)
+
+    def _client_of(self, function: TaskFunction[..., Any, Any]) -> Client:
+        return self._client if self._has_own_client or function._app is None else function._sender()
 
     async def _call(self, function: TaskFunction[..., Any, Any], spec: Spec, clock: SubmitClock) -> Any:
         call = asyncio.current_task()
         assert call is not None
         self._calls.add(call)
-        creating = asyncio.ensure_future(self._create(spec, clock))
+        creating = asyncio.ensure_future(self._create(function, spec, clock))
         try:
             created = await asyncio.shield(creating)
-            return await function.handle(created.task_id, self._client)
+            return await function.handle(created.task_id, self._client_of(function))
         except asyncio.CancelledError:
             with contextlib.suppress(HiveError):  # there is none, or it has ended
-                await self._client.cancel_task((await creating).task_id)
+                await self._client_of(function).cancel_task((await creating).task_id)
             raise
         finally:
             self._calls.discard(call)

@@ -20,7 +20,7 @@ from ..context import current_context
 from ..errors import InvalidArgumentError, UnavailableError
 from ..files.renewal import Upload, upload_and_watch, watch
 from ..files.transfer import Progress, Transfer
-from ..values.references import Referable, Reference, is_reference
+from ..values.references import Referable, Reference, file_client, is_reference
 from . import tasks
 
 _eager_paths: dict[str, Path] = {}
@@ -46,6 +46,7 @@ class File(Referable):
         self._path = path
         self._reference = reference
         self._client = client
+        self._app_client: Client | None = file_client.get()
         self._upload: Upload | None = None
         self._lock = threading.Lock()
 
@@ -125,8 +126,10 @@ class File(Referable):
 
     def _transfer(self, progress: Progress | None) -> Transfer:
         files = None if self._client else current_context().attempt_files()
+        self._app_client = self._app_client or file_client.get()
+        client = self._client or self._app_client
         transfer: Transfer = (
-            files.transfer(progress) if files else Transfer((self._client or get_client()).settings, progress=progress)
+            files.transfer(progress) if files else Transfer((client or get_client()).settings, progress=progress)
         )
         return transfer
 

@@ -112,7 +112,8 @@ class PlanBuilder:
         ``needs=`` names more steps to wait for. If the function itself takes ``needs``, pass them to ``with_options``.
         """
         needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
-        payload, options = function.parts_of(args, kwargs, is_step=True)
+        with function._with_files():
+            payload, options = function.parts_of(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)
         if items_of := source_names(options.get("items_of")):
             select_earlier_items(payload, items_of)
@@ -212,7 +213,8 @@ class PlanBuilder:
         def``."""
         parent = {"parent_task_id": text_of(parent_task_id, "parent_task_id")} if parent_task_id else {}
         client = client or (self._app.client() if self._app else get_client())
-        return client._submit(parent, self._document_with_modules(), "", dict(self._codecs))
+        with client._with_files():
+            return client._submit(parent, self._document_with_modules(), "", dict(self._codecs))
 
 
 def _names_of(needs: Any) -> List[str]:

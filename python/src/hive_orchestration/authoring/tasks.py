@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import sys
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -42,7 +42,7 @@ from ..messages.specs import Spec
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from ..values.set_order import with_sorted_sets
 from . import edition
-from .app_link import AppLink
+from .app_link import AppKeyedHandle, AppLink
 from .declared import Declared
 from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
 from .function_source import FunctionSource
@@ -62,6 +62,7 @@ Result = TypeVar("Result")
 
 submit_hook: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Handle[Any]]] = None
 submit_hook_async: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Awaitable[Handle[Any]]]] = None
+keyed_hook: Optional[Callable[[TaskFunction[Any, Any, Any]], None]] = None
 """Set inside :func:`submitting_to`."""
 
 
@@ -69,15 +70,17 @@ submit_hook_async: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Awaita
 def submitting_to(
     hook: Callable[[TaskFunction[Any, Any, Any], Spec], Handle[Any]],
     hook_async: Callable[[TaskFunction[Any, Any, Any], Spec], Awaitable[Handle[Any]]],
+    before_message: Callable[[TaskFunction[Any, Any, Any]], None],
 ) -> Iterator[None]:
-    """For eager mode: inside the block, the calls that any thread submits go to these hooks instead of a node."""
-    global submit_hook, submit_hook_async
-    before = submit_hook, submit_hook_async
-    submit_hook, submit_hook_async = hook, hook_async
+    """For eager mode: inside the block, the calls that any thread submits go to these hooks instead of a node.
+    ``before_message`` gets each function that a message to a key may start."""
+    global submit_hook, submit_hook_async, keyed_hook
+    before = submit_hook, submit_hook_async, keyed_hook
+    submit_hook, submit_hook_async, keyed_hook = hook, hook_async, before_message
     try:
         yield
     finally:
-        submit_hook, submit_hook_async = before
+        submit_hook, submit_hook_async, keyed_hook = before
 
 
 class TaskFunction(Generic[P, Returned, Result]):
@@ -197,11 +200,14 @@ class TaskFunction(Generic[P, Returned, Result]):
         """The handle of whichever task holds the unique ``key``. This call sends nothing.
 
         A signal or request through the handle starts a task with these arguments if none holds the key. The arguments
-        are checked and encoded with each message.
+        are checked and encoded with each message. With the option ``unique={"lasting": "always"}``, the key has only
+        one run, and refuses messages after its end.
         """
         check_start_options(self.options)
         self._refuse_call_name()
-        new_spec = functools.partial(self._spec, args, kwargs)
+        new_spec = functools.partial(self._start_spec, args, kwargs)
+        if self._app is not None:
+            return AppKeyedHandle(key, self._sender, new_spec, self.submit_timeout)
         return KeyedHandle(key, self._sender(), new_spec, self.submit_timeout)
 
     def with_options(
@@ -222,6 +228,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         if self.durable.has_edition:
             edition.check_options(options)
             self.declared.check_attempts(options)
+            options = edition.with_unique_settings(options, self.options.get("unique"))
         other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
         vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
         other.submit_timeout = submit_timeout
@@ -257,8 +264,17 @@ class TaskFunction(Generic[P, Returned, Result]):
             )
 
     def _spec(self, args: Any, kwargs: Any) -> Spec:
-        payload, options = self.parts_of(args, kwargs)
-        return with_module(traced(task_spec(self.task_type, payload, **options)), self.type_module)
+        with self._with_files():
+            payload, options = self.parts_of(args, kwargs)
+            return with_module(traced(task_spec(self.task_type, payload, **options)), self.type_module)
+
+    def _start_spec(self, args: Any, kwargs: Any) -> Spec:
+        if keyed_hook is not None:
+            keyed_hook(self)
+        return self._spec(args, kwargs)
+
+    def _with_files(self) -> AbstractContextManager[None]:
+        return self._sender()._with_files() if self._app else nullcontext()
 
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""

@@ -88,20 +88,23 @@ class KeyedHandle(Messaging):
         return self._message(name, value, idempotency_key, is_request=True)
 
     def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
-        return Message(
-            self._message_target(),
-            name,
-            value,
-            idempotency_key,
-            is_request=is_request,
-            new_start=self._new_start,
-            submit_timeout=self._submit_timeout,
-        )
+        with self.client._with_files():
+            return Message(
+                self._message_target(),
+                name,
+                value,
+                idempotency_key,
+                is_request=is_request,
+                new_start=self._new_start,
+                submit_timeout=self._submit_timeout,
+            )
 
     def _new_start(self) -> Spec:
         """Each message has its own, with the current trace. The message's idempotency key covers it."""
         spec = self._new_spec()
         del spec["idempotency_key"]
+        if "unique" in spec:
+            spec["unique"] = {"key": self.key, "lasting": spec["unique"]["lasting"]}
         return spec
 
 

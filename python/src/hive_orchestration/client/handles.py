@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import math
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, Tuple, TypeVar, cast
 
 from ..base.time_limit import time_limit
@@ -11,7 +13,7 @@ from ..messages.answers import Task, TaskChange
 from ..messages.celery_hints import HANDLE_ATTRIBUTES, missing_attribute
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import Steps, get, in_path, once
-from ..messages.records import Id, Items, Record
+from ..messages.records import EAGER_PREFIX, Id, Items, Record
 from ..messages.specs import Spec
 from ..messages.task_tokens import TaskToken
 from . import Client, client_at
@@ -21,7 +23,7 @@ from .messaging import Messaging
 from .progress import Progress, progress_of
 from .results import add_items, lacks_items, result_of
 from .submit_timeout import checked_timeout, or_default
-from .targets import Target
+from .targets import LATE_SECONDS, Target
 from .waiting import Deadline, any_end_of, end_of
 
 if TYPE_CHECKING:
@@ -50,15 +52,20 @@ class Handle(Messaging, Generic[T]):
         Raises :class:`TaskFailedError` or :class:`TaskCanceledError` if there is no result, and
         :class:`DeadlineExceededError` after ``timeout`` seconds; the task goes on then.
         """
+        if self._may_be_retried():
+            self.client.blocking.run(self._notice_retry())
         if self.ended is None:
             self.ended = self.client.blocking.run(end_of(self.task_id, timeout))
         if lacks_items(self.ended):
             self.client.blocking.run(add_items(self.ended, self._codec))
-        return cast(T, result_of(self.ended, self._codec))
+        with self.client._with_files():
+            return cast(T, result_of(self.ended, self._codec))
 
     async def result_async(self, timeout: Optional[Duration] = None) -> T:
         """The same for ``async def``; ``await handle`` is short for it."""
         timeout = seconds_of(timeout)
+        if self._may_be_retried():
+            await self.client.here().run(self._notice_retry())
         if self.ended is None:
             try:
                 self.ended = await asyncio.wait_for(self.client.here().waiter.end_of(self.task_id), timeout)
@@ -66,13 +73,16 @@ class Handle(Messaging, Generic[T]):
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
         if lacks_items(self.ended):
             await self.client.here().run(add_items(self.ended, self._codec))
-        return cast(T, result_of(self.ended, self._codec))
+        with self.client._with_files():
+            return cast(T, result_of(self.ended, self._codec))
 
     def __await__(self) -> Generator[Any, None, T]:
         return self.result_async().__await__()
 
     def is_done(self) -> bool:
         """Whether the task has ended. Blocks to ask the node."""
+        if self._may_be_retried():
+            self.client.blocking.run(self._notice_retry())
         if self.ended is None:
             path = f"/tasks/{in_path(self.task_id, 'task_id')}"
             task = Task.of(self.client.blocking.run(once(get(path, {"with_payload": "false"}))))
@@ -117,7 +127,8 @@ class Handle(Messaging, Generic[T]):
         return self.client.signal_task(self.task_id, name, value, idempotency_key=idempotency_key)
 
     def approve(self, name: str = "", *, reject: bool = False, data: Any = None, message: str = "") -> Record:
-        """Answers an open approval; see :meth:`Client.approve_task`."""
+        """Answers an open approval. Pass the ``id`` of the question from :meth:`wait_until_asked`, so that a late or
+        repeated answer cannot approve the next one; see :meth:`Client.approve_task`."""
         return self.client.approve_task(self.task_id, name, reject=reject, data=data, message=message)
 
     def create_token(self, *, lifetime: Duration = 0.0) -> TaskToken:
@@ -150,15 +161,29 @@ class Handle(Messaging, Generic[T]):
     def _note_end(self, task: Task) -> None:
         self.ended = task
 
+    def _may_be_retried(self) -> bool:
+        return self.ended is not None and self.ended.state != "completed" and not self.task_id.startswith(EAGER_PREFIX)
+
+    def _notice_retry(self) -> Steps[None]:
+        """Forgets an end that a retry has replaced. It stays if the task is purged, or no node answers soon."""
+        with suppress(HiveError):
+            task = yield from _without_data(self.task_id, Deadline(LATE_SECONDS).ends_at)
+            if self.ended is not None and (task.state, task.attempt) != (self.ended.state, self.ended.attempt):
+                self.ended = None
+
     def _message_target(self) -> Target:
         return Target.of(self.task_id)
 
     def _current(self, timeout: Optional[Duration]) -> Task:
         with time_limit(or_default(checked_timeout(timeout, "timeout"))):
+            if self._may_be_retried():
+                self.client.blocking.run(self._notice_retry())
             return self.ended or self.client.blocking.run(_without_data(self.task_id))
 
     async def _current_async(self, timeout: Optional[Duration]) -> Task:
         with time_limit(or_default(checked_timeout(timeout, "timeout"))):
+            if self._may_be_retried():
+                await self.client.here().run(self._notice_retry())
             if self.ended is not None:
                 return self.ended
             return await self.client.here().run(_without_data(self.task_id))
@@ -168,9 +193,9 @@ def _unpickled(task_id: str, urls: Sequence[str], codec: Optional[Codec]) -> Han
     return Handle(task_id, client_at(urls), codec)
 
 
-def _without_data(task_id: str) -> Steps[Task]:
+def _without_data(task_id: str, ends_at: float = math.inf) -> Steps[Task]:
     query = {"with_payload": "false", "with_result": "false"}
-    return Task.of((yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}", query))))
+    return Task.of((yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}", query, ends_at=ends_at))))
 
 
 def handles_of(specs: Sequence[Spec], client: Client, codec: Optional[Codec] = None) -> Steps[List[Handle[Any]]]:
@@ -204,7 +229,7 @@ def wait_all(handles: Iterable[Handle[T]], timeout: Optional[Duration] = None) -
     waiting = list(handles)
     if waiting:
         _client_of(waiting).blocking.run(_all(waiting, timeout))
-    return [handle.result() for handle in waiting]
+    return [handle.result(timeout) for handle in waiting]
 
 
 def _client_of(handles: Sequence[Handle[Any]]) -> Client:
@@ -214,8 +239,12 @@ def _client_of(handles: Sequence[Handle[Any]]) -> Client:
 
 
 def _first(handles: Sequence[Handle[T]], timeout: Optional[Duration]) -> Steps[Handle[T]]:
-    if all(handle.ended is None for handle in handles):
-        yield from _note_ends(handles, timeout)
+    for handle in handles:
+        if handle._may_be_retried():
+            yield from handle._notice_retry()
+        if handle.ended is not None:
+            return handle
+    yield from _note_ends(handles, timeout)
     return next(handle for handle in handles if handle.ended is not None)
 
 

@@ -14,7 +14,7 @@ from .targets import Target
 
 _REFUSED_OPTIONS = {
     "idempotency_key": "pass the idempotency key to signal or request instead",
-    "unique": "remove it; the key of keyed() is the task's unique key",
+    "unique": 'the key of keyed() is the unique key; remove it, or pass only {"lasting": "always"}',
     "items": "an array cannot receive signals; start it from the function",
 }
 
@@ -83,5 +83,5 @@ class Messaging:
 def check_start_options(options: dict[str, Any]) -> None:
     """Raises InvalidArgumentError for a task option that cannot go with a key."""
     for name, advice in _REFUSED_OPTIONS.items():
-        if options.get(name) not in (None, ""):
+        if options.get(name) not in (None, "") and (name, options[name]) != ("unique", {"lasting": "always"}):
             raise InvalidArgumentError("cannot be combined with keyed()", field=name, next_step=advice)

@@ -63,11 +63,13 @@ class PlanCreated(Record):
         steps. Raises :class:`TaskFailedError` with the step that failed the plan, :class:`TaskCanceledError` if the
         plan was canceled or ``step`` was skipped, and :class:`DeadlineExceededError` after ``timeout`` seconds.
         """
-        return result_of(*self._connected().blocking.run(self._outcome(timeout, step)))
+        with self._connected()._with_files():
+            return result_of(*self._connected().blocking.run(self._outcome(timeout, step)))
 
     async def result_async(self, timeout: Optional[Duration] = None, *, step: str = "") -> Any:
         """The same for ``async def``."""
-        return result_of(*await self._connected().here().run(self._outcome(timeout, step)))
+        with self._connected()._with_files():
+            return result_of(*await self._connected().here().run(self._outcome(timeout, step)))
 
     def __getstate__(self) -> dict[str, Any]:
         return {**vars(self), "_client": None}

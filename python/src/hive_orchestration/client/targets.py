@@ -23,10 +23,12 @@ _NEWER_FIELDS = ("start", "is_request", "wait")
 
 @dataclasses.dataclass(frozen=True)
 class Target:
-    """A task by its id, or the tasks that hold a unique key. Exactly one field is set."""
+    """A task by its id, or the tasks that hold a unique key. Exactly one of the two is set."""
 
     task_id: str = ""
     unique_key: str = ""
+    runs_eagerly: bool = False
+    """Whether eager mode can run the key's function."""
 
     @classmethod
     def of(cls, task_id: str | None, unique_key: str = "") -> Target:
@@ -48,8 +50,8 @@ class Target:
         return (yield from ask(lambda: get(path, query) if deadline is None else long_poll(path, query, deadline)))
 
     def refuse_if_eager(self) -> None:
-        """Eager mode has no unique keys, and a test must not reach a real node by accident."""
-        if self.unique_key and providers.is_eager():
+        """A test must not reach a real node by accident."""
+        if self.unique_key and not self.runs_eagerly and providers.is_eager():
             raise FailedPreconditionError(
                 f"eager mode cannot talk to {self}, because it runs each task to its end when it is submitted",
                 next_step="test this with a node, such as the fixture hive_server",

@@ -7,7 +7,8 @@ from typing import Callable, Optional
 from ..messages.exchange import Reply, Request
 
 answer: Optional[Callable[[Request], Optional[Reply]]] = None
-"""Sees each request of a client, and returns None for those that go to a node. Must not block. Raises HiveError."""
+"""Sees each request of a client, and returns None for those that go to a node. It blocks only to run the
+receiver of a message. Raises HiveError."""
 
 
 def answer_with(function: Callable[[Request], Optional[Reply]]) -> None:

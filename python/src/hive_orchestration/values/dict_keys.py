@@ -51,10 +51,10 @@ def check_keys(
     try:
         lost = _count_other_keys(value)
         if lost and rebuild is not None:
-            lost -= _count_other_keys(rebuild(value))
+            lost = _count_lost_keys(value, rebuild(value))
     except Exception:  # The value cannot be sent at all, and its encoding will say why.
         return
-    if lost <= 0:
+    if not lost:
         return
     problem = "a dict has a key that is no string, and that would arrive as one"
     advice = "use strings as keys, or annotate the type, as in dict[int, str]"
@@ -73,6 +73,16 @@ def _count_other_keys(value: Any) -> int:
     elif not isinstance(value, (list, tuple)):
         return 0
     return count if _SCALARS.issuperset(map(type, value)) else count + sum(map(_count_other_keys, value))
+
+
+def _count_lost_keys(given: Any, rebuilt: Any) -> int:
+    """The fields of classes do not count, because the codec compares those."""
+    if isinstance(given, dict) and isinstance(rebuilt, dict):
+        lost = sum(not isinstance(key, str) for key in given) - sum(not isinstance(key, str) for key in rebuilt)
+        return max(lost, 0) + sum(_count_lost_keys(part, rebuilt[key]) for key, part in given.items() if key in rebuilt)
+    if isinstance(given, (list, tuple)) and isinstance(rebuilt, (list, tuple)):
+        return sum(map(_count_lost_keys, given, rebuilt))
+    return 0
 
 
 def _key_types(hint: Any) -> frozenset[type]:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Any, ClassVar
 
 from ..errors import InvalidArgumentError
@@ -11,6 +13,19 @@ from ..errors import InvalidArgumentError
 Reference = dict[str, Any]
 
 _HASH = re.compile(r"[0-9a-f]{64}")
+
+file_client: ContextVar[Any] = ContextVar("hive_file_client", default=None)
+"""Set inside :func:`files_at`."""
+
+
+@contextmanager
+def files_at(client: object) -> Iterator[None]:
+    """The files that are uploaded or received inside the block use this client instead of the default one."""
+    token = file_client.set(client)
+    try:
+        yield
+    finally:
+        file_client.reset(token)
 
 
 class Referable:

@@ -6,15 +6,16 @@ import asyncio
 import contextvars
 import itertools
 import json
+import logging
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import datetime, timezone
-from typing import Any, Dict, Generator, Iterator, List, Mapping, Optional, cast
+from typing import Any, Dict, Generator, Iterator, List, Mapping, Optional, Tuple, cast
 
 from ..authoring.tasks import TaskFunction, submitting_to
 from ..base import framework
 from ..base.interpreter import thread_loop
-from ..base.running_loop import separate_loop
+from ..base.running_loop import running_loop, separate_loop
 from ..client.handles import Handle
 from ..context import Context
 from ..durable.front import Front
@@ -22,15 +23,18 @@ from ..durable.journal import Journal
 from ..durable.link import Link
 from ..durable.local import LocalLink
 from ..durable.rules import Rules
-from ..errors import InvalidArgumentError
+from ..errors import AlreadyExistsError, InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task
 from ..messages.exchange import encode
 from ..messages.records import EAGER_PREFIX
 from ..messages.specs import Spec
 from ..reports.encoding import Report
 from ..reports.failures import as_message
+from .eager_keys import MailboxLink, Resume, SentMessage
 from .eager_store import EagerStore
 from .run import CANCELED, DEFAULT_ATTEMPTS, Host, Run
+
+_log = logging.getLogger("hive_orchestration")
 
 _numbers = itertools.count(1)
 _store = EagerStore()
@@ -54,7 +58,13 @@ class _EagerRun(Run):
         self.status = status
 
     def _new_link(self) -> Link:
+        if isinstance(self.link, MailboxLink):
+            self.link.suspend_with(self._suspend)
         return self.link
+
+    def _suspend(self) -> None:
+        assert self._durable is not None
+        self._durable.journal.machine.end("suspended", {})
 
     def log(self, text: str, stream: str = "stdout") -> None:
         Context.log(self, text, stream)
@@ -78,9 +88,12 @@ def eager() -> Iterator[None]:
     TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply.
 
     Until the block ends, ``get_task``, handles, ``get_journal`` and ``get_task_logs`` find these tasks by their ids,
-    and a handle has the published state and the stream of an ended task. Other calls still need a node.
+    and a handle has the published state and the stream of an ended task. An idempotency key creates one task.
+
+    A ``keyed`` handle of an app's workflow has ``signal``, ``request`` and ``published``. Each message runs the
+    workflow until it waits for the next one, and no time passes in that wait. Other calls still need a node.
     """
-    with submitting_to(_submit, _submit_async), _store.keeping():
+    with submitting_to(_submit, _submit_async, _expect_messages), _store.keeping():
         yield
 
 
@@ -89,7 +102,25 @@ def _submit(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
 
 
 async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
-    return _handle(function, await _run_async(function, spec))
+    return _handle(function, await _run_async(function, _attempts(function, spec)))
+
+
+def _expect_messages(function: TaskFunction[Any, Any, Any]) -> None:
+    def start(spec: Spec, waiting: List[SentMessage]) -> Tuple[MailboxLink, Resume]:
+        link = MailboxLink(waiting, max_attempts=_attempts_max(spec), run_in_place=run_in_place)
+        task, current_spec = _begin(spec, {}), dict(spec)
+
+        def resume() -> Task:
+            attempts = _attempts_until_rest(function, task, link, {}, current_spec)
+            if running_loop() is None:
+                return _run(function, attempts)
+            with ThreadPoolExecutor(1, initializer=separate_loop) as thread:
+                context = contextvars.copy_context()
+                return thread.submit(lambda: context.run(_run, function, attempts)).result()
+
+        return link, resume
+
+    _store.add_start(function.task_type, start)
 
 
 def local_front(context: Context, signals: Any = None, approvals: Any = None) -> Front:
@@ -100,14 +131,17 @@ def local_front(context: Context, signals: Any = None, approvals: Any = None) ->
 
 def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
     """Runs all attempts of a task, and returns the ended task."""
+    return _run(function, _attempts(function, spec))
+
+
+def _run(function: TaskFunction[Any, Any, Any], attempts: Attempts) -> Task:
     if function.is_async:
         if framework.installed is not None and thread_loop() is None:
             run_blocking = framework.installed.to_blocking(_run_async)
-            return cast(Task, contextvars.copy_context().run(run_blocking, function, spec))
+            return cast(Task, contextvars.copy_context().run(run_blocking, function, attempts))
         with ThreadPoolExecutor(1, initializer=separate_loop) as thread:  # this thread may be running an event loop
             context = contextvars.copy_context()
-            return thread.submit(lambda: context.run(lambda: asyncio.run(_run_async(function, spec)))).result()
-    attempts = _attempts(function, spec)
+            return thread.submit(lambda: context.run(lambda: asyncio.run(_run_async(function, attempts)))).result()
     try:
         run = next(attempts)
         while True:
@@ -118,12 +152,11 @@ def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
         return cast(Task, end.value)
 
 
-async def _run_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
+async def _run_async(function: TaskFunction[Any, Any, Any], attempts: Attempts) -> Task:
     if not function.is_async:
         if framework.installed is not None and not function.may_use_journal:  # its async steps need their own loop
-            return cast(Task, await asyncio.ensure_future(framework.installed.to_async(run_in_place)(function, spec)))
-        return await asyncio.to_thread(run_in_place, function, spec)
-    attempts = _attempts(function, spec)
+            return cast(Task, await asyncio.ensure_future(framework.installed.to_async(_run)(function, attempts)))
+        return await asyncio.to_thread(_run, function, attempts)
     try:
         run = next(attempts)
         while True:
@@ -141,12 +174,15 @@ async def _run_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
 
 def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
     handle = function.handle(task.id)
-    handle._note_end(task)
+    if task.is_final:  # otherwise a running task has the same idempotency key
+        handle._note_end(task)
     return handle
 
 
 def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec) -> Attempts:
     sent = encode(spec)
+    if (earlier := _task_of_key(function, json.loads(sent))) is not None:
+        return earlier
     fan_out = json.loads(sent).get("fan_out")
     if fan_out is None:
         return (yield from _attempts_of_one(function, sent, {}))
@@ -166,6 +202,23 @@ def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec) -> Attempts:
     return completed
 
 
+def _task_of_key(function: TaskFunction[Any, Any, Any], spec: Spec) -> Optional[Task]:
+    """The task that an earlier call with the same idempotency key has created."""
+    earlier = _store.task_of_key(spec.get("idempotency_key", ""))
+    if earlier is None:
+        return None
+    untraced = {"trace_parent": "", "trace_state": ""}
+    if {**earlier["spec"], **untraced} == {**spec, **untraced}:
+        return Task.of(earlier)
+    conflict = AlreadyExistsError(
+        f"was used for {earlier['id']}, which is a different task", field="idempotency_key", next_step="use a new key"
+    )
+    if function.durable.has_edition:
+        raise conflict
+    _log.warning("eager mode runs a task that a node would refuse: %s", conflict)
+    return None
+
+
 def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
     if "range_first" in fan_out:
         return list(range(fan_out["range_first"], fan_out["range_last"] + 1))
@@ -179,13 +232,21 @@ def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
 def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: Mapping[str, Any]) -> Attempts:
     spec = json.loads(sent)
     spec.pop("fan_out", None)
-    task = _begin(spec, place)
-    task_id = task["id"]
-    attempts_max = spec.get("retry", {}).get("max_attempts") or DEFAULT_ATTEMPTS
-    link = LocalLink(max_attempts=attempts_max, run_in_place=run_in_place)
-    failures = 0
-    for attempt in itertools.count(1):
-        assignment = {"task_id": task_id, "attempt": attempt, "spec": json.loads(sent), **place}
+    link = LocalLink(max_attempts=_attempts_max(spec), run_in_place=run_in_place)
+    return _attempts_until_rest(function, _begin(spec, place), link, place, json.loads(sent))
+
+
+def _attempts_max(spec: Spec) -> int:
+    return int(spec.get("retry", {}).get("max_attempts") or DEFAULT_ATTEMPTS)
+
+
+def _attempts_until_rest(
+    function: TaskFunction[Any, Any, Any], task: Dict[str, Any], link: LocalLink, place: Mapping[str, Any], spec: Spec
+) -> Attempts:
+    """Until the task has ended, or waits for a message. A restart changes ``spec``."""
+    task_id, attempts_max, failures = task["id"], _attempts_max(spec), 0
+    for attempt in itertools.count(task["status"].get("attempt", 0) + 1):
+        assignment = {"task_id": task_id, "attempt": attempt, "spec": json.loads(encode(spec)), **place}
         assignment["attempts_left"] = attempts_max - failures
         if (page := link.page())["entries"] or page["generation"]:
             assignment["journal"] = page
@@ -196,7 +257,7 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
         link.output.add(report)
         if "restarted" in report:
             link.restart()
-            sent = encode({**spec, "payload": None, **report["restarted"]})
+            spec.update({"payload": None, **report["restarted"]})
             continue
         failures += 1
         if failures == attempts_max or not report.get("failed", {}).get("is_retryable"):
@@ -216,7 +277,7 @@ def _begin(spec: Spec, place: Mapping[str, Any]) -> Dict[str, Any]:
 
 
 def _end(task: Mapping[str, Any], outcome: Mapping[str, Any], journal: Optional[Mapping[str, Any]] = None) -> Task:
-    ended = {**task, **outcome, "status": {**task["status"], **outcome["status"], "finished_at": _now()}}
+    ended = {**task, **outcome, "status": {**task["status"], "finished_at": _now(), **outcome["status"]}}
     _store.update(ended, journal)
     return Task.of(ended)
 
@@ -227,6 +288,8 @@ def _now() -> str:
 
 def _outcome(report: Mapping[str, Any]) -> Dict[str, Any]:
     status = {"attempt": report["attempt"]}
+    if "suspended" in report:
+        return {"status": {**status, "state": "blocked", "reason": "suspended", "finished_at": ""}}
     if "completed" in report:
         completed = report["completed"]
         result = {"payload": completed.get("result"), "content_type": completed.get("content_type", JSON_TYPE)}

@@ -17,7 +17,9 @@ from ..errors import FailedPreconditionError, InvalidArgumentError, NotFoundErro
 from ..messages.answers import JSON_TYPE
 from ..messages.exchange import API, Reply, Request, encode
 from ..messages.records import EAGER_PREFIX
+from ..messages.states import FINAL_STATES
 from ..transport import in_process
+from .eager_keys import Mailbox, Start
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -35,6 +37,7 @@ Query = Mapping[str, Sequence[str]]
 class _Kept:
     """One task. Its parts are stored as bytes, so that callers cannot change them and their size is known."""
 
+    idempotency_key: str = ""
     task: bytes = b""
     status: bytes = b""
     """Set while it is newer than the status in ``task``."""
@@ -55,6 +58,9 @@ class EagerStore:
         self._tasks: OrderedDict[str, _Kept] = OrderedDict()
         self._bytes = 0
         self._blocks = 0
+        self._ids_by_key: dict[str, str] = {}
+        self._starts: dict[str, Start] = {}
+        self._mailboxes: dict[str, Mailbox] = {}
         self._warned: set[str] = set()
         self.renew()
         renew_in_children(self)
@@ -76,6 +82,9 @@ class EagerStore:
                 self._blocks -= 1
                 if not self._blocks:
                     self._tasks.clear()
+                    self._ids_by_key.clear()
+                    self._starts.clear()
+                    self._mailboxes.clear()
                     self._warned.clear()
                     self._bytes = 0
 
@@ -83,10 +92,22 @@ class EagerStore:
         """Keeps a new task, given in the form of the API. An array is dropped before any of its items."""
         with self._lock:
             if self._blocks:
-                self._tasks[task["id"]] = _Kept()
+                kept = self._tasks[task["id"]] = _Kept(task["spec"].get("idempotency_key", ""))
+                if kept.idempotency_key:
+                    self._ids_by_key.setdefault(kept.idempotency_key, task["id"])
                 if array := self._tasks.get(task.get("array_task_id", "")):
                     array.item_ids.append(task["id"])
                 self.update(task)
+
+    def task_of_key(self, idempotency_key: str) -> Optional[dict[str, Any]]:
+        """The first task with this key, unless it has been dropped."""
+        with self._lock:
+            kept = self._tasks.get(self._ids_by_key.get(idempotency_key, ""))
+        return None if kept is None else dict(json.loads(kept.task))
+
+    def add_start(self, task_type: str, start: Start) -> None:
+        """Lets messages to keys start tasks of this type."""
+        self._starts[task_type] = start
 
     def update(self, task: Mapping[str, Any], journal: Optional[Mapping[str, Any]] = None) -> None:
         """Replaces a task and its journal, unless it has been dropped."""
@@ -102,7 +123,7 @@ class EagerStore:
                 kept.status = encode(status)
 
     def set_output(self, task_id: str, published: Mapping[str, Any], items: Sequence[Mapping[str, Any]]) -> None:
-        """Keeps the published state and the stream of a task that is ending."""
+        """Keeps the published state and the stream of a task that ends, or waits for a message."""
         with self._changing(task_id) as kept:
             if kept is not None:
                 kept.output = encode([published, items])
@@ -125,7 +146,26 @@ class EagerStore:
             return _reply({"items": [self._end_of(task_id) for task_id in task_ids]}) if task_ids else None
         if path == _TASKS and request.method == "GET":
             return self._list(parse_qs(query))
+        if self._blocks and path == f"{API}/signals":
+            return self._send(json.loads(request.body or b""))
+        if self._blocks and path in (f"{API}/published", f"{API}/stream"):
+            return self._read_key(request, parse_qs(query))
         return None
+
+    def _send(self, body: Mapping[str, Any]) -> Optional[Reply]:
+        if body.get("start", {}).get("type") not in self._starts:
+            return None
+        new = Mailbox(body["unique_key"], lambda spec, waiting: self._starts[spec["type"]](spec, waiting))
+        return _reply(self._mailboxes.setdefault(body["unique_key"], new).send(body))
+
+    def _read_key(self, request: Request, query: Query) -> Reply:
+        key = query["unique_key"][0]
+        if request.wait or "after" in query:
+            raise _unsupported(f"eager mode cannot follow the key {key!r}")
+        if (mailbox := self._mailboxes.get(key)) is None or mailbox.task is None:
+            raise NotFoundError(f"no task has held the key {key!r}")
+        kept = self._find(mailbox.task.id)
+        return _reply(_output_of(json.loads(kept.task), kept, "published", query))
 
     @contextmanager
     def _changing(self, task_id: str) -> Iterator[Optional[_Kept]]:
@@ -135,7 +175,9 @@ class EagerStore:
             yield kept
             self._bytes += (kept.size() if kept else 0) - before
             while len(self._tasks) > TASKS_MAX or self._bytes > BYTES_MAX:
-                self._bytes -= self._tasks.popitem(last=False)[1].size()
+                _, oldest = self._tasks.popitem(last=False)
+                self._bytes -= oldest.size()
+                self._ids_by_key.pop(oldest.idempotency_key, None)
                 self._warn_once(f"eager mode drops its oldest tasks: it keeps {_limits()}")
 
     def _find(self, task_id: str) -> _Kept:
@@ -154,7 +196,7 @@ class EagerStore:
             parts = "a task, its journal, its log, its published state and its stream"
             raise _unsupported(f"{task_id} ran in eager mode, which can only return {parts}")
         if part in ("published", "stream"):
-            return _reply(_output_of(kept, part, query))
+            return _reply(_output_of(_ended(json.loads(kept.task)), kept, part, query))
         if part == "logs":
             return Reply(200, "text/plain", bytes(kept.log))
         task = _ended(json.loads(kept.task)) if request.wait else json.loads(kept.task)
@@ -196,8 +238,7 @@ class EagerStore:
             _log.warning(message)
 
 
-def _output_of(kept: _Kept, part: str, query: Query) -> dict[str, Any]:
-    task = _ended(json.loads(kept.task))
+def _output_of(task: Mapping[str, Any], kept: _Kept, part: str, query: Query) -> dict[str, Any]:
     published, items = json.loads(kept.output or b"[{},[]]")
     answer = {"task_id": task["id"], "state": task["status"]["state"]}
     after = query.get("after", ["0"])[0]
@@ -221,7 +262,7 @@ def _listed(task: dict[str, Any], query: Query) -> dict[str, Any]:
 
 
 def _ended(task: dict[str, Any]) -> dict[str, Any]:
-    if task["status"]["state"] == "running":
+    if task["status"]["state"] not in FINAL_STATES:
         raise _unsupported(f"{task['id']} is still running, and eager mode cannot wait for a task")
     return task
 

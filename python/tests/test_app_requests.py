@@ -1,0 +1,233 @@
+"""The edition only chooses the values of options, or refuses a call. These tests need no node."""
+
+import hashlib
+import pickle
+import socket
+import threading
+from contextlib import contextmanager
+from datetime import datetime, timezone
+from typing import Any
+
+import pytest
+
+from hive_orchestration import Context, Hive, InvalidArgumentError, PlanBuilder, Worker, get_client, task
+from hive_orchestration.client import submit_timeout
+from hive_orchestration.testing import eager
+from hive_orchestration.worker.schedules.declarations import declarations_of
+
+shop = Hive("shop", edition=2027, token="secret")
+
+
+def echo(value=None):
+    return value
+
+
+@shop.task(max_attempts=2)
+def ship(): ...
+
+
+@pytest.fixture
+def app():
+    return Hive("shop", edition=2027)
+
+
+@contextmanager
+def refused(beginning):
+    with pytest.raises(InvalidArgumentError) as caught:
+        yield
+    assert f"{caught.value.field}: {caught.value.message}".startswith(beginning)
+
+
+def request_of(function):
+    spec = function.spec_of((), {})
+    del spec["idempotency_key"]
+    return spec
+
+
+@pytest.mark.parametrize(
+    ("kind", "given", "written_out"),
+    [
+        ("task", {}, {}),
+        ("task", {"max_attempts": 2}, {"max_attempts": 2}),
+        ("task", {"max_retries": 0}, {"max_attempts": 1}),
+        ("task", {"backoff": "5s"}, {"backoff": 5}),
+        ("task", {"queue": "mail"}, {"queue": "mail", "max_attempts": 0}),
+        ("task", {"start_at": "2030-01-31T09:00:00+01:00"}, {"start_at": "2030-01-31T09:00:00+01:00"}),
+        ("task", {"unique": "42"}, {"unique": "shop.job:42"}),
+        ("task", {"unique": {"key": "42", "for_ms": 9}}, {"unique": {"key": "shop.job:42", "for_ms": 9}}),
+        ("task", {"unique": "k" * 119}, {"unique": "shop.job:" + "k" * 119}),
+        ("task", {"unique": "k" * 120}, {"unique": hashlib.sha256(b"shop.job:" + b"k" * 120).hexdigest()}),
+        ("workflow", {"unique": "42"}, {"unique": {"key": "42", "is_type_checked": True}}),
+    ],
+)
+def test_a_request_equals_one_with_written_out_options(kind, given, written_out):
+    declared = getattr(Hive("shop", edition=2027), kind)("job", **given)(echo)
+    per_call = getattr(Hive("shop", edition=2027), kind)("job")(echo).with_options(**given)
+    expected = request_of(task("shop.job", **{"max_attempts": 10, **written_out})(echo))
+    assert request_of(declared) == request_of(per_call) == expected
+
+
+def test_a_function_that_moves_into_an_app_can_keep_its_type_and_keys(app):
+    moved = app.task(prefix=False, unique="42")(echo)
+    assert request_of(moved) == request_of(task(echo, max_attempts=10, unique={"key": "42", "is_type_checked": True}))
+
+
+def test_a_key_keeps_the_declared_lasting(app):
+    order = app.workflow(unique={"lasting": "always"})(echo)
+    assert order.keyed("17")._new_start()["unique"] == {"key": "17", "lasting": "always"}
+    assert request_of(order.with_options(unique="17"))["unique"]["lasting"] == "always"
+
+
+def test_only_plain_functions_join_the_edition_when_they_are_added(app):
+    app.add(task(echo), echo)
+    assert {name: one.durable.has_edition for name, one in app._functions.items()} == {"echo": False, "shop.echo": True}
+
+
+def test_a_plan_is_strict_and_names_its_steps_without_the_app(app):
+    plan, written_out = app.plan("p", deadline="1m"), PlanBuilder("p", deadline=60, strict=True)
+    plan.call(app.task(echo), 1)
+    written_out.step("echo", "shop.echo", {"value": 1}, max_attempts=10)
+    assert plan.document() == written_out.document()
+
+
+@pytest.mark.parametrize("app_of_worker", ["shop", ""])
+def test_a_schedule_has_the_prefix_once(app, app_of_worker):
+    (declared,) = declarations_of([app.task(every="1h")(echo)], app_of_worker)
+    spec = declared.spec
+    assert (spec["name"], spec["task"]["type"], spec["task"]["retry"]) == ("shop.echo",) * 2 + ({"max_attempts": 10},)
+
+
+def test_the_worker_equals_one_with_written_out_options(app):
+    threads = Worker(app="shop", check_modules=True, slots=2, queues=["a"])
+    assert Hive("shop", edition=2027, slots=2, queues=["a"])._options == threads._options
+    processes = Worker(app="shop", check_modules=True, processes=2, start_method="spawn")
+    app._override(processes=2)
+    assert app._options == Hive("shop", edition=2027, processes=2)._options == processes._options
+    forking = Hive("shop", edition=2027, start_method="fork")
+    forking._override(processes=2)
+    assert forking._options.start_method == "fork"
+
+
+def test_a_submit_waits_five_seconds_only_outside_tasks(app, monkeypatch):
+    monkeypatch.setattr(submit_timeout, "_default", None)
+    monkeypatch.setattr(submit_timeout, "_is_default_chosen", False)
+
+    @app.task
+    def limit():
+        return submit_timeout.or_default(limit.with_options(priority=1).submit_timeout)
+
+    with eager():
+        assert (limit(), limit.submit().result()) == (5, None)
+    submit_timeout.set_submit_timeout("9s")
+    assert limit() == 9
+
+
+def test_a_pickle_keeps_the_edition_and_has_no_token():
+    keyed = ship.with_options(unique="42", max_attempts=1)
+    data = pickle.dumps(keyed)
+    again = pickle.loads(data)
+    assert b"secret" not in data
+    assert (request_of(again), again.durable, again.declared.retry) == (
+        request_of(keyed),
+        ship.durable,
+        {"max_attempts": 2},
+    )
+    assert again.handle("task-1").client is shop.client is not get_client()
+
+
+def test_defining_an_app_starts_nothing(monkeypatch):
+    with monkeypatch.context() as patches:
+        patches.setattr(socket.socket, "connect", lambda *_: pytest.fail("it has connected"))
+        patches.setattr(threading.Thread, "start", lambda _: pytest.fail("it has started a thread"))
+        app = Hive("shop", edition=2027, processes=2, outbox="sqlite:///missing/db")
+        app.workflow(every="1h")(echo).keyed("a")
+    assert app.client is get_client()
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "error"),
+    [
+        ("shop", {"edition": 2030}, "edition: must be 2027, got 2030"),
+        ("shop", {"edition": "2027"}, "edition: must be 2027"),
+        ("", {"edition": 2027}, "name: must not be empty"),
+        ("my.shop", {"edition": 2027}, "name: must be at most 64 letters"),
+        ("shop", {"edition": 2027, "app": "other"}, "app: cannot rename the app 'shop'"),
+    ],
+)
+def test_a_wrong_app_is_refused(name, options, error):
+    with refused(error):
+        Hive(name, **options)
+
+
+@pytest.mark.parametrize(
+    ("option", "value", "error"),
+    [
+        ("max_attempts", 0, "must be more than 0"),
+        ("backoff", 0, "must be more than 0"),
+        ("backoff_max", "0s", "must be more than 0"),
+        ("backoff_multiplier", 0, "must be more than 0"),
+        ("start_at", datetime.now(timezone.utc).replace(tzinfo=None), "has no time zone"),
+        ("start_at", "2030-01-31T09:00:00", "has no time zone"),
+        ("start_at", "2030-01-31", "has no time zone"),
+    ],
+)
+def test_a_value_that_would_mean_something_else_is_refused_only_in_an_app(app, option, value, error):
+    given = {option: value}
+    for call in (
+        lambda: app.task(**given)(echo),
+        lambda: ship.with_options(**given),
+        lambda: app.plan().step("a", "a", **given),
+    ):
+        with refused(f"{option}: {error}"):
+            call()
+    assert request_of(task(echo, **given))["type"] == "echo"
+
+
+@pytest.mark.parametrize(
+    ("call", "error"),
+    [
+        (lambda: ship.with_options(max_attempts=3), "max_attempts: cannot be more than the 2"),
+        (lambda: request_of(ship.with_options(unique=42)), "unique: must be a string"),
+        (lambda: shop.task(prefix="old")(echo), "prefix: must be True or False"),
+        (lambda: task(prefix=False)(echo), "prefix: unknown task option"),
+        (lambda: ship.with_options(unique={"lasting": "waiting"}).keyed("a"), "unique: cannot be combined"),
+    ],
+)
+def test_a_wrong_option_is_named(call, error):
+    with refused(error):
+        call()
+
+
+@pytest.mark.parametrize("option", ["unique", "idempotency_key"])
+def test_the_calls_of_map_cannot_share_a_key(app, hive_eager, option):
+    function = app.task(echo).with_options(**{option: "42"})
+    with refused(f"{option}: would give all calls of map the same task"):
+        function.map([1, 2])
+    assert [handle.result() for handle in function.map([3])] == [3]
+
+
+@pytest.mark.parametrize("hint", [Any, dict, dict[str, Any]])
+def test_a_key_that_would_become_a_string_is_refused(app, hint):
+    @app.task
+    def take(ctx: Context, value: hint): ...
+
+    with refused("payload.value: a dict has a key that is no string"):
+        take.spec_of([{"rows": [{7: "x"}]}], {})
+
+
+def test_an_annotation_keeps_such_a_key(app, hive_eager):
+    @app.task
+    def keep(value: dict[int, str]) -> dict[int, str]:
+        return value
+
+    assert keep.submit({7: "x"}).result() == {7: "x"}
+    assert "a dict has a key that is no string" in app.task("lose")(lambda: {7: "x"}).submit().ended.message
+
+
+def test_outside_an_app_such_a_key_warns_once(hive_eager, caplog):
+    @task
+    def keys_of_rows(rows):
+        return list(rows)
+
+    assert [keys_of_rows.submit({7: "x"}).result() for _ in range(2)] == [["7"], ["7"]]
+    assert caplog.text.count("payload.rows of keys_of_rows changes on the way: a dict has a key") == 1
