@@ -130,7 +130,7 @@ def test_wrong_arguments_name_their_field():
     ctx = Context()
     calls = {
         "function": lambda: ctx.step("name", "not callable"),
-        "duration": lambda: ctx.sleep("name", "1h"),
+        "duration": lambda: ctx.sleep("name", "an hour"),
         "by": lambda: ctx.approval("name", by="alice"),
         "child": lambda: ctx.call(print),
         "handles": lambda: ctx.all([1]),

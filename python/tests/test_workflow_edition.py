@@ -81,8 +81,8 @@ def test_a_signal_raises_at_its_timeout_unless_it_has_a_default(scene):
         yield ctx.signal("paid", timeout=0)
 
     scene.work()
-    ended = scene.ended(function.submit())
-    assert (ended.state, ended.failures) == ("failed", 1)
+    ended = scene.ended(handle := function.submit())
+    assert (ended.state, scene.log(handle).count("Traceback")) == ("failed", 1)
     assert SignalTimeoutError.__name__ in ended.message
 
 
@@ -190,7 +190,7 @@ def test_a_call_can_ask_for_no_result(scene):
         ctx.call(definition="stored", result=False)
         ctx.call(definition="stored")
 
-    scene.client.define_plan("stored", plan_without_result())
+    scene.client.define_plan(plan_without_result(), name="stored")
     scene.work()
     assert "the definition 'stored' has no result" in scene.wait_parked(function.submit())
     assert scene.notes() == ["ran"] * 4

@@ -146,7 +146,7 @@ def test_step_timeout_goes_to_a_function_that_declares_it_and_is_checked_otherwi
     assert ctx.step("declared", lambda step_timeout: step_timeout, step_timeout=-1) == -1
     assert ctx.step("other", lambda timeout: timeout, step_timeout=HOUR, timeout=5) == 5
     assert ctx.step("none", lambda: 1, step_timeout=None) == 1
-    for wrong in (0, -1, "1s", float("nan")):
+    for wrong in (0, -1, "1", float("nan")):
         with pytest.raises(InvalidArgumentError) as failure:
             ctx.step("wrong", lambda: 1, step_timeout=wrong)
         assert failure.value.field == "step_timeout"

@@ -2,13 +2,25 @@
 
 import asyncio
 import uuid
+from contextlib import ExitStack
 from datetime import timedelta
+from types import SimpleNamespace
 
 import pytest
-from durable_scene import in_all_modes, only_plain, scene  # noqa: F401
+from cluster import Cluster
+from durable_scene import Scene, in_all_modes, only_plain, scene  # noqa: F401
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, HiveError, InvalidArgumentError, StepFailed, TaskError, testing, workflow
+from hive_orchestration import (
+    Client,
+    Context,
+    HiveError,
+    InvalidArgumentError,
+    StepFailed,
+    TaskError,
+    testing,
+    workflow,
+)
 from hive_orchestration.worker import offer
 
 # ruff: noqa: F811 - the fixture is imported
@@ -97,6 +109,33 @@ def test_a_cancel_ends_a_request_and_an_undo_can_be_a_message(scene):
     handle.cancel()
     assert scene.ended(handle).state == "canceled"
     assert entity.keyed("books").request("add", 0, timeout=SECONDS) == 7
+
+
+@pytest.mark.long
+def test_an_open_request_and_its_undo_outlast_the_leader(tmp_path):
+    with Cluster() as cluster, Client(cluster.url) as client, ExitStack() as stack:
+        scene = Scene(SimpleNamespace(url=cluster.url, client=client), "plain-processes", tmp_path, stack)
+
+        @scene.workflow(edition=True)
+        def clerk(ctx):
+            request = ctx.request("reserve")
+            ctx.signal("decide")
+            request.reject("sold out")
+            return [ctx.signal("release"), *(ctx.signal(name, timeout=0, default=0) for name in ("reserve", "release"))]
+
+        @scene.workflow(edition=True)
+        def order(ctx, other):
+            with ctx.undo("release", ctx.send, other, "release", 1):
+                ctx.ask(other, "reserve", 1)
+
+        scene.work()
+        asked = clerk.handle(client.create_task("clerk", {}), client)
+        asking = order.handle(client.create_task("order", {"other": asked.task_id}), client)
+        scene.wait_open(asked, "decide")
+        cluster.kill_leader()
+        asked.signal("decide")
+        assert "sold out" in scene.ended(asking).message
+        assert asked.result(SECONDS) == [1, 0, 0]
 
 
 @only_plain

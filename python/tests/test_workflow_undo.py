@@ -54,18 +54,35 @@ def test_a_cancel_undoes_but_a_suspension_and_a_return_do_not(scene, edition):
 @pytest.mark.parametrize(
     "block", [decline, lambda ctx: ctx.step("ship", decline, max_attempts=2), lambda ctx: ctx.signal("paid", timeout=0)]
 )
-def test_an_expected_failure_undoes_once_and_is_final(scene, block):
+def test_an_expected_failure_undoes_once_and_its_steps_are_not_reused(scene, block):
     order = order_of(scene, block, lambda: scene.note("refund") and object())
     scene.work(replay_always=True)
     handle = order.submit()
     ended = scene.ended(handle)
-    assert (ended.state, ended.failures, scene.notes()) == ("failed", 1, ["charge", "refund"])
+    assert (ended.state, scene.notes()) == ("failed", ["charge", "refund"])
     with pytest.raises(FailedPreconditionError):
         scene.client.retry_task(handle.task_id)
     with pytest.raises(FailedPreconditionError):
         handle.rerun("refund")
     with pytest.raises(Exception, match=r"declined|no signal"):
         testing.replay(order, handle.journal())
+
+
+@only_plain
+def test_a_retryable_error_after_an_undo_is_final(scene):
+    order = order_of(scene, lambda _: decline(scene.note("attempt")))
+    scene.work()
+    assert (scene.ended(order.submit()).state, scene.notes()) == ("failed", ["charge", "attempt", "refund"])
+
+
+@only_async
+def test_only_a_workflow_can_undo_in_a_branch(scene):
+    @scene.task
+    async def function(ctx):
+        await asyncio.gather(restart_inside(ctx))
+
+    scene.work()
+    assert "needs a workflow" in scene.ended(function.submit()).message
 
 
 def test_after_a_bug_even_a_cancel_undoes_only_once_the_code_is_fixed(scene):

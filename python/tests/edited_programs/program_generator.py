@@ -12,6 +12,11 @@ A program has a `body`, and a `cleanup` that runs in a shield after a cancel. Bo
 | `branches` | `bodies`, which run side by side if the function is async | Their values |
 | `leftover` | `id`, an endless `wait`, and the `body` that cleans up after it in a branch | Whether it has begun |
 | `guard` | `id`, `new`, `old` | The `branch` that it took, and its `values` |
+| `undo` | `id` of the step that undoes the `body`, and whether the block `fails` at its end | The body's values |
+| `message` | `id`, which it sends to an entity before it asks how often that has arrived | 1 |
+| `stamp` | `id`; it reads the time and a UUID | `id` |
+
+Only the task type "app", which is a workflow of edition 2027, has the last three.
 
 Every `id` is unique, and is the argument of its step or child. Steps and children are the effects. A step with
 `hangs` does not return after its effect, until its worker is killed.
@@ -57,10 +62,11 @@ def _lists_of(node):
 
 
 class _Generator:
-    def __init__(self, seed, *, is_workflow, is_tame):
+    def __init__(self, seed, *, is_workflow, is_tame, is_app):
         self.chance = random.Random(seed)
         self._is_workflow = is_workflow
         self._is_tame = is_tame
+        self._is_app = is_app
         self._numbers = itertools.count(1)
 
     def _id(self, op):
@@ -85,10 +91,19 @@ class _Generator:
             calls.insert(self.chance.randint(0, len(calls)), {**endless, "never": True})
         return {"op": "race", "id": self._id("race"), "calls": calls, "cancels": cancels}
 
+    def _app_node(self, depth):
+        op = self.chance.choice(["message", "stamp", *["undo"] * 2 * depth])
+        node = {"op": op, "id": self._id(op)}
+        if op == "undo":
+            node.update(ms=0, body=self.sequence(depth - 1), fails=self.chance.random() < 0.5)
+        return node
+
     def node(self, depth):
         ops = ["call"] * 5 + ["all", "race", "race"]
         if depth and not self._is_tame:
             ops += ["branches", "shield"] if self._is_workflow else ["branches"]
+        if self._is_app and self.chance.random() < 0.4:
+            return self._app_node(depth)
         op = self.chance.choice(ops)
         if op == "call":
             return self.call(faults=("once", "always"))
@@ -175,7 +190,8 @@ def generate(seed, task_type, edit, *, is_tame=False, hangs=False):
     `is_tame` leaves out branches and retries, with which that release swaps or repeats calls even without an edit.
     `hangs` adds a step in which the old worker is killed, and aims an edit at that step.
     """
-    generator = _Generator(seed, is_workflow=task_type == "workflow", is_tame=is_tame)
+    is_workflow = task_type != "task"
+    generator = _Generator(seed, is_workflow=is_workflow, is_tame=is_tame, is_app=task_type == "app")
     old = generator.program()
     hanging_id = generator.add_hanging_step(old) if hangs else ""
     new = copy.deepcopy(old)
@@ -185,7 +201,7 @@ def generate(seed, task_type, edit, *, is_tame=False, hangs=False):
         (generator.guard if edit == "guarded" else generator.edit)(new)
     for program in (old, new):
         program["body"].append(LAST_STEP)  # it raises a cancel again that a race has caught
-    is_canceled = task_type == "workflow" and generator.chance.random() < 0.25
-    for _ in range(generator.chance.randint(0, 2) if (task_type, edit) == ("workflow", "none") else 0):
+    is_canceled = is_workflow and generator.chance.random() < 0.25
+    for _ in range(generator.chance.randint(0, 2) if is_workflow and edit == "none" else 0):
         generator.add_leftover((old, new))
     return Case(seed, task_type, edit, (old, new), is_canceled, hanging_id)

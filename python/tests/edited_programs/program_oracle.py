@@ -36,9 +36,11 @@ class _Model:
 
     def _fits_node(self, node, value):
         op = node["op"]
-        if op in CALLS:
+        if op in (*CALLS, "message", "stamp"):
             self.required |= {node["id"]} if op in EFFECTS else set()
-            return value == node["id"] and not node.get("never")
+            return value == (1 if op == "message" else node["id"]) and not node.get("never")
+        if op == "undo":
+            (self.required if node["fails"] else self.forbidden).add(node["id"])
         if op == "race":
             return self._fits_race(node, value["winner"], value["values"])
         if op == "guard":
@@ -63,7 +65,7 @@ class _Model:
 
 
 def _ids(nodes):
-    return {node["id"] for node in nodes_of(nodes) if node["op"] in EFFECTS}
+    return {node["id"] for node in nodes_of(nodes) if node["op"] in EFFECTS or node.get("fails")}
 
 
 def _certain_ids(nodes):
@@ -83,6 +85,8 @@ def _judge_completed(run, effects):
         yield f"lost: {sorted(lost)}"
     # A step whose worker was killed may have had its effect, and be withdrawn in the next attempt.
     returned = {line.call for line in run.record if line.what == "step" and not line.was_killed}
+    if run.case.task_type == "app":  # the value of a step that has noticed its stop does not count
+        returned.discard(run.case.hanging_id)
     if extra := (effects - (_ids(program["body"]) - model.forbidden)) | (returned & model.withdrawn):
         yield f"the code that completed the run does not account for {sorted(extra)}"
 
@@ -106,6 +110,18 @@ def _judge_replays(run):
         if line.what == "won":
             answers[line.call].add(line.value)
     yield from (f"{call} has had several outcomes: {sorted(own)}" for call, own in answers.items() if len(own) > 1)
+
+
+def _judge_undos(run):
+    """Exactly the blocks that have begun and not ended well are undone, each after all effects of its body."""
+    entered, left = ({line.call for line in run.record if line.what == what} for what in ("entered", "left"))
+    steps = [line.call for line in run.record if line.what == "step"]
+    for node in (node for node in nodes_of(run.case.editions[0]["body"]) if node["op"] == "undo"):
+        name = node["id"]
+        if (name in steps) != (name in entered - left):
+            yield f"{name} has {'wrongly' if name in steps else 'not'} run"
+        elif name in steps and {one.get("id") for one in nodes_of(node["body"])} & set(steps[steps.index(name) :]):
+            yield f"{name} has run before a step of its block"
 
 
 def _judge_keys(run):
@@ -134,6 +150,8 @@ def problems_of(run):
         problems.append(f"the run is {status['state']} ({status.get('reason')}): {status.get('failure_text', '')}")
     if run.case.edit != "free":
         problems += _judge_replays(run)
+    if run.case.edit == "none":
+        problems += _judge_undos(run)
     return problems
 
 

@@ -3,7 +3,7 @@
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const { StepFailed, TaskCanceledError, TaskError, TaskStoppedError, task, Worker, workflow } = await import(
+const { Hive, StepFailed, TaskCanceledError, TaskError, TaskStoppedError, task, Worker, workflow } = await import(
   process.env.PACKAGE
 );
 const [edition, folder] = process.argv.slice(3);
@@ -55,7 +55,7 @@ class Run {
     const { ctx } = this;
     if (node.op === "child") return ctx.start("child", { seed: this.seed, ...node }, { queue: "both" });
     if (node.op === "signal") return ctx.start(ctx.signal(node.id));
-    if (node.op === "sleep") return ctx.start(ctx.sleep(node.id, node.never ? HOUR_MS : node.ms));
+    if (node.op === "sleep") return ctx.start(ctx.sleep(node.id, `${node.never ? HOUR_MS : node.ms}ms`));
     return ctx.start(ctx.step(`${node.name} ${node.id}`, () => this.effect(node))); // a closure has no arguments
   }
 
@@ -112,6 +112,33 @@ class Run {
     return true;
   }
 
+  async undo(node) {
+    let values;
+    const block = async () => {
+      note(this.seed, "entered", node.id, "");
+      values = await this.sequence(node.body);
+      if (node.fails) throw new TaskError("declined");
+    };
+    try {
+      await this.ctx.undo(node.id, () => this.effect(node), block);
+      note(this.seed, "left", node.id, "");
+    } catch (error) {
+      if (!(error instanceof TaskError)) throw error;
+    }
+    return values;
+  }
+
+  async message({ id }) {
+    const target = inbox.keyed(`inbox:${this.seed}`, {});
+    await this.ctx.send(target, "add", id);
+    return this.ctx.ask(target, "count", id);
+  }
+
+  async stamp({ id }) {
+    note(this.seed, "won", id, `${(await this.ctx.now()).toISOString()} ${await this.ctx.uuid()}`);
+    return id;
+  }
+
   async guard(node) {
     const branch = (await this.ctx.changed(node.id)) ? "new" : "old";
     note(this.seed, "won", node.id, branch);
@@ -126,4 +153,9 @@ const child = task("child", async ({ seed, id, ms, never }, ctx) => {
 });
 const run = (payload, ctx) => new Run(ctx, payload.seed).program(payload[edition]);
 const tasks = [child, task("task", run), ...(workflow ? [workflow("workflow", run)] : [])];
+const app = Hive && new Hive("programs", { edition: 2027 });
+const inbox = app?.workflow("inbox", { queue: "both" }, ({ state }, ctx) =>
+  ctx.serve(state ?? [], { add: (ids, id) => ids.push(id), count: (ids, id) => ids.filter((one) => one === id).length }),
+);
+if (app) tasks.push(inbox, app.workflow("app", { prefix: false }, run));
 await new Worker({ name: `${edition}-${process.pid}`, slots: 32, queues: [edition, "both"], tasks }).run();

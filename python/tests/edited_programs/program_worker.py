@@ -8,11 +8,12 @@ import json
 import os
 import re
 import sys
-from contextlib import suppress
+from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from plain_functions import without_loop
 
+import hive_orchestration
 from hive_orchestration import StepFailed, TaskCanceledError, TaskError, TaskStoppedError, Worker
 
 IS_ASYNC, EDITION, FOLDER = sys.argv[1] == "async", sys.argv[2], Path(sys.argv[3])
@@ -71,11 +72,13 @@ class Run:
             return ctx.start(ctx.signal, name)
         if op == "sleep":
             return ctx.start(ctx.sleep, name, HOUR if node.get("never") else node["ms"] / 1000)
+        return ctx.start(ctx.step, node["name"], self.function_of(node), name)
 
+    def function_of(self, node):
         async def body(argument):
             return await self.effect(node, argument)
 
-        return ctx.start(ctx.step, node["name"], body if IS_ASYNC else lambda one: without_loop(body(one)), name)
+        return body if IS_ASYNC else lambda one: without_loop(body(one))
 
     def got(self, node, value):
         value = node["id"] if node["op"] == "sleep" else value
@@ -130,6 +133,27 @@ class Run:
 
         return IS_ASYNC and bool(asyncio.create_task(branch()))
 
+    async def do_undo(self, node):
+        with suppress(TaskError):
+            async with AsyncExitStack() as stack:
+                enter = stack.enter_async_context if IS_ASYNC else stack.enter_context
+                await settled(enter(self.ctx.undo("undo", self.function_of(node), node["id"])))
+                note(self.seed, "entered", node["id"], "")
+                values = await self.sequence(node["body"])
+                if node["fails"]:
+                    raise TaskError("declined")
+            note(self.seed, "left", node["id"], "")
+        return values
+
+    async def do_message(self, node):
+        target = inbox.keyed(f"inbox:{self.seed}")
+        await settled(self.ctx.send(target, "add", node["id"]))
+        return await settled(self.ctx.ask(target, "count", node["id"]))
+
+    async def do_stamp(self, node):
+        note(self.seed, "won", node["id"], f"{await settled(self.ctx.now())} {await settled(self.ctx.uuid())}")
+        return node["id"]
+
     async def do_guard(self, node):
         branch = "new" if await settled(self.ctx.changed(node["id"])) else "old"
         note(self.seed, "won", node["id"], branch)
@@ -151,9 +175,17 @@ def child(ctx, payload):
     return payload["id"]
 
 
+def serve_inbox(ctx, state=None):
+    ctx.serve(state or [], {"add": lambda _, ids, one: ids.append(one), "count": lambda _, ids, one: ids.count(one)})
+
+
 worker = Worker(f"{EDITION}-{os.getpid()}", slots=32, queues=[EDITION, "both"])
 worker.task("child")(child)
 worker.task("task")(run_async if IS_ASYNC else run_plain)
 if hasattr(worker, "workflow"):
     worker.workflow("workflow")(run_async if IS_ASYNC else run_plain)
+if hasattr(hive_orchestration, "Hive"):
+    app = hive_orchestration.Hive("programs", edition=2027)
+    inbox = app.workflow(queue="both")(serve_inbox)
+    worker.add(inbox, app.workflow("app", prefix=False)(run_async if IS_ASYNC else run_plain))
 worker.run()

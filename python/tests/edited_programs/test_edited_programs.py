@@ -4,6 +4,7 @@ HIVE_PROPERTY_SEED is the first seed, and HIVE_PROPERTY_SEQUENCES the number of 
 the program and its edits, but not the timing. So repeat a failing seed together with its neighbors.
 """
 
+import itertools
 import os
 
 import pytest
@@ -17,7 +18,11 @@ SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HIVE_PROPERTY_SEQUENC
 RUNS_PER_NODE = 80
 HANGS_EVERY = 3  # it has no factor in common with the number of kinds, and leaves a worker some free slots
 FAILURES_SHOWN = 3
-KINDS = [*[("workflow", "free")] * 4, *[("workflow", "none")] * 2, ("workflow", "guarded"), ("task", "none")]
+KINDS = [
+    *itertools.product(("workflow", "app"), ("free", "free", "none", "guarded")),
+    ("app", "none"),
+    ("task", "none"),
+]
 
 languages = pytest.mark.parametrize("language", ["plain", "async", "typescript"])
 

@@ -14,7 +14,7 @@ from .journal import Journal
 from .machine.findings import USAGE
 from .machine.protocol import Phase
 from .outcomes import Suspended
-from .places import Scope, in_scope
+from .places import Scope, branch_here, in_scope
 
 
 class Undos:
@@ -35,6 +35,10 @@ class Undos:
 
     def enter(self, name: str) -> Scope:
         """The calling code enters a block."""
+        if not self.journal.policy.owns_work and self._runtime.main_task not in (None, branch_here()):
+            self.journal.note(
+                USAGE, f"ctx.undo({name!r}) in a branch needs a workflow, whose end waits for its branches"
+            )
         self.journal.check_call(f"undo {name!r}")
         scope = Scope(self.journal.context)
         with self.journal as machine:
