@@ -75,6 +75,13 @@ describe("ctx.undo", () => {
     expect(undos).toBe(count);
   });
 
+  test("says why it does not run for a bug that the function catches", async () => {
+    const logs: string[] = [];
+    const onLog = (text: string) => logs.push(text);
+    await invoke((ctx) => ctx.undo("refund", decline, () => JSON.parse("{")).catch(nameOf), { onLog });
+    expect(logs).toEqual([expect.stringContaining("because SyntaxError counts as a bug")]);
+  });
+
   test("reaches an inner block that awaits something from outside", async () => {
     const undone: string[] = [];
     const run = invoke((ctx) => {

@@ -43,7 +43,7 @@ function deliver(journal: Journal, verb: "send" | "ask", { target, name, value }
   const stored = encodeJson(value, "value");
   return journal.call({
     kind: verb === "ask" ? "ask" : "step",
-    name: cutName(`${verb}:${name}`),
+    name: verb === "ask" ? name : cutName(`send:${name}`),
     body: { deliver: { ...receiver, name, value: stored, ...times } },
     fingerprint: fingerprintOf([isToItself || receiver.task_id, receiver.unique_key, stored]),
     isQuiet: verb === "ask",

@@ -5,7 +5,6 @@ import { invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
 import { RETRY_OPTIONS, type RetryOptions, splitRetry } from "../base/options.js";
 import { encodeJson } from "../base/values.js";
-import type * as Api from "../generated/api.js";
 import { stepRetry } from "./declared.js";
 import { fingerprintOf, STEP_FINGERPRINT } from "./digests.js";
 import type { Entry } from "./entries.js";
@@ -15,9 +14,6 @@ import { stepOutcome } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { requireLevel } from "./rules.js";
 import { classesByName, type ErrorClass, typedOutcome } from "./typed_errors.js";
-
-/** The node's limit. */
-const TRIES_MAX = 1000;
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends RetryOptions {
@@ -65,18 +61,10 @@ function withArguments(run: StepFunction, args: unknown): { run: () => unknown; 
   return { run: () => Reflect.apply(run, undefined, copyPlain(kept)), fingerprint: fingerprintOf(args) };
 }
 
-function withinLimit(journal: Journal, name: string, retry: Api.RetryPolicy | undefined): Api.RetryPolicy | undefined {
-  if (!(Number(retry?.max_attempts) > TRIES_MAX)) return retry;
-  const warning = `maxAttempts of the step '${name}' is above the limit, so it gets ${TRIES_MAX} tries`;
-  if (!journal.machine.isReplaying) journal.link.log(warning);
-  return { ...retry, max_attempts: TRIES_MAX };
-}
-
 /** Checks and copies the arguments of a step now. Returns a function that makes the call. */
 export function prepareStep(journal: Journal, name: string, code: StepFunction, how: GivenStepOptions) {
   const { link } = journal;
-  const [stated, { timeout, raises: listed, args }] = splitRetry(how);
-  const own = withinLimit(journal, name, stated);
+  const [own, { timeout, raises: listed, args }] = splitRetry(how);
   encodeJson(own, "retry"); // throws here, and not when a try has failed
   const raises = listed === undefined ? undefined : classesByName(listed);
   const timeoutMs = milliseconds(timeout, "timeout") ?? 0;

@@ -1,6 +1,7 @@
 // Runs the blocks of `ctx.undo`, and their undos. An undo depends only on the error that leaves its block, and on the
 // results that the function has received, so every replay decides in the same way.
 import { invalid } from "../base/errors.js";
+import { failureOf } from "../reports/failures.js";
 import { isBug } from "./bugs.js";
 import { checkName } from "./entries.js";
 import type { Journal } from "./journal.js";
@@ -85,7 +86,7 @@ export class Undos {
     try {
       return await block.run(code);
     } catch (error) {
-      if (machine.ending || error instanceof Restarting || isBug(error, link.task.config.retryIf)) throw error;
+      if (!this.#callsForUndo(block, error)) throw error;
       this.hasBegun = true;
       const scope = new Scope(link.activity, block.outer, { branches: [new Branch(traits)] });
       await scope.run(() => runShielded(this.journal, () => this.#stop(block).then(undo)));
@@ -94,6 +95,17 @@ export class Undos {
       this.#open.delete(block);
       block.noteEnd();
     }
+  }
+
+  #callsForUndo({ name }: Block, error: unknown): boolean {
+    const { machine, link } = this.journal;
+    if (machine.ending || error instanceof Restarting) return false;
+    if (!isBug(error, link.task.config.retryIf)) return true;
+    const cause = `${failureOf(error).error?.type} counts as a bug`;
+    const advice = "fix the code, or throw TaskError for an expected failure";
+    const message = `the undo '${name}' does not run, even after a cancel, because ${cause}; ${advice}`;
+    this.journal.findInCode("leftover", message);
+    return false;
   }
 
   /** Cancels the block's work, and waits for that, for its shielded work, and for the undos of the blocks inside it. */

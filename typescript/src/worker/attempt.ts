@@ -320,6 +320,8 @@ export class Attempt implements Link {
   ask(body: Body, onAnswer: (answer: Answer) => void): void {
     this.reporter.put("record", body, (answer) => {
       this.#attemptsLeft = answer.journal?.attempts_left || this.#attemptsLeft;
+      const { warning } = answer as { warning?: string };
+      if (warning) this.log(warning);
       onAnswer(answer);
     });
   }

@@ -1,6 +1,15 @@
 // Plays the lines of a transcript to a machine. The README in the repository's tests/transcripts describes them.
 import { type Entry, Key, type Kind } from "../../src/durable/entries.js";
-import { Call, Group, MARK, type RecordBody, RUN, type StepEnd, type Wait } from "../../src/durable/machine/calls.js";
+import {
+  Branch,
+  Call,
+  Group,
+  MARK,
+  type RecordBody,
+  RUN,
+  type StepEnd,
+  type Wait,
+} from "../../src/durable/machine/calls.js";
 import { Machine, restartExit } from "../../src/durable/machine/core.js";
 import { policyOf } from "../../src/durable/machine/policy.js";
 import {
@@ -16,6 +25,8 @@ import type { Answer } from "../../src/reports/advice.js";
 import { ModelNode } from "./model_node.js";
 
 const FLAGS = ["detached", "timeout", "free", "draining", "retry"];
+/** Flags only after a handle, because these words also name handles. */
+const CALL_FLAGS = ["single", "undo"];
 
 type Options = Record<string, string | undefined>;
 
@@ -30,8 +41,8 @@ function keyOf(text: string): Key {
 
 function describeRecord(record: Api.JournalRecord): string {
   const ofStep = record.is_marker ? String(record.step?.value) : record.step?.outcome;
-  const what = ofStep ?? ["open", "withdraw", "wait", "call"].find((field) => field in record);
-  const flags = ["shielded", "inserted"].filter((flag) => `is_${flag}` in record);
+  const what = ofStep ?? ["open", "withdraw", "wait", "call", "deliver"].find((field) => field in record);
+  const flags = ["shielded", "inserted", "undo"].filter((flag) => `is_${flag}` in record || flag in record);
   return ["send", what, textOf(record.key), ...flags].join(" ");
 }
 
@@ -74,6 +85,8 @@ export class Conversation {
     sleep: (options, handle) => this.#call("sleep", { wait: {} }, handle, options),
     signal: (options, handle) => this.#call("timeout", options.timeout ? { wait: {} } : undefined, handle, options),
     child: (options, handle) => this.#call("call", { call: {} }, handle, options),
+    ask: (options, handle) => this.#call("ask", { deliver: {} }, handle, options),
+    approval: (options, handle) => this.#call("approval", { wait: { prompt: options.prompt } }, handle, options),
     all: (_, handle, ...members) => this.#handles.set(handle, new Group(this.#waits(members), true)),
     first: (_, handle, ...members) => this.#handles.set(handle, new Group(this.#waits(members), false)),
     watch: (_, ...handles) => this.#waits(handles).map((wait) => this.#machine.watch(wait)),
@@ -96,7 +109,10 @@ export class Conversation {
 
   /** Returns the outputs of one input. */
   say(line: string): string[] {
-    const [command = "", ...words] = line.split(" ").map((word) => (FLAGS.includes(word) ? `${word}=yes` : word));
+    const [command = "", ...given] = line.split(" ");
+    const callFlags = ["step", "child", "ask"].includes(command) ? CALL_FLAGS : [];
+    const isFlag = (word: string, place: number) => FLAGS.includes(word) || (place > 0 && callFlags.includes(word));
+    const words = given.map((word, place) => (isFlag(word, place) ? `${word}=yes` : word));
     const options = Object.fromEntries(words.filter((word) => word.includes("=")).map((word) => word.split("=")));
     const input = this.#inputs[command];
     if (!input) throw new Error(`unknown input: ${line}`);
@@ -134,11 +150,13 @@ export class Conversation {
   }
 
   #call(kind: Kind, body: RecordBody | undefined, handle: string, options: Options): void {
-    const { name = handle, args = "none", shield, detached } = options;
-    const fingerprint = kind === "call" || kind === "step" ? args : undefined;
-    const call = new Call({ kind, name, body, fingerprint, isDetached: Boolean(detached), isQuiet: kind !== "step" });
+    const { name = handle, args = "none", shield, detached, single, undo, prompt } = options;
+    const fingerprint = ["call", "step", "ask"].includes(kind) ? args : undefined;
+    const flags = { isDetached: Boolean(detached), isSingle: Boolean(single), isQuiet: kind !== "step" };
+    const call = new Call({ kind, name, body, fingerprint, prompt, ...flags });
+    const branches = undo ? [new Branch({ undoAfter: 0 })] : [];
     this.#handles.set(handle, call);
-    this.#machine.call(call, { shields: shield ? [Number(shield)] : [], branches: [] });
+    this.#machine.call(call, { shields: shield ? [Number(shield)] : [], branches });
     if (!call.isAdmitted && call.droppedBy !== "restart") this.#print("refused");
   }
 

@@ -3,7 +3,7 @@ import { type Entry, Key } from "../entries.js";
 import { type Finding, misuse } from "./findings.js";
 import type { Page } from "./ledger.js";
 import { ADVICE, type Matcher } from "./matching.js";
-import { changeFinding, type Policy } from "./policy.js";
+import { changeFinding, findingOf, type Policy } from "./policy.js";
 import type { RivalTimers } from "./protocol.js";
 
 const NAMES_TOLD = 20;
@@ -119,6 +119,13 @@ export class Changes {
     // A timer that is still pending has not beaten a signal, because the function is suspended before it fires.
     if (timers !== "none" && this.#mayFollowRace(timers === "fired")) return this.#blameTimer(message);
     return changeFinding(policy, "unasked", policy.checksEnd ? `${message}; ${ADVICE}` : message);
+  }
+
+  /** The function awaits a call that only an earlier attempt has canceled. Making it again could repeat its effects. */
+  judgeWithdrawal(entry: Entry): Finding {
+    const problem = `an earlier attempt has canceled the ${entry.key.kind} ${Key.of(entry)}, but this one has not`;
+    const advice = "the call stays canceled, so restore the code, or cancel this run and rerun it";
+    return findingOf(this.policy, "withdrawal", `${problem}; ${advice}`);
   }
 
   /** A guard that this run has passed as true, and that the code has skipped on its way to `position`. */

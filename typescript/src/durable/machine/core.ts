@@ -376,6 +376,8 @@ export class Machine {
       }
       const pause = !this.waits.isGuardNext && this.changes.isOvertaking(number) && this.#putOff("deliver", host);
       if (pause) return pause;
+      const refusal = this.#checkWithdrawal(host);
+      if (refusal) return refusal;
       this.#activeAt = now;
       const waits = this.waits.deliver();
       const last = waits.at(-1);
@@ -385,6 +387,15 @@ export class Machine {
       return { type: "deliver", waits };
     }
     return undefined;
+  }
+
+  /** Outside work may be about to cancel the next result's call again. */
+  #checkWithdrawal(host: Host): Idle | undefined {
+    const entry = this.waits.staleWithdrawal;
+    if (!entry || this.closing) return undefined;
+    const pause = this.#putOff("deliver", host);
+    if (!pause) this.found(this.changes.judgeWithdrawal(entry));
+    return this.ending ? UNTIL_WOKEN : pause;
   }
 
   #nextNumber(): number {

@@ -15,6 +15,7 @@ const REMARKS = [
   "repeated", // ctx.first has started a thenable twice
   "uncalled", // a group has a function as a member
   "unknown_wait", // the function goes on while a resource is open
+  "withdrawal", // only an earlier attempt has canceled a call
 ] as const;
 
 export type FindingKind =
@@ -32,7 +33,7 @@ export type FindingKind =
   | "usage";
 
 /** These only warn once the task is canceled, so that the cancel reaches the function's cleanup. */
-export const YIELD_TO_CANCEL: readonly FindingKind[] = ["hidden_timer", "lost_signal", "order", "prompt"];
+export const YIELD_TO_CANCEL: readonly FindingKind[] = ["hidden_timer", "lost_signal", "order", "prompt", "withdrawal"];
 
 /** A warning for the user, or a bug that ends the attempt. */
 export interface Finding {

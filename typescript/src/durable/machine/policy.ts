@@ -103,7 +103,7 @@ const ROWS = {
     outsideMs: 60_000,
   },
   edition: {
-    bugs: ["foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "order", "prompt", "uncalled"],
+    bugs: ["foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "order", "prompt", "uncalled", "withdrawal"],
     dropsStoppedValues: true,
     heedsDeclared: true,
     refusesTraps: true,

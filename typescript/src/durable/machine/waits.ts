@@ -140,6 +140,13 @@ export class Waits {
     return this.#ready.first?.rank === BEFORE_ALL;
   }
 
+  /** That result, if only an earlier attempt has canceled its call. */
+  get staleWithdrawal(): Entry | undefined {
+    const { wait } = this.#ready.first as Ready;
+    const entry = wait instanceof Call && !wait.isWithdrawn && !wait.number ? this.#entryOf(wait) : undefined;
+    return entry?.outcome === "withdrawn" ? entry : undefined;
+  }
+
   /** Delivers that result. Returns the roots that it ends, which are none if it has only reached a group. */
   deliver(): Wait[] {
     const { wait } = this.#ready.first as Ready;
