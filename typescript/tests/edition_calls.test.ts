@@ -247,6 +247,11 @@ async function readStaleKey(ctx: Context): Promise<void> {
   await ctx.step("b", () => read?.());
 }
 
+function payInOutsideOrder(ctx: Context): Promise<unknown> {
+  const begun = gate();
+  return Promise.all([ctx.step("pay", begun.open), begun.opened.then(() => ctx.step("pay", () => 1))]);
+}
+
 const picky = task("picky", {
   input: { "~standard": { validate: () => ({ issues: [{ message: "is unfit" }] }) } },
 });
@@ -271,8 +276,19 @@ test.each<[string, Code]>([
   ["is an option of a step", (ctx) => ctx.undo("refund", { calls: decline }, decline, { maxAttempts: 2 })],
   ["do not call a function in their list", (ctx) => ctx.all([decline])],
   ["the step a, which has ended", readStaleKey],
+  // biome-ignore lint/suspicious/noThenProperty: it stands for a query builder
+  ["returns a thenable", (ctx) => ctx.shield(() => ({ then: (resolve: () => void) => resolve() }))],
+  ["may swap their results", payInOutsideOrder],
 ])("a mistake is refused: %s", async (message, code) => {
   await expect(invoke(code)).rejects.toThrow(message);
+});
+
+test("an unreferenced timer that fires during a call is a bug", async () => {
+  const run = invoke((ctx) => {
+    const fired = once(AbortSignal.timeout(1), "abort");
+    return Promise.race([ctx.step("pay", () => fired.then(() => 1)), fired]);
+  });
+  await expect(run).rejects.toThrow("a timer outside steps has fired");
 });
 
 test("an app's task cannot use the journal", async () => {
