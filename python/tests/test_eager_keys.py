@@ -12,9 +12,11 @@ from hive_orchestration import (
     RequestRejectedError,
     RequestUnansweredError,
     TaskError,
+    get_task,
     task,
 )
 from hive_orchestration.testing import eager
+from hive_orchestration.worker import eager_keys
 
 
 @pytest.fixture
@@ -110,3 +112,17 @@ def test_a_key_gets_another_run_unless_it_lasts_always(app, hive_eager):
     once.signal("paid")
     with pytest.raises(FailedPreconditionError, match="has completed"):
         once.signal("paid")
+
+
+def test_an_entity_that_asks_itself_or_never_rests_gets_an_error(app, form, hive_eager, monkeypatch):
+    def ask(ctx, state, _):
+        yield ctx.ask(ada, "deposit", 1)
+
+    def remind(ctx, state, _):
+        yield ctx.send(ada, "remind")
+
+    monkeypatch.setattr(eager_keys, "_SIGNALS_MAX", 5)
+    ada = account_of(app, form, [ask, remind]).keyed("ada")
+    with pytest.raises(RequestRejectedError, match="waits for the sender"):
+        ada.request("ask")
+    assert "one message has caused 5 signals" in get_task(ada.signal("remind").task_id).message

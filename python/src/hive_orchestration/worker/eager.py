@@ -30,7 +30,7 @@ from ..messages.records import EAGER_PREFIX
 from ..messages.specs import Spec
 from ..reports.encoding import Report
 from ..reports.failures import as_message
-from .eager_keys import MailboxLink, Resume, SentMessage
+from .eager_keys import EagerLink, MailboxLink, Resume, SentMessage
 from .eager_store import EagerStore
 from .run import CANCELED, DEFAULT_ATTEMPTS, Host, Run
 
@@ -50,7 +50,7 @@ class _EagerRun(Run):
         self,
         assignment: Mapping[str, Any],
         function: TaskFunction[Any, Any, Any],
-        link: LocalLink,
+        link: EagerLink,
         status: Dict[str, Any],
     ) -> None:
         super().__init__(assignment, function, Host())
@@ -58,8 +58,7 @@ class _EagerRun(Run):
         self.status = status
 
     def _new_link(self) -> Link:
-        if isinstance(self.link, MailboxLink):
-            self.link.suspend_with(self._suspend)
+        self.link.begin_attempt(self._suspend)
         return self.link
 
     def _suspend(self) -> None:
@@ -232,7 +231,7 @@ def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
 def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: Mapping[str, Any]) -> Attempts:
     spec = json.loads(sent)
     spec.pop("fan_out", None)
-    link = LocalLink(max_attempts=_attempts_max(spec), run_in_place=run_in_place)
+    link = EagerLink(max_attempts=_attempts_max(spec), run_in_place=run_in_place)
     return _attempts_until_rest(function, _begin(spec, place), link, place, json.loads(sent))
 
 
@@ -241,7 +240,7 @@ def _attempts_max(spec: Spec) -> int:
 
 
 def _attempts_until_rest(
-    function: TaskFunction[Any, Any, Any], task: Dict[str, Any], link: LocalLink, place: Mapping[str, Any], spec: Spec
+    function: TaskFunction[Any, Any, Any], task: Dict[str, Any], link: EagerLink, place: Mapping[str, Any], spec: Spec
 ) -> Attempts:
     """Until the task has ended, or waits for a message. A restart changes ``spec``."""
     task_id, attempts_max, failures = task["id"], _attempts_max(spec), 0

@@ -8,13 +8,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Callable, NamedTuple
 
+from ..durable.link import Item
 from ..durable.local import LocalLink
 from ..errors import AlreadyExistsError, FailedPreconditionError
 from ..messages.answers import Task
 from ..messages.entries import COMPLETED, SIGNAL, Key
 from ..messages.specs import Spec
 
-_SIGNALS_MAX = 1000  # Delays take no time, so an entity that sends itself reminders would never rest.
+_SIGNALS_MAX = 1000  # Entities that keep signaling each other would never rest.
 _BUSY_SECONDS = 60.0
 _NEEDS_NODE = "test this with a node, such as the fixture hive_server"
 
@@ -39,7 +40,23 @@ class SentMessage:
     reply: Mapping[str, Any] | None = None
 
 
-class MailboxLink(LocalLink):
+class EagerLink(LocalLink):
+    """The journal of an eager task. Its messages and children belong to the cause of the current attempt."""
+
+    def begin_attempt(self, suspend: Callable[[], None]) -> None:
+        """Call in the function's context, which the reports of an async one lack. ``suspend`` ends the attempt."""
+        self._cause = _cause.get()
+        self._suspend = suspend
+
+    def ask(self, report: bytes) -> Item:
+        token = _cause.set(self._cause)
+        try:
+            return super().ask(report)
+        finally:
+            _cause.reset(token)
+
+
+class MailboxLink(EagerLink):
     """The journal of a key's run. A message enters it only when the function waits for it, so a restart moves none.
     Time stands still while the function waits for a message, or an idle entity would end at once."""
 
@@ -48,11 +65,6 @@ class MailboxLink(LocalLink):
         self.has_taken = False
         self._waiting = waiting
         self._taken: dict[Key, SentMessage] = {}
-        self._suspend: Callable[[], None] = lambda: None
-
-    def suspend_with(self, suspend: Callable[[], None]) -> None:
-        """``suspend`` ends the current attempt."""
-        self._suspend = suspend
 
     def skip_time(self, awaited: Sequence[Key]) -> Mapping[str, Any] | None:
         signals = {key.name: key for key in awaited if key.kind == SIGNAL}

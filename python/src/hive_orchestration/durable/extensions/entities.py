@@ -12,7 +12,6 @@ from typing import Any, Callable, Optional
 
 from ...authoring.signatures import Signature
 from ...base.running_loop import running_loop
-from ...context import TaskError, TaskStoppedError
 from ...errors import HiveError, InvalidArgumentError
 from ...messages.durations import Duration
 from ...messages.entries import check_name
@@ -20,12 +19,10 @@ from ...messages.exchange import milliseconds
 from ...reports.encoding import to_json
 from ...values.codec import Codec
 from ...values.hints import Hints, signature_of
-from ...values.value_types import is_refused_assignment
 from ..extension import (
     REPLY_BYTES_MAX,
     UNCHECKED,
     Encoded,
-    Foreseen,
     Request,
     Runtime,
     Scope,
@@ -33,18 +30,18 @@ from ..extension import (
     Suspended,
     Verbatim,
     entry_of,
-    failed_number,
     flaw_of,
     in_scope,
+    is_bug,
     json_of,
-    members_of,
     run_script,
     text_of,
 )
+from .entity_failures import can_be_retried, is_deliberate, is_foreseen, kept_signal
 from .entity_records import EntityRecords
 from .entity_restarts import IDLE, EntityRestarts
 from .entity_state import PARAMETER, EntityState
-from .handler_work import HandlerWork
+from .handler_work import HandlerWork, MessageShield
 
 Handler = Callable[..., Any]
 
@@ -104,6 +101,7 @@ class _Entity:
         self._state = EntityState(state, signature, declared=declared)
         self._records = None if signature is None else EntityRecords(runtime, self._state)
         self._work = HandlerWork(runtime)
+        self._shield = MessageShield(runtime)
         self._restarts = (
             None if signature is None else EntityRestarts(runtime, self._work, list(handlers), restart_every)
         )
@@ -124,10 +122,16 @@ class _Entity:
 
     def serve(self, idle: Duration | None) -> Script:
         try:
-            return (yield from self._serve(idle))
+            state = yield from self._serve(idle)
         except Suspended:  # also a restart
             self._warn_of_unhandled()
             raise
+        except (Exception, asyncio.CancelledError) as failure:
+            if not is_bug(failure, self._runtime.foreseen):
+                yield from self._shield.stop_work()
+            raise
+        yield from self._shield.stop_work()
+        return state
 
     def _warn_of_unhandled(self) -> None:
         """Call as the attempt ends, when other branches have taken their signals."""
@@ -148,7 +152,7 @@ class _Entity:
         waits = {name: self._start_wait(name) for name in self._handlers}
         while True:
             names = waits if records is None else records.next_names(waits)
-            if (winner := (yield from self._next([waits[name] for name in names], idle))) is None:
+            if (winner := (yield from self._next_or_restart([waits[name] for name in names], idle))) is None:
                 self._work.warn_of_branches()
                 return self._state.value
             request = winner.result()
@@ -156,24 +160,46 @@ class _Entity:
             if records is None or restarts is None:
                 yield from self._handle(request)
             else:
-                records.begin(request)
-                yield from self._handle(request)
-                yield from records.wait()
+                yield from self._shield.around(self._handle_and_record(request, records))
                 self._work.review()
                 if (yield from restarts.is_due(request, was_replayed=was_replayed, is_new=records.is_new)):
-                    state = json.loads(self._state.encode())  # a branch may have changed it since the message
-                    ctx.restart(Verbatim({**json.loads(self._payload), PARAMETER: state}))
+                    yield from self._restart()
             waits[request.name] = self._start_wait(request.name)
+
+    def _handle_and_record(self, request: Request, records: EntityRecords) -> Script:
+        records.begin(request)
+        yield from self._handle(request)
+        yield from records.wait()
+
+    def _restart(self) -> Script:
+        yield from self._shield.stop_work()
+        state = json.loads(self._state.encode())  # a branch may have changed it since the message
+        self._ctx.restart(Verbatim({**json.loads(self._payload), PARAMETER: state}))
 
     def _start_wait(self, name: str) -> Any:
         return self._ctx.start(self._ctx.request, name, result_type=UNCHECKED)
 
+    def _next_or_restart(self, waits: list[Any], idle: Duration | None) -> Script:
+        """:meth:`_next`, but an idle entity restarts if its version is draining, and so leaves that version."""
+        if self._restarts is None or not (name := self._restarts.pause_for_drain()):
+            return (yield from self._next(waits, idle))
+        pause = self._ctx.start(self._ctx.sleep, name, 0)
+        if (winner := (yield from self._next([*waits, pause], idle))) is not pause:
+            self._runtime.withdraw(pause)
+        elif (winner := (yield from self._during_work(waits))) is None:
+            yield from self._restart()
+        return winner
+
     def _next(self, waits: list[Any], idle: Duration | None) -> Script:
         """The wait that has the next message. None once ``idle`` has passed, and the handlers' work has ended."""
-        ctx, work = self._ctx, self._work
         if idle is None:
-            return (yield ctx.first(*waits))
+            return (yield self._ctx.first(*waits))
         winner = yield from self._within(waits, idle)
+        return (yield from self._during_work(waits)) if winner is None else winner
+
+    def _during_work(self, waits: list[Any]) -> Script:
+        """The wait that gets a message before the handlers' work has ended, or else None."""
+        work, winner = self._work, None
         while winner is None:
             work.review()
             if not (work.awaited or work.unawaited):
@@ -192,7 +218,7 @@ class _Entity:
         return winner
 
     def _handle(self, request: Request) -> Script:
-        codec, state = self._codecs[request.name], self._state
+        codec = self._codecs[request.name]
         if flaw := flaw_of(entry_of(request)):
             return (yield self._reject(request, f"the value {flaw}"))
         try:
@@ -200,24 +226,41 @@ class _Entity:
         except Exception as failure:  # a validator can raise anything
             why = f"{failure.field}: {failure.message}" if isinstance(failure, HiveError) else text_of(failure)
             return (yield self._reject(request, f"the value does not fit the handler's annotation: {why}"))
-        outer, scope = in_scope.get(), self._work.new_scope()
+        # The sender of a request learns of its failure, but that of a signal relies on the entity.
+        persists = self._runtime.has_edition and not request.expects_reply
+        outer, scope = in_scope.get(), self._work.new_scope(persists=persists)
+        must_keep = persists and not (self._records is not None and self._records.has_ended(request))
         in_scope.set(scope)
         try:
             reply = yield self._call(request.name, value)
         except Exception as failure:
             in_scope.set(outer)
-            if not _is_foreseen(failure, self._runtime.foreseen):
+            if not is_foreseen(failure, self._runtime.foreseen):
                 raise
+            if must_keep and not is_deliberate(failure, self._runtime):
+                yield from self._runtime.stop(scope)
+                if can_be_retried(failure, self._runtime):
+                    raise
+                raise kept_signal(request, text_of(failure)) from failure
             return (yield from self._undo(request, scope, text_of(failure)))
         except asyncio.CancelledError as cancel:
             in_scope.set(outer)
             if not self._runtime.owns_cancel(scope):
                 raise
-            return (yield from self._undo(request, scope, str(cancel) or "the handler has awaited canceled work"))
+            why = str(cancel) or "the handler has awaited canceled work"
+            if must_keep:
+                raise kept_signal(request, why) from None
+            return (yield from self._undo(request, scope, why))
         in_scope.set(outer)
+        return (yield from self._finish(request, scope, reply, must_keep=must_keep))
+
+    def _finish(self, request: Request, scope: Scope, reply: Any, *, must_keep: bool) -> Script:
+        state = self._state
         text = state.encode()
         answer = json_of(reply, "reply") if request.expects_reply else b"null"
-        if problem := self._excess(text, answer) or state.violation(text):
+        if (excess := self._excess(text, answer)) and must_keep:
+            raise kept_signal(request, excess)
+        if problem := excess or state.violation(text):
             return (yield from self._undo(request, scope, problem))
         self._settle(request, text)
         return (yield request.reply(Encoded(answer)))
@@ -227,10 +270,10 @@ class _Entity:
         yield from self._runtime.stop(scope)
         return (yield self._reject(request, message))
 
-    def _settle(self, request: Request, text: bytes | None) -> None:
-        """Keeps and publishes the state after a message. ``text`` is None if the message was rejected."""
+    def _settle(self, request: Request, text: bytes | None, rejection: str = "") -> None:
+        """Keeps and publishes the state after a message. ``text`` is None after a ``rejection``."""
         if self._records is not None:
-            self._records.end(request, text)
+            self._records.end(request, text, rejection)
         elif text is None:
             self._state.restore()
         else:
@@ -245,7 +288,7 @@ class _Entity:
         return reply
 
     def _excess(self, state: bytes, reply: bytes) -> str:
-        """Senders can make these grow, so an excess must not stop the entity."""
+        """Senders can make these grow, so an excess rejects the message, unless that would lose a signal."""
         room = self._runtime.room_to_publish(PARAMETER)
         room = min(room, max(_PAYLOAD_BYTES_MAX - len(self._payload), len(self._state.text)))
         if len(state) > room:
@@ -255,7 +298,7 @@ class _Entity:
         return ""
 
     def _reject(self, request: Request, message: str) -> Any:
-        self._settle(request, None)
+        self._settle(request, None, message)
         if not request.expects_reply:
             self._ctx.log(
                 f"hive: the signal {entry_of(request).key} is rejected, and changes no state: {message}", "stderr"
@@ -293,15 +336,3 @@ def _needs_async(name: str) -> InvalidArgumentError:
     return InvalidArgumentError(
         f"the handler of {name!r} is async, but the function is not", field="handlers", next_step="make both async"
     )
-
-
-def _is_foreseen(failure: BaseException, listed: Foreseen) -> bool:
-    """Whether it concerns only the message, also in the exception group of a ``TaskGroup``. ``listed``: the function's
-    ``no_retry_on``."""
-    if members := members_of(failure):
-        return all(_is_foreseen(member, listed) for member in members)
-    if isinstance(failure, Exception) and isinstance(failure, listed):
-        return not isinstance(failure, TaskStoppedError)
-    if is_refused_assignment(failure):
-        return True
-    return isinstance(failure, TaskError) or failed_number(failure, with_causes=False) > 0

@@ -9,10 +9,13 @@ from collections.abc import Collection
 from typing import Any
 
 from ...messages.entries import COMPLETED, STEP, Key, suffixed_name
+from ...reports.failures import sendable
 from ..extension import Call, Request, Runtime, Script, entry_of, json_of
 from .entity_state import EntityState
 
 _STATE_SUFFIX = re.compile(r"\.state:\d+$")
+_DROPPED_MESSAGE_LEVEL = 22
+_MESSAGE_MAX = 1000  # characters, which fit the node's 4 KiB
 
 
 class EntityRecords:
@@ -50,8 +53,13 @@ class EntityRecords:
             self._state.adopt_initial(self._text)
         self._queue(name, is_quiet=True, is_rejection=False)
 
-    def end(self, request: Request, text: bytes | None) -> None:
-        """Keeps the recorded state, or else the handler's result ``text``, which is None after a rejection."""
+    def has_ended(self, request: Request) -> bool:
+        """Whether an earlier attempt has recorded the outcome of this message."""
+        return self._saved(_name_of(request, "state")) is not None
+
+    def end(self, request: Request, text: bytes | None, rejection: str) -> None:
+        """Keeps the recorded state, or else the handler's result ``text``, which is None after a ``rejection``.
+        The node lists a rejected signal among the failures, because its sender is not told."""
         name, state = _name_of(request, "state"), self._state
         saved = self._saved(name)
         self.is_new = saved is None
@@ -65,8 +73,12 @@ class EntityRecords:
             state.keep(kept)
         else:
             state.adopt(kept)
+        dropped = ""
+        if text is None and not request.expects_reply and self._runtime.journal_level >= _DROPPED_MESSAGE_LEVEL:
+            dropped = sendable(f"signal {entry_of(request).key}: {rejection}")[:_MESSAGE_MAX]
         # An attempt can be lost before its reply, and new code must then not give the opposite answer.
-        self._queue(name, is_quiet=request.expects_reply, is_rejection=request.expects_reply and text is None)
+        is_rejection = request.expects_reply and text is None
+        self._queue(name, is_quiet=request.expects_reply, is_rejection=is_rejection, dropped=dropped)
 
     def wait(self) -> Script:
         """Waits until the node has the steps."""
@@ -78,9 +90,10 @@ class EntityRecords:
         entry = self._runtime.closed_entry(Key(STEP, name, 1))
         return entry.fields if entry is not None and entry.outcome == COMPLETED else None
 
-    def _queue(self, name: str, *, is_quiet: bool, is_rejection: bool) -> None:
+    def _queue(self, name: str, *, is_quiet: bool, is_rejection: bool, dropped: str = "") -> None:
         def fields() -> dict[str, Any]:
-            return {} if self._state.text == self._text else {"value": json.loads(self._state.text)}
+            state = {} if self._state.text == self._text else {"value": json.loads(self._state.text)}
+            return {**state, "dropped_message": dropped} if dropped else state
 
         is_new = self._saved(name) is None
         self._calls.append(self._runtime.record(name, fields, is_rejection=is_rejection, is_quiet=is_quiet))

@@ -63,6 +63,13 @@ class EntityRestarts:
             yield from work.finish(decision.name)
         return is_due
 
+    def pause_for_drain(self) -> str:
+        """Call before each wait for a message. If the entity is to leave its version now, this is the name of the sleep
+        that records that decision. Otherwise it is empty."""
+        runtime, name = self._runtime, f"drain.restart:{self._messages}"
+        is_due = runtime.is_version_draining and self._next_number() == math.inf
+        return name if is_due or runtime.is_unasked(Key(SLEEP, name, 1)) else ""
+
     def _has_work_ended(self) -> bool:
         return not self._work.has_branches and all(
             self._runtime.closed_entry(call.key) for call in self._work.unawaited

@@ -7,7 +7,8 @@ from typing import Any
 from ...base.interpreter import unhandled_error_of
 from ...base.running_loop import running_loop
 from ...messages.entries import CALL, FAILED, STEP
-from ..extension import Call, Runtime, Scope, Script, described, is_bug, text_of
+from ...values.value_types import is_refused_assignment
+from ..extension import Call, Runtime, Scope, Script, described, in_scope, is_bug, text_of
 
 
 class HandlerWork:
@@ -23,9 +24,9 @@ class HandlerWork:
         self._scopes: list[Scope] = []  # of the handlers that may have work left
         self._forgotten: dict[Call, None] = {}  # steps; the entity's own wait would make them look awaited
 
-    def new_scope(self) -> Scope:
-        """The scope for one call of a handler."""
-        self._scopes.append(scope := Scope(self._runtime.context))
+    def new_scope(self, *, persists: bool) -> Scope:
+        """The scope for one call of a handler. ``persists``: its steps retry without a limit."""
+        self._scopes.append(scope := Scope(self._runtime.context, persists=persists, expects=is_refused_assignment))
         return scope
 
     def review(self) -> None:
@@ -96,3 +97,31 @@ class HandlerWork:
 
     def _log(self, message: str) -> None:
         self._runtime.context.log(f"hive: {message}", "stderr")
+
+
+class MessageShield:
+    """Lets an app's entity finish its message before it meets a cancel. A handler might otherwise clean up, after which
+    the node refuses to continue the run. All messages share one shield, so that a handler can cancel another's work."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._shield = runtime.context.shield() if runtime.has_edition else None
+        self._scope = Scope(runtime.context)
+
+    def around(self, script: Script) -> Script:
+        """Runs the handling of one message."""
+        if self._shield is None:
+            return (yield from script)
+        with self._shield:
+            in_scope.set(self._scope)
+            try:
+                return (yield from script)
+            finally:
+                in_scope.set(self._scope.outer)
+
+    def stop_work(self) -> Script:
+        """Cancels what the handlers have left running. It has inherited the shield, and would hold up the run's end."""
+        if self._shield is not None and not self._runtime.will_be_repeated:
+            self._scope.forget_ended()
+            with self._shield:
+                yield from self._runtime.stop(self._scope)

@@ -1,0 +1,329 @@
+"""An entity of an app loses no acknowledged message and no state."""
+
+import asyncio
+
+import pytest
+from cluster import Cluster
+from durable_scene import as_async, as_plain, only_async, only_plain, outcomes, scene, stop  # noqa: F401
+from test_commands import command
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import Client, FailedPreconditionError, Hive, RequestRejectedError, StepFailed, TaskError
+
+# ruff: noqa: F811 - the fixture is imported
+
+
+class DeclinedError(TaskError):
+    pass
+
+
+def decline():
+    raise DeclinedError("declined", is_retryable=False)
+
+
+def deposit(ctx, state, cents: int):
+    state["cents"] += yield ctx.step("book", int, cents)
+    return state["cents"]
+
+
+def bank_of(scene):
+    """A step that fails until the test notes "up"."""
+
+    def bank(cents):
+        if "up" not in scene.notes():
+            raise ConnectionError(scene.note("down"))
+        return cents
+
+    return bank
+
+
+def account_of(scene, *handlers, has_edition=True, **options):
+    """The handle of an entity. Each call is a new version of its code."""
+    form = as_async if scene.mode == "async" else as_plain
+    decorator = Hive("bank", edition=2027).workflow(prefix=False, max_attempts=2, backoff="5ms", backoff_max="50ms")
+
+    @(decorator if has_edition else scene.workflow)
+    @form
+    def account(ctx, state=None):
+        yield ctx.serve(state or {"cents": 0}, {one.__name__: form(one) for one in (deposit, *handlers)}, **options)
+
+    scene.functions["account"] = account
+    return account.keyed("ada")
+
+
+def run_of(scene, signaled):
+    return scene.functions["account"].handle(signaled.task_id)
+
+
+def balance_of(account):
+    return account.request("deposit", 0, timeout=SECONDS)
+
+
+def test_a_signal_outlasts_an_outage_which_rejects_a_request(scene):
+    def wire(ctx, state, cents):
+        state["cents"] += yield ctx.step("wire", bank_of(scene), cents)
+
+    ada = account_of(scene, wire)
+    scene.work()
+    with pytest.raises(RequestRejectedError, match="down"):
+        ada.request("wire", 1, timeout=SECONDS)
+    ada.signal("wire", 50)
+    eventually(lambda: scene.notes().count("down") > 5, "the step has had more than its declared tries")
+    scene.note("up")
+    assert balance_of(ada) == 50
+    assert scene.client.list_failure_groups() == []
+
+
+@pytest.mark.parametrize("has_edition", [False, True])
+def test_a_rejected_signal_is_listed_among_the_failures(scene, has_edition):
+    def wire(ctx, state, cents):
+        state["cents"] += cents
+        yield ctx.step("wire", decline)
+
+    ada = account_of(scene, wire, has_edition=has_edition, restart_every=1)
+    ada.signal("deposit", "no number")
+    run = ada.signal("wire", 50).task_id
+    scene.work(replay_always=True)
+    assert balance_of(ada) == 0
+    (group,) = scene.client.list_failure_groups(task_type="account")
+    assert (group.task_id, group.reason, scene.client.get_task(run).lost_work["count"]) == (run, "message_dropped", 2)
+    assert "declined" in group.message
+
+
+def test_a_step_without_further_tries_keeps_its_signal_for_a_retry(scene):
+    def wire(ctx, state, cents):
+        state["cents"] += yield ctx.step("wire", bank_of(scene), cents, max_attempts=1)
+
+    ada = account_of(scene, wire)
+    run = run_of(scene, ada.signal("deposit", 100))
+    ada.signal("wire", 50)
+    ada.signal("deposit", 1)
+    scene.work()
+    assert scene.ended(run).state == "failed"
+    scene.note("up")
+    scene.client.retry_task(run.task_id)
+    assert balance_of(ada) == 151
+
+
+def test_a_failure_that_no_retry_can_repeat_parks_the_entity_until_its_code_decides(scene):
+    def wire(ctx, state, cents):
+        try:
+            yield ctx.step("wire", bank_of(scene), cents, max_attempts=1)
+        except StepFailed:
+            yield ctx.step("tell", scene.note, "told")
+            if "fixed" not in scene.notes():
+                raise
+            decline()
+
+    ada = account_of(scene, wire)
+    ada.signal("deposit", 100)
+    run = run_of(scene, ada.signal("wire", 50))
+    scene.work()
+    assert "the signal wire cannot be handled, and is kept" in scene.wait_parked(run)
+    scene.note("fixed")
+    assert balance_of(ada) == 100
+
+
+@only_plain
+def test_a_signal_that_makes_the_state_too_large_is_kept(scene):
+    def grow(ctx, state, size):
+        state["text"] = "x" * (yield ctx.step("size", int, size))
+
+    run = run_of(scene, account_of(scene, grow).signal("grow", 2**20))
+    scene.work()
+    assert "is kept: the state would have" in scene.wait_parked(run)
+
+
+@pytest.mark.parametrize(("operation", "balance"), [("retry_task", 100), ("delete_task", 0)])
+def test_a_canceled_entity_refuses_messages_until_it_is_continued_or_reset(scene, operation, balance):
+    ada = account_of(scene, idle="1h")
+    run = run_of(scene, ada.signal("deposit", 100))
+    scene.work()
+    balance_of(ada)
+    run.cancel()
+    assert scene.ended(run).state == "canceled"
+    with pytest.raises(FailedPreconditionError, match="retry"):
+        ada.signal("deposit", 1)
+    getattr(scene.client, operation)(run.task_id)
+    assert balance_of(ada) == balance
+
+
+@pytest.mark.parametrize("now", [False, True])
+def test_a_cancel_during_a_message_loses_none(scene, now):
+    def wire(ctx, state, cents):
+        state["cents"] += yield ctx.step("wire", bank_of(scene), cents)
+
+    ada = account_of(scene, wire)
+    run = run_of(scene, ada.signal("wire", 50))
+    ada.signal("deposit", 1)
+    scene.work()
+    scene.wait_note("down")
+    scene.client.cancel_task(run.task_id, now=now)
+    scene.note("up")
+    assert scene.ended(run).state == "canceled"
+    scene.client.retry_task(run.task_id)
+    assert balance_of(ada) == 51
+
+
+def test_an_entity_continues_after_a_cancel_that_met_the_work_of_an_earlier_message(scene):
+    def notify(ctx, state, cents):
+        ctx.start(ctx.step, "mail", bank_of(scene), cents)
+        return (yield from deposit(ctx, state, cents))
+
+    ada = account_of(scene, notify)
+    run = run_of(scene, ada.signal("notify", 50))
+    scene.work()
+    balance_of(ada)
+    run.cancel()
+    assert scene.ended(run).state == "canceled"
+    scene.note("up")
+    scene.client.retry_task(run.task_id)
+    assert balance_of(ada) == 50
+    eventually(lambda: ("mail", "completed") in outcomes(run), "the work has been repeated")
+
+
+@only_async
+@pytest.mark.parametrize("replay_always", [False, True])
+def test_the_branch_of_a_handler_gives_way_to_a_later_handler_and_to_a_cancel(scene, replay_always):
+    app = Hive("bank", edition=2027, replay_always=replay_always)
+
+    @app.workflow
+    async def cart(ctx, state):
+        reminders = []
+
+        async def remind():
+            await ctx.sleep("reminder", "30d")
+
+        async def add(ctx, state, item):
+            if reminders:
+                reminders.pop().cancel()
+            reminders.append(asyncio.ensure_future(remind()))
+            state.append(item)
+            return state
+
+        await ctx.serve(state, {"add": add})
+
+    with app:
+        run = cart.submit([])
+        assert [run.request("add", item, timeout=SECONDS) for item in "ab"] == [["a"], ["a", "b"]]
+        eventually(lambda: ("reminder", "withdrawn") in outcomes(run), "the first reminder is canceled")
+        run.cancel()
+        assert scene.ended(run).state == "canceled"
+        scene.client.retry_task(run.task_id)
+        assert run.request("add", "c", timeout=SECONDS) == ["a", "b", "c"]
+
+
+@pytest.mark.parametrize("options", [{}, {"idle": "1h"}])
+def test_an_idle_entity_leaves_a_drained_version(scene, options):
+    ada = account_of(scene, **options)
+    old = scene.work(version="v1")
+    run = run_of(scene, ada.signal("deposit", 100))
+    scene.wait_suspended(run)
+    assert scene.client.drain_worker_version("v1").runs == 1
+    eventually(lambda: not scene.client.list_tasks(version="v1"), "the entity has restarted")
+    stop(old)
+    scene.work(version="v2")
+    assert balance_of(ada) == 100
+
+
+def test_an_entity_moves_into_an_app_with_its_past(scene):
+    def wire(ctx, state, cents):
+        state["cents"] += yield ctx.step("wire", bank_of(scene), cents)
+
+    ada = account_of(scene, wire, has_edition=False)
+    old = scene.work()
+    ada.signal("wire", 50)
+    assert ada.request("deposit", 100, timeout=SECONDS) == 100
+    stop(old)
+    ada = account_of(scene, wire)
+    scene.work()
+    assert balance_of(ada) == 100
+
+
+def wallet_of(app, is_async):
+    """An entity that pays others. It takes a payment back if the receiver rejects it."""
+    form = as_async if is_async else as_plain
+
+    def receive(ctx, state, cents):
+        if cents > 100:
+            decline()
+        return (yield from deposit(ctx, state, cents))
+
+    def pay(ctx, state, cents):
+        with ctx.undo("refund", ctx.send, wallet.keyed("fees"), "receive", -1):
+            ctx.send(wallet.keyed("fees"), "receive", 1)
+            ctx.ask(wallet.keyed("bob"), "receive", cents)
+        state["cents"] -= cents
+
+    async def pay_async(ctx, state, cents):
+        async with ctx.undo("refund", ctx.send, wallet.keyed("fees"), "receive", -1):
+            await ctx.send(wallet.keyed("fees"), "receive", 1)
+            await ctx.ask(wallet.keyed("bob"), "receive", cents)
+        state["cents"] -= cents
+
+    @app.workflow
+    @form
+    def wallet(ctx, state=None):
+        handlers = {"deposit": form(deposit), "receive": form(receive), "pay": pay_async if is_async else pay}
+        yield ctx.serve(state or {"cents": 0}, handlers)
+
+    return wallet
+
+
+def check_payments(wallet):
+    signals = [wallet.keyed("ada").signal("pay", cents) for cents in (10, 900, 20)]
+    assert [balance_of(wallet.keyed(key)) for key in ("ada", "bob", "fees")] == [-30, 30, 2]
+    return wallet.handle(signals[0].task_id)
+
+
+def test_handlers_send_ask_and_undo(scene):
+    app = Hive("bank", edition=2027, replay_always=True)
+    wallet = wallet_of(app, scene.mode == "async")
+    with app:
+        run = check_payments(wallet)
+        run.cancel()
+        scene.ended(run)
+        scene.client.retry_task(run.task_id)
+        assert balance_of(wallet.keyed("ada")) == -30
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_handlers_send_ask_and_undo_in_eager_mode(hive_eager, is_async):
+    check_payments(wallet_of(Hive("bank", edition=2027), is_async))
+
+
+PROGRAM = """
+from pathlib import Path
+from hive_orchestration import Hive
+
+app = Hive("bank", edition=2027)
+
+def deposit(ctx, state, cents):
+    ctx.step("book", lambda: Path("up").read_text())
+    state["cents"] += cents
+    return state["cents"]
+
+@app.workflow(backoff="100ms", backoff_max="1s")
+def account(ctx, state={"cents": 0}):
+    ctx.serve(state, {"deposit": deposit})
+"""
+
+
+@pytest.mark.long
+def test_signals_outlast_an_outage_with_a_killed_worker_and_leader(tmp_path):
+    (tmp_path / "bank.py").write_text(PROGRAM)
+    with Cluster() as cluster:
+        urls = ",".join(node.url for node in cluster.nodes)
+        client = Client(urls, token="")
+        ada = client.keyed("ada", "bank.account")
+        with command(tmp_path, "worker", "bank", "--url", urls) as (worker, _):
+            (run,) = {ada.signal("deposit", cents).task_id for cents in (1, 10, 100)}
+            eventually(lambda: any(one.get("tries", 0) > 3 for one in client.get_journal(run)), "the step fails")
+            worker.kill()
+        cluster.leader().kill()
+        with command(tmp_path, "rehearse", "bank", "--url", urls) as (rehearsal, output):
+            assert rehearsal.wait(SECONDS) == 0, output()
+        (tmp_path / "up").touch()
+        with command(tmp_path, "worker", "bank", "--url", urls):
+            assert balance_of(ada) == 111
+        client.close()
