@@ -4,6 +4,7 @@ import asyncio
 import sqlite3
 import sys
 from contextlib import closing, suppress
+from types import FunctionType
 
 import pytest
 from test_commands import command
@@ -54,6 +55,13 @@ def test_an_app_reaches_a_worker_without_an_edition(app):
         assert function.submit(21).result(SECONDS) == 42
 
 
+def test_an_app_does_not_run_the_function_of_another_module(app):
+    app.task(double)
+    other = Hive("shop", edition=2027).task(max_attempts=1)(FunctionType(double.__code__, {"__name__": "billing"}))
+    with app, pytest.raises(TaskFailedError, match=r'as billing\.double, .* write @app\.task\("double"\)'):
+        other.submit(1).result(SECONDS)
+
+
 def test_the_url_of_an_app_serves_all_its_calls(hive_server, tmp_path):
     (tmp_path / "text").write_text("hello")
     with Server() as own, closing(sqlite3.connect(tmp_path / "db", timeout=SECONDS)) as database:
@@ -83,7 +91,7 @@ def test_the_worker_command_finds_the_app_of_a_function_and_spawns_its_processes
     (tmp_path / "the_jobs.py").write_text(
         "import os, the_shop\n@the_shop.app.task\ndef is_spawned(): return the_shop.importer == os.getpid()"
     )
-    with command(tmp_path, "worker", "the_jobs", "--processes", "1"):
+    with command(tmp_path, "worker", "the_jobs", "--processes", "1", "--grace", "30s"):
         assert get_task(create_task("shop.is_spawned"), wait=SECONDS).result is True
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", list(sys.path))

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from hive_orchestration import Context, Hive, InvalidArgumentError, PlanBuilder, Worker, get_client, task
+from hive_orchestration import Context, Hive, HiveExecutor, InvalidArgumentError, PlanBuilder, Worker, get_client, task
 from hive_orchestration.client import submit_timeout
 from hive_orchestration.testing import eager
 from hive_orchestration.worker.schedules.declarations import declarations_of
@@ -203,6 +203,8 @@ def test_the_calls_of_map_cannot_share_a_key(app, hive_eager, option):
     function = app.task(echo).with_options(**{option: "42"})
     with refused(f"{option}: would give all calls of map the same task"):
         function.map([1, 2])
+    with HiveExecutor() as executor, refused(f"{option}: would give all calls"):
+        executor.map(function, [1, 2])
     assert [handle.result() for handle in function.map([3])] == [3]
 
 

@@ -65,3 +65,8 @@ def test_harmless_unknown_options_are_ignored(run_program, release):
 @pytest.mark.parametrize("program", ["silent_server.py", "silent_server.mjs"])
 def test_another_server_can_take_the_place_of_a_test_node(run_program, release, program):
     assert "replaced and restarted" in run_program(release, program)
+
+
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+def test_calls_that_an_app_refuses_still_work_outside_one(run_program, release):
+    assert run_program(release, "doubtful_calls.py") == ["['a', 'b']", "{'7': 'x'} {'7': 'x'} canceled"]

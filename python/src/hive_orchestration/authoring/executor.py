@@ -17,6 +17,7 @@ from ..errors import HiveError
 from ..messages.answers import TaskChange
 from ..messages.durations import Duration, seconds_of
 from ..messages.specs import Spec
+from .edition import check_map
 from .tasks import TaskFunction
 
 if TYPE_CHECKING:
@@ -75,7 +76,9 @@ class HiveExecutor(concurrent.futures.Executor):
     def map(
         self, fn: Callable[..., T], *iterables: Iterable[Any], timeout: Optional[Duration] = None, **options: Any
     ) -> Iterator[T]:
-        """As in the standard library, but ``timeout`` can also be a ``timedelta``."""
+        """As in the standard library, but ``timeout`` can also be a ``timedelta``, or a text such as "30s"."""
+        if isinstance(fn, TaskFunction) and fn.durable.has_edition:
+            check_map(fn.options)
         return super().map(fn, *iterables, timeout=seconds_of(timeout), **options)
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:

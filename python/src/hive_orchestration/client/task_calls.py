@@ -80,7 +80,7 @@ class TaskCalls(Calls):
 
         ``task_type`` names the handler. ``payload``: anything that JSON can hold, or bytes; at most 1 MiB. Higher
         ``priority`` goes first. Only a worker with all of ``required_capabilities``, and with the labels of
-        ``worker_selector``, gets it. Times are seconds or a ``timedelta``:
+        ``worker_selector``, gets it. Times are seconds, a ``timedelta``, or a text such as "30s":
         ``delay`` before it may start, ``run_timeout`` for one attempt, ``total_timeout`` for all.
         ``max_attempts``: 1 to 1000, default 3. The same ``idempotency_key`` creates once; by
         default each call has its own. The options of ``@task`` do not apply here, only to ``submit``.

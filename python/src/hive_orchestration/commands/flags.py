@@ -37,9 +37,9 @@ def add_worker_flags(parser: argparse.ArgumentParser, version_flag: str = "--ver
     cache_help = "memory for the journals of suspended functions; 0 turns that off (default: 64M)"
     add("--journal-cache-bytes", type=_size, metavar="SIZE", help=cache_help)
     add("--prefetch-max", type=int, metavar="N", help="short tasks to hold beyond the slots (default: 1000)")
-    add("--grace", type=float, metavar="SECONDS", help="silence after which the worker is lost (default: the node's)")
-    add("--drain-timeout", type=float, metavar="SECONDS", help="time for tasks to finish after SIGTERM (default: 30)")
-    add("--kill-grace", type=float, metavar="SECONDS", help="time for a task to stop before it is killed (default: 2)")
+    add("--grace", type=_seconds, metavar="TIME", help="silence after which the worker is lost (default: the node's)")
+    add("--drain-timeout", type=_seconds, metavar="TIME", help="time for tasks to finish after SIGTERM (default: 30)")
+    add("--kill-grace", type=_seconds, metavar="TIME", help="time for a task to stop before it is killed (default: 2)")
     add("--exit-on-change", action="store_true", help=argparse.SUPPRESS)
 
 
@@ -49,7 +49,7 @@ def add_shared_flags(parser: argparse.ArgumentParser) -> None:
     add_mode = functools.partial(parser.add_mutually_exclusive_group().add_argument, default=argparse.SUPPRESS)
     add_mode("--slots", type=int, metavar="N", help="run N tasks at a time, on threads (default: 1)")
     add_mode("--processes", type=int, metavar="N", help="run N tasks at a time, in child processes")
-    start_help = "how processes start; with spawn, each imports MODULE itself and shares no connection (default: fork)"
+    start_help = "with spawn, each process imports MODULE and shares no connection (default: fork; in a Hive, spawn)"
     add("--start-method", choices=("fork", "spawn"), help=start_help)
     check_help = "fail an attempt that was submitted for another module's function of the same name"
     add("--check-modules", action="store_true", help=check_help)
@@ -107,6 +107,14 @@ def parse_seconds(text: str) -> float:
     if not re.fullmatch(f"(?:{part})+", text):
         raise argparse.ArgumentTypeError(f"must be seconds, or a duration such as 5m or 1h30m, got {text!r}")
     return sum(float(count) * units[unit] for count, unit in re.findall(part, text))
+
+
+def _seconds(text: str) -> float:
+    """These flags also take any float, such as ``inf``."""
+    try:
+        return float(text)
+    except ValueError:
+        return parse_seconds(text)
 
 
 def _size(text: str) -> int:

@@ -17,18 +17,23 @@ class ModuleCheck:
     """Compares the module that a task names with that of the worker's function."""
 
     def __init__(self, functions: Mapping[str, TaskFunction[Any, Any, Any]], *, is_enforced: bool) -> None:
-        self._modules = {task_type: function.type_module for task_type, function in functions.items()}
+        self._functions = functions
         self._is_enforced = is_enforced
         self._warned: set[tuple[str, str]] = set()
 
     def find_conflict(self, spec: Mapping[str, Any]) -> str:
         """Why the attempt must fail; empty if it may run. If the check is not enforced, warns once instead."""
         task_type, called = spec["type"], spec.get("type_module")
-        own = self._modules[task_type]
+        function = self._functions[task_type]
+        own, name = function.type_module, function._name
         if called == own or not called or not own or called == "__main__":
             return ""
-        conflict = f"the task was submitted as {called}.{task_type}, but this worker has {own}.{task_type}"
-        advice = f'name the types apart with @task("NAME"), or write @task("{task_type}") if the function has moved'
+        conflict = f"the task was submitted as {called}.{name}, but this worker has {own}.{name}"
+        of_app = "@app.workflow" if function.durable.is_workflow else "@app.task"
+        decorator = of_app if function.durable.has_edition else "@task"
+        advice = (
+            f'name the types apart with {decorator}("NAME"), or write {decorator}("{name}") if the function has moved'
+        )
         if self._is_enforced:
             return f"{conflict}; {advice}"
         if (task_type, called) not in self._warned and len(self._warned) < _WARNINGS_MAX:
