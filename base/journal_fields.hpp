@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <string_view>
 
 #include "hive/v1/worker.pb.h"
@@ -28,6 +29,25 @@ inline std::string_view find_level_21_journal_field(const v1::TaskReport& report
   if (!report.journal().published().empty()) return "journal.published";
   if (report.journal().published_position() != 0) return "journal.published_position";
   return report.journal().has_rejected_signal() ? "journal.rejected_signal" : "";
+}
+
+/// The same for rules level 22 and release 1.2.0.
+inline std::string_view find_level_22_journal_field(const v1::TaskReport& report) {
+  const v1::JournalRecord& record = report.record();
+  if (record.has_deliver()) return "record.deliver";
+  if (record.has_undo()) return "record.undo";
+  if (record.step().is_persistent()) return "record.step.is_persistent";
+  if (!record.step().dropped_message().empty()) return "record.step.dropped_message";
+  if (record.key().kind() == v1::JournalKey::KIND_ASK) return "record.key.kind";
+  const auto is_ask = [](const v1::JournalKey& one) { return one.kind() == v1::JournalKey::KIND_ASK; };
+  return std::ranges::any_of(report.suspended().awaited(), is_ask) ? "suspended.awaited" : "";
+}
+
+/// The field of the refusal that a worker with guarded workflows gets below rules level 22.
+inline constexpr const char* guarded_workflows_field = "spec.workflows.is_guarded";
+
+inline bool has_guarded_workflows(const v1::WorkerSpec& worker) {
+  return std::ranges::any_of(worker.workflows(), &v1::WorkflowType::is_guarded);
 }
 
 }  // namespace hive

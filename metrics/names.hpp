@@ -52,6 +52,9 @@ inline constexpr metric batch_apply{"hive_ledger_apply_seconds", "Time to apply 
 inline constexpr metric batch_commit{"hive_ledger_commit_seconds", "Time to make a batch of commands durable."};
 inline constexpr metric fsyncs{"hive_ledger_fsyncs_total", "Durable commits; each takes one sync."};
 inline constexpr metric batches_failed{"hive_ledger_batches_failed_total", "Commits that failed."};
+inline constexpr metric cleanups_failed{"hive_cleanups_failed_total",
+                                        "Cleanups of durable functions that have failed for good."};
+inline constexpr metric messages_dropped{"hive_entity_messages_dropped_total", "Signals that entities have dropped."};
 inline constexpr metric rules_broken{"hive_ledger_rules_broken_total",
                                      "Commands that failed because of a bug in hive."};
 inline constexpr metric timers_set_aside{"hive_ledger_timers_set_aside",
@@ -103,7 +106,11 @@ inline constexpr metric worker_clock_skew{"hive_clock_worker_skew_seconds",
 inline constexpr metric tasks{"hive_tasks", "Current tasks. Array items that could start now count as queued."};
 inline constexpr metric tasks_held_up{"hive_tasks_held_up",
                                       "Queued tasks that are blocked by a limit, a queue or a hold."};
-inline constexpr metric tasks_parked{"hive_tasks_parked", "Durable functions that a bug has parked."};
+inline constexpr metric tasks_parked{"hive_tasks_parked", "Durable functions that are parked."};
+inline constexpr metric tasks_stalled{"hive_tasks_stalled",
+                                      "Parked functions that wait for an operator's retry or cancel."};
+inline constexpr metric tasks_with_lost_work{
+    "hive_tasks_with_lost_work", "Tasks that are listed among the failures for a cleanup or a dropped signal."};
 inline constexpr metric queue_tasks{
     "hive_queue_tasks", "Queued and running tasks per queue. Exported once any queue or limit is configured."};
 inline constexpr metric queue_oldest{"hive_queue_oldest_timestamp_seconds",

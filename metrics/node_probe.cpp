@@ -129,6 +129,8 @@ struct node_probe::state {
   Histogram& batch_apply = histogram(*registry, names::batch_apply, names::ledger_seconds);
   Histogram& batch_commit = histogram(*registry, names::batch_commit, names::ledger_seconds);
   Counter& fsyncs = counter(*registry, names::fsyncs);
+  Counter& cleanups_failed = counter(*registry, names::cleanups_failed);
+  Counter& messages_dropped = counter(*registry, names::messages_dropped);
   Counter& rules_broken = counter(*registry, names::rules_broken);
   Counter& work_refused_for_room = counter(*registry, names::work_refused_for_room);
   Counter& purged_for_room = counter(*registry, names::purged_for_room);
@@ -205,6 +207,8 @@ void node_probe::event_committed(const v1::Event& event) {
     if (task.name() == "task.recorded") state_->journal_records.Increment();
     if (task.name() == "task.suspended") state_->tasks_suspended.Increment();
     if (task.name() == "task.signaled") state_->signals_sent.Increment();
+    if (task.name() == "task.cleanup_failed") state_->cleanups_failed.Increment();
+    if (task.name() == "task.message_dropped") state_->messages_dropped.Increment();
   }
   state_->events.Increment();
   state_->recent.add(event);

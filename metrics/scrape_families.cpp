@@ -190,6 +190,8 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   families.push_back(tasks_family(status, label_of));
   families.push_back(held_up_family(status, label_of));
   families.push_back(single(names::tasks_parked, status.parked_tasks()));
+  families.push_back(single(names::tasks_stalled, status.stalled_tasks()));
+  families.push_back(single(names::tasks_with_lost_work, status.lost_work_tasks()));
   families.push_back(plans_family(status));
   add_queues(status, families);
   add_limits(status, families);

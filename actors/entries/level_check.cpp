@@ -45,6 +45,12 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
     const std::string_view field = find_level_21_journal_field(command.report());
     if (!field.empty()) return error{errc::invalid_argument, too_old, std::string{field}};
   }
+  if (!has_feature(level, core::feature::deliveries)) {
+    const std::string_view field = find_level_22_journal_field(command.report());
+    if (!field.empty()) return error{errc::invalid_argument, too_old, std::string{field}};
+  }
+  if (!has_feature(level, core::feature::guarded_runs) && has_guarded_workflows(command.register_worker().spec()))
+    return error{errc::failed_precondition, too_old, guarded_workflows_field};
   if (!has_feature(level, core::feature::type_modules)) clear_type_modules(command);
   // No command needs more than the highest level, and level_of() reads all of it.
   if (level >= core::rules_level_max || core::level_of(command) <= level) return std::nullopt;

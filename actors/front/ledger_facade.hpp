@@ -108,6 +108,7 @@ class change_batch {
     item.set_attempt(outcome.attempt());
     if (outcome.has_journal()) item.mutable_journal()->Swap(outcome.mutable_journal());
     if (!outcome.warning().empty()) item.set_warning(outcome.warning());
+    if (!outcome.holder_type().empty()) item.set_holder_type(outcome.holder_type());
   }
   template <class Response, class Amend>
   static Response to_response(std::vector<v1::TaskResultItem>&& items, const Amend& amend) {

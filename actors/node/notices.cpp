@@ -26,6 +26,7 @@ class notice_list {
       check_certificate("Node " + std::to_string(member.node_id()), member.certificate_expiry_unix_ms());
     check_copies();
     check_two_databases();
+    check_runs();
     check_history();
     check_file();
     check_backup();
@@ -197,6 +198,14 @@ class notice_list {
         "Add disk space, or keep less history: set storage.keep_percent_max = " +
             std::to_string((fitting * 100 + room / 2) / room) + " on every member.",
         "df -h " + folder());
+  }
+
+  void check_runs() {
+    if (status_.stalled_tasks() == 0) return;
+    add("run", !urgent,
+        "Runs that have used up their attempts, and wait for a retry or cancel: " +
+            std::to_string(status_.stalled_tasks()) + ".",
+        "hivectl task list --parked");
   }
 
   void check_history() {

@@ -75,8 +75,12 @@ result<void> warn_of_links(const service_context& node, const v1::Caller& caller
 }
 
 void warn_of_requests(const service_context& node, plan_commands& plan) {
-  const auto has_request = [](const v1::PlannedStep& one) { return asks_for_resources(one.task()); };
-  if (plan.begin.documents().plans().empty() && std::ranges::none_of(plan.steps, has_request)) return;
+  const auto has_request = [](const v1::PlannedStep& one) {
+    return asks_for_resources(one.task()) || !one.task().limits().empty();
+  };
+  if (plan.begin.documents().plans().empty() && plan.begin.document().limits().empty() &&
+      std::ranges::none_of(plan.steps, has_request))
+    return;
   core::add_request_warnings(*node.store->read(), plan.begin, plan.steps, node.limits, plan.warnings);
 }
 

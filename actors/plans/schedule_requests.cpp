@@ -23,6 +23,7 @@
 #include "core/plan_validation/gate_warnings.hpp"
 #include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/definition_queries.hpp"
+#include "core/queries/dropped_settings.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/queries/run_defaults.hpp"
@@ -94,8 +95,9 @@ std::vector<std::string> warn_of_work(const v1::ScheduleSpec& spec, const v1::Cr
   if (spec.has_definition())
     return requests.of_definition(spec.definition().name(), spec.definition().version(), limits);
   if (spec.has_plan()) return requests.of_plan(plan.begin(), plan.steps(), limits);
-  std::string warning = requests.of_task(spec.task());
-  return warning.empty() ? std::vector<std::string>{} : std::vector{std::move(warning)};
+  std::vector warnings{requests.of_task(spec.task()), core::warn_of_unset_limits(tables, spec.task().limits())};
+  std::erase(warnings, "");
+  return warnings;
 }
 
 /// The request as a command, and the answer but for the schedule itself. Errors name the field of the request.
@@ -139,6 +141,11 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
   add_notes(v1::WarningCode::KIND_RESOURCES, warn_of_work(spec, command.plan(), tables, context.limits));
   if (spec.has_task()) core::set_run_policies(spec.task(), *response.mutable_schedule());
   command.mutable_spec()->Swap(&spec);
+  // No rule checks that the stored schedule lies in the scope of a dry run's caller.
+  if (request.is_new() || (request.is_dry_run() && request.caller().has_scope())) return response;
+  const auto stored = core::get_schedule(tables, command.spec().name());
+  const std::string dropped = stored ? core::warn_of_schedule_update(stored->spec(), command) : "";
+  if (!dropped.empty()) add_notes(v1::WarningCode::KIND_DROPPED_SETTINGS, {dropped});
   return response;
 }
 

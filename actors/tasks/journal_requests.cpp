@@ -94,6 +94,7 @@ caf::result<v1::ApproveTaskResponse> task_manager_state::serve(v1::ApproveTaskRe
       [](const v1::Outcome& outcome, v1::ApproveTaskResponse& response) {
         *response.mutable_key() = outcome.journal().entry().key();
         response.set_state(outcome.state());
+        response.set_warning(outcome.warning());
       });
 }
 

@@ -39,9 +39,11 @@ constexpr auto take_change = [](v1::Outcome& outcome, auto& response) {
 };
 constexpr auto take_limit = [](v1::Outcome& outcome, auto& response) {
   response.mutable_limit()->Swap(outcome.mutable_limit());
+  if constexpr (requires { response.warning(); }) response.set_warning(outcome.warning());
 };
 constexpr auto take_queue = [](v1::Outcome& outcome, auto& response) {
   response.mutable_queue()->Swap(outcome.mutable_queue());
+  if constexpr (requires { response.warning(); }) response.set_warning(outcome.warning());
 };
 
 }  // namespace

@@ -17,9 +17,9 @@ namespace {
 /// The plan is created by the command that records the call.
 constexpr int called_steps_max = 1'000;
 
-result<void> prepare_child_task(const service_context& context, v1::TaskSpec& spec) {
+result<void> prepare_child_task(const service_context& context, v1::TaskSpec& spec, const char* path) {
   const v1::RetryPolicy asked = spec.retry();
-  if (auto normal = core::normalize_spec(spec, context.limits, "call.task."); !normal) return normal;
+  if (auto normal = core::normalize_spec(spec, context.limits, path); !normal) return normal;
   if (context.has_queue_defaults) core::take_queue_defaults(*context.store->read(), asked, spec);
   return {};
 }
@@ -49,10 +49,18 @@ void prepare_child(const service_context& context, v1::Command& command) {
   v1::JournalRecord::Call& call = *command.mutable_report()->mutable_record()->mutable_call();
   if (!call.definition().empty()) return;  // the rules read it, in the same command
   const result<void> prepared = call.has_plan() ? prepare_child_plan(context, call, *command.mutable_child_plan())
-                                                : prepare_child_task(context, *call.mutable_task());
+                                                : prepare_child_task(context, *call.mutable_task(), "call.task.");
   if (prepared) return;
   command.clear_child_plan();
   call.clear_task();
+  *command.mutable_child_refusal() = to_status(prepared.failure());
+}
+
+void prepare_receiver(const service_context& context, v1::Command& command) {
+  v1::JournalRecord::Deliver& message = *command.mutable_report()->mutable_record()->mutable_deliver();
+  const result<void> prepared = prepare_child_task(context, *message.mutable_start(), "start.");
+  if (prepared) return;
+  message.clear_start();
   *command.mutable_child_refusal() = to_status(prepared.failure());
 }
 

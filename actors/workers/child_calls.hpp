@@ -9,4 +9,7 @@ namespace hive {
 /// defaults. An invalid child becomes Command.child_refusal, so that the journal keeps the failure.
 void prepare_child(const service_context& context, v1::Command& command);
 
+/// The same for the start of a message that the report delivers.
+void prepare_receiver(const service_context& context, v1::Command& command);
+
 }  // namespace hive

@@ -68,6 +68,7 @@ caf::result<v1::ReportTasksResponse> dispatcher_state::serve(v1::ReportTasksRequ
       command.set_reporting_worker_id(request.worker_id());
       if (request.has_caller()) *command.mutable_caller() = request.caller();
       command.mutable_report()->Swap(&report);
+      if (command.report().record().deliver().has_start()) prepare_receiver(*context, command);
       if (!command.report().record().has_call()) continue;
       if (has_feature(context->rules_level, core::feature::call_attribution))
         command.set_by(askers(self, *context, request).of());

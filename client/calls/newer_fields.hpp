@@ -15,6 +15,10 @@ inline bool is_release_1_0(const v1::HelloResponse& hello) { return hello.versio
 /// Whether the node is of release 1.1.0 or older. Only later releases tell their log's time.
 inline bool is_release_1_1_or_older(const v1::HelloResponse& hello) { return hello.log_unix_ms() == 0; }
 
+inline bool is_release_1_2_or_older(const v1::HelloResponse& hello) {
+  return is_release_1_1_or_older(hello) || hello.version().starts_with("1.2.");
+}
+
 /// Rewrites the request for a node of release 1.1.0 or older. Fails if such a node could not be told all of it.
 result<void> adapt_to_release_1_1(caf::message& request);
 

@@ -8,6 +8,7 @@
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/queue_shares.hpp"
+#include "core/queries/dropped_settings.hpp"
 #include "core/state/apply_sets.hpp"
 #include "core/tables/scans.hpp"
 #include "core/validation/limit_checks.hpp"
@@ -98,6 +99,12 @@ v1::Outcome refuse_too_many(const char* kind) {
                 "there are " + std::to_string(settings_max) + " " + kind + " already: delete unused ones first", {});
 }
 
+/// A request with the time of the last change has read the settings, and leaves some out on purpose.
+template <class Settings>
+bool warns_of_drops(const context& on, const Settings& wanted) {
+  return wanted.changed_unix_ms() == 0 && on.has(feature::setting_warnings);
+}
+
 }  // namespace
 
 v1::Outcome apply_set_limit(context& on, const v1::SetLimit& command) {
@@ -116,6 +123,7 @@ v1::Outcome apply_set_limit(context& on, const v1::SetLimit& command) {
   limit.set_apply_set(next_apply_set(on, command.limit(), earlier));
   limit.set_changed_unix_ms(on.now);
   limit.set_changed_by(std::string{on.by});
+  if (warns_of_drops(on, command.limit())) outcome.set_warning(warn_of_dropped_settings(earlier, limit));
   put_message(on, table::limit, limit_settings_row(name), limit);
   limits.set(limit);
   apply_limit(on, name, earlier);
@@ -178,6 +186,8 @@ v1::Outcome apply_set_queue(context& on, const v1::SetQueue& command) {
   if (command.queue().timeouts().ByteSizeLong() != 0) *queue.mutable_timeouts() = command.queue().timeouts();
   queue.set_changed_unix_ms(on.now);
   queue.set_changed_by(std::string{on.by});
+  if (before != nullptr && warns_of_drops(on, command.queue()))
+    outcome.set_warning(warn_of_dropped_settings(*before, queue));
   store_queue(on, queue, "queue.set");
   if (is_sorted_anew) start_sorting(on, name);
   return outcome;

@@ -54,6 +54,7 @@ std::string warn_of_call(const context& on, const v1::Command& command, const v1
   if (!child.is_set() || entry.key().count() != 1 || entry.outcome() != v1::JournalEntry::OUTCOME_UNSPECIFIED)
     return {};
   if (!entry.is_plan()) {
+    if (std::string unset = warn_of_unset_limits(on.tables, call.task().limits()); !unset.empty()) return unset;
     const auto status = asks_for_resources(call.task()) ? load_status(on, child) : std::nullopt;
     return status ? warn_of_request(on, child, *status, &call.task()) : std::string{};
   }
@@ -65,6 +66,10 @@ std::string warn_of_call(const context& on, const v1::Command& command, const v1
     lines = requests.of_definition(plan->definition(), plan->definition_version(), on.state.limits);
   }
   return lines.empty() ? std::string{} : lines.front();
+}
+
+void add_warning(v1::Outcome& outcome, const std::string& warning) {
+  if (!warning.empty()) outcome.set_warning(outcome.warning().empty() ? warning : outcome.warning() + "; " + warning);
 }
 
 }  // namespace hive::core

@@ -18,4 +18,7 @@ v1::Outcome with_request_warning(const context& on, v1::Outcome outcome);
 /// warning.
 std::string warn_of_call(const context& on, const v1::Command& command, const v1::JournalEntry& entry);
 
+/// Appends a warning, which may be empty, to those that the outcome has.
+void add_warning(v1::Outcome& outcome, const std::string& warning);
+
 }  // namespace hive::core

@@ -1,8 +1,10 @@
 #include "core/attempts/parking.hpp"
 
 #include <algorithm>
+#include <vector>
 
 #include "core/journal/journal.hpp"
+#include "core/journal/journal_rows.hpp"
 #include "core/records/journal_use.hpp"
 #include "core/tasks/parked_index.hpp"
 #include "core/tasks/task_hooks.hpp"
@@ -30,7 +32,7 @@ bool is_between_attempts(const v1::TaskStatus& status) {
 
 void pause_for_bug(context& on, task_id id, v1::TaskStatus& status, const std::string& message) {
   transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_PARKED, user_text(message));
-  v1::JournalStatus::Parking& parking = begin_parking(on, id, status);
+  v1::JournalStatus::Parking& parking = begin_parking(on, id, status, parking_status::CAUSE_UNSPECIFIED);
   parking.set_count(parking.count() + 1);
   parking.set_message(status.reason_text());
   status.mutable_journal()->set_is_active(true);  // so that a cancel lets it clean up
@@ -42,6 +44,19 @@ void pause_for_bug(context& on, task_id id, v1::TaskStatus& status, const std::s
             {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = status.ran_ms()});
   store_status(on, id, status);
   admit_task(on, id, status);
+}
+
+/// [stores] Makes the next tries of the persistent steps due now. False if there was none among the next due entries.
+bool hurry_failing_steps(const open_journal& journal) {
+  std::vector<v1::JournalKey> due;
+  scan_index(journal.on.tables, journal.name(), journal_part::due, {}, [&](std::string_view at, std::string_view) {
+    due.push_back(unpack_key(at.substr(8)));
+    return due.size() < journal.on.state.limits.sweep_steps_max;
+  });
+  std::erase_if(due, [&](const v1::JournalKey& one) { return !journal.require(one).is_persistent(); });
+  for (const v1::JournalKey& step : due) end_pause(journal, journal.require(step));
+  if (!due.empty()) store_status(journal.on, journal.id, journal.status);
+  return !due.empty();
 }
 
 }  // namespace
@@ -75,8 +90,9 @@ v1::Outcome retry_parked(context& on, task_id id, v1::TaskStatus& status) {
     status.clear_not_before_unix_ms();
     make_ready(on, id, status, v1::REASON_RETRIED_BY_CLIENT);
   }
+  const bool has_hurried = is_suspended(status) && hurry_failing_steps({on, id, status});
   v1::Outcome outcome = accept(id, status);
-  outcome.set_is_replay(!is_pausing);
+  outcome.set_is_replay(!is_pausing && !has_hurried);
   return outcome;
 }
 

@@ -287,8 +287,10 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
   change.set_id(last + 1);
   if (const auto ranged = set_range(on, change); !ranged) return refuse(ranged.failure());
   if (change.filter().states().empty() && change.filter().is_parked() &&
-      change.action() == v1::BulkChange::ACTION_RETRY)
+      change.action() == v1::BulkChange::ACTION_RETRY) {
     change.mutable_filter()->add_states(v1::TASK_STATE_SCHEDULED);
+    if (on.has(feature::deliveries)) change.mutable_filter()->add_states(v1::TASK_STATE_BLOCKED);  // a failing step
+  }
   if (change.filter().states().empty()) {
     for (const v1::TaskState state : default_states(on, change)) change.mutable_filter()->add_states(state);
   }

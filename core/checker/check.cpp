@@ -55,6 +55,8 @@ bool collect_timer(check_run& run, std::string_view at, std::string_view value) 
     case timer_kind::sender_key_expiry:
     case timer_kind::stream_trim:
     case timer_kind::label_sweep:
+    case timer_kind::ask_check:
+    case timer_kind::drain_sweep:
     case timer_kind::array_gather:
       run.timers[{kind, read_u64(at, 9)}] = value;
       return true;

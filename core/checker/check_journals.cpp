@@ -2,8 +2,10 @@
 #include <utility>
 
 #include "core/checker/check_run.hpp"
+#include "core/records/ask_rows.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/records/signal_key_rows.hpp"
 #include "core/records/untaken_signals.hpp"
 #include "core/tables/scans.hpp"
@@ -36,8 +38,18 @@ struct journal_subject {
   }
 };
 
+void check_open_ask(const journal_subject& on, const v1::JournalEntry& ask, const std::string& name) {
+  const key request = request_row_of(ask);
+  const auto sent = read_sender(on.run.tables, request);
+  on.run.expect(sent && on.run.has(table::ask, waiting_asks_prefix(sent->journal.task).bytes(request)) &&
+                    on.run.tables.get(table::ask, asker_row(request)) == entry_row(on.id, ask.key()).view(),
+                name, "is open, but no reply would reach it");
+}
+
 void check_open_entry(journal_subject& on, const v1::JournalEntry& entry, const std::string& name) {
   on.counted.set_open_entries(on.counted.open_entries() + 1);
+  if (entry.is_persistent()) on.counted.set_failing_steps(on.counted.failing_steps() + 1);
+  if (entry.key().kind() == v1::JournalKey::KIND_ASK) check_open_ask(on, entry, name);
   if (entry.key().kind() == v1::JournalKey::KIND_APPROVAL)
     on.counted.set_open_approvals(on.counted.open_approvals() + 1);
   const auto mark = on.run.tables.get(table::journal_index, index_row(on.id, journal_part::open, entry.key()));
@@ -94,7 +106,10 @@ void check_entry_flags(const journal_subject& on, const v1::JournalEntry& entry,
       name, "is rejected, but is not a signal that was sent and set aside");
   const bool is_new_kind = entry.is_shielded() || entry.is_rejected() || entry.is_withdrawing() || entry.is_marker() ||
                            entry.has_about_call() || entry.outcome() == v1::JournalEntry::OUTCOME_WITHDRAWN;
-  on.run.expect(!is_new_kind || on.status.run().journal_level() != 0, name,
+  const bool is_of_level_22 =
+      entry.has_undo() || entry.is_persistent() || entry.key().kind() == v1::JournalKey::KIND_ASK;
+  const std::uint32_t level = on.status.run().journal_level();
+  on.run.expect((!is_new_kind || level != 0) && (!is_of_level_22 || level >= guarded_journal_level), name,
                 "could reach a worker that would misread it");
 }
 
@@ -106,6 +121,11 @@ void check_entry(journal_subject& on, std::string_view at, const v1::JournalEntr
   on.counted.set_entries(on.counted.entries() + 1);
   on.counted.set_bytes(on.counted.bytes() + size_of(entry));
   check_entry_flags(on, entry, name);
+  if (entry.has_undo()) {
+    on.counted.set_undo_entries(on.counted.undo_entries() + 1);
+    on.run.expect(on.run.has(table::journal_index, index_row(on.id, journal_part::undo, entry.key())), name,
+                  "is missing among the undos");
+  }
   if (entry.has_about_call()) check_send_entry(on, entry, name);
   if (!is_closed(entry)) return check_open_entry(on, entry, name);
   const key listed = key{}.u8(static_cast<std::uint8_t>(entry.outcome())).bytes(pack_key(entry.key()));
@@ -127,12 +147,14 @@ void check_summary(const journal_subject& on) {
       stored.entries() == counted.entries() && stored.bytes() == counted.bytes() &&
           stored.open_entries() == counted.open_entries() && stored.open_approvals() == counted.open_approvals() &&
           stored.open_shielded() == counted.open_shielded() && stored.untaken_signals() == counted.untaken_signals() &&
-          stored.untaken_bytes() == counted.untaken_bytes(),
+          stored.untaken_bytes() == counted.untaken_bytes() && stored.failing_steps() == counted.failing_steps() &&
+          stored.undo_entries() == counted.undo_entries(),
       "its status has the wrong counts of its journal");
   on.expect(on.rows_of(journal_part::number) == counted.entries() - counted.open_entries() &&
                 on.rows_of(journal_part::open) == counted.open_entries() &&
                 on.rows_of(journal_part::due) == on.with_due_time && on.rows_of(journal_part::about) == on.sends &&
-                on.rows_of(journal_part::untaken) == counted.untaken_signals(),
+                on.rows_of(journal_part::untaken) == counted.untaken_signals() &&
+                on.rows_of(journal_part::undo) == counted.undo_entries(),
             "the index of its journal has rows without entries");
   const bool is_suspended = on.status.reason() == v1::REASON_SUSPENDED;
   const bool is_marking = is_suspended && on.has_cursor(journal_part::await);

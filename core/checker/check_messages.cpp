@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "core/records/ask_rows.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/key_holder_rows.hpp"
 #include "core/records/sender_key_rows.hpp"
@@ -99,6 +100,7 @@ void check_message_owners(const check_run& run, table where, bool (v1::TaskStatu
     const std::uint64_t id = read_u64(at, 0);
     if (std::exchange(last, id) == id) return;
     const auto status = read_status(run.tables, id);
+    if (where == table::signal_start && status && status->has_delayed_message()) return;
     const bool is_purged = !status && where == table::stream && run.has_timer_of(timer_kind::stream_trim, id) &&
                            count_with_prefix(run.tables, where, stream_prefix(id, stream_part::open_try)) == 0;
     run.expect(is_purged || (status && ((*status).*has_summary)()), check_run::row_name(where, at),
@@ -108,6 +110,7 @@ void check_message_owners(const check_run& run, table where, bool (v1::TaskStatu
 
 void check_signal_starts(const check_run& run) {
   run.for_each<v1::TaskSpec>(table::signal_start, [&](std::string_view at, const v1::TaskSpec& start) {
+    if (read_status(run.tables, read_u64(at, 0)).value_or(v1::TaskStatus{}).has_delayed_message()) return;
     const auto spec = read_spec_without_payload(run.tables, read_u64(at, 0));
     run.expect(spec && spec->type() == start.type() && spec->unique().key() == start.unique().key(),
                check_run::row_name(table::signal_start, at), "has another type or unique key than its task");
@@ -177,6 +180,25 @@ void check_sender_keys(const check_run& run) {
   run.expect(unmatched == 0, "table sender_key", "does not have one check for each key");
 }
 
+void check_ask_rows(const check_run& run) {
+  run.for_each_row(table::ask, [&](std::string_view at, std::string_view) {
+    const std::string name = check_run::row_name(table::ask, at);
+    const bool is_waiting = static_cast<ask_part>(at.front()) == ask_part::waiting;
+    const std::size_t prefix_bytes = is_waiting ? waiting_asks_prefix_bytes : 1;
+    const auto sent = at.size() > prefix_bytes ? read_sender(run.tables, at.substr(prefix_bytes)) : std::nullopt;
+    run.expect(sent.has_value(), name, "belongs to no request");
+    if (!sent || !is_waiting) return;
+    const task_id receiver{read_u64(at, 1)};
+    const auto status = read_status(run.tables, receiver.value);
+    // The retry or purge of an interrupted task settles its asks, even if another one has taken its key meanwhile.
+    const bool goes_on =
+        is_reply_expected(run.tables, *sent) || (status && is_interrupted_with_state(run.tables, receiver, *status));
+    run.expect(
+        sent->journal.task == receiver.value && (goes_on || run.has_timer_of(timer_kind::ask_check, receiver.value)),
+        name, "waits for a reply that cannot come");
+  });
+}
+
 }  // namespace
 
 void check_messages(check_run& run) {
@@ -186,6 +208,8 @@ void check_messages(check_run& run) {
     if (!status.ParseFromArray(value.data(), static_cast<int>(value.size()))) return;
     if (status.has_keyed() || status.has_published() || status.has_stream())
       check_task_messages(run, read_u64(at, 0), status);
+    if (status.has_delayed_message() && status.state() != v1::TASK_STATE_SCHEDULED && !is_final_state(status.state()))
+      run.violate(to_string(task_id{read_u64(at, 0)}) + ": is a delayed message, but does not wait for its time");
   });
   check_message_owners(run, table::signal_start, &v1::TaskStatus::has_keyed);
   check_message_owners(run, table::published, &v1::TaskStatus::has_published);
@@ -193,6 +217,7 @@ void check_messages(check_run& run) {
   check_signal_starts(run);
   check_key_terms(run);
   check_sender_keys(run);
+  check_ask_rows(run);
 }
 
 }  // namespace hive::core::views

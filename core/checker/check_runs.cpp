@@ -18,6 +18,8 @@ void check_run_options(const check_run& run, const std::string& subject, const v
   run.expect(!status.has_key_prefix() || has_worker, subject, "has the key prefix of a lease, but no worker");
   run.expect(!options.has_digests() || options.journal_level() >= workflow_journal_level, subject,
              "has a journal with digests, but older workers may get it");
+  run.expect(!options.is_guarded() || (options.is_structured() && options.journal_level() >= guarded_journal_level),
+             subject, "is guarded, but is not structured, or older workers may get it");
   run.expect(options.has_digests() || !(options.is_structured() || options.keeps_limits()), subject,
              "has the options of a workflow, but a journal without digests");
   run.expect(options.is_fixed() || options.has_lost_attempt() || has_worker ||

@@ -170,9 +170,10 @@ void check_times(const task_subject& on) {
   const auto state = status.state();
   const auto& timeouts = on.spec.timeouts();
   const bool is_stopping = status.cancel_requested() || status.reason() == v1::REASON_TIMED_OUT;
-  // A throttled task has a due time only if a client has delayed it since.
-  const bool is_timed =
-      state == v1::TASK_STATE_SCHEDULED && (status.reason() != v1::REASON_THROTTLED || status.due_unix_ms() != 0);
+  // These have a due time only if a client has delayed them since.
+  const bool waits_untimed = status.reason() == v1::REASON_THROTTLED ||
+                             status.journal().parking().cause() == v1::JournalStatus::Parking::CAUSE_ATTEMPTS;
+  const bool is_timed = state == v1::TASK_STATE_SCHEDULED && (!waits_untimed || status.due_unix_ms() != 0);
   const bool has_due = is_timed || is_stopping;
   const bool may_have_due =
       has_due || status.reason() == v1::REASON_WAITS_FOR_APPROVAL || status.reason() == v1::REASON_WAITS_FOR_SIGNAL;

@@ -41,18 +41,18 @@ v1::Outcome create_child(context& on, const child_order& order) {
   return apply_create_plan(on, create);
 }
 
-std::string creator_of(const context& on, const v1::TaskStatus& status) {
-  if (status.plan_id() == 0) return status.created_by();
-  const auto plan = views::read_plan_status(on.tables, status.plan_id());
-  return plan ? plan->created_by() : std::string{};
-}
-
 bool is_spared(const context& on, const v1::TaskStatus& parent, task_id child) {
   const auto status = load_status(on, child);
   return status && is_spared_by_cancel(on.tables, parent, child.value, status->parent());
 }
 
 }  // namespace
+
+std::string creator_of(const context& on, const v1::TaskStatus& status) {
+  if (status.plan_id() == 0) return status.created_by();
+  const auto plan = views::read_plan_status(on.tables, status.plan_id());
+  return plan ? plan->created_by() : std::string{};
+}
 
 result<task_id> start_child(context& on, const child_order& order) {
   const task_id parent{order.link.task_id()};

@@ -19,6 +19,9 @@ struct child_order {
 /// parent's status before the call, and load it again afterwards. A plan may have ended when this returns.
 result<task_id> start_child(context& on, const child_order& order);
 
+/// Who has created the task, or its plan.
+std::string creator_of(const context& on, const v1::TaskStatus& status);
+
 /// Timer child_sweep.
 void on_child_sweep_timer(context& on, task_id parent);
 /// Timer child_end.

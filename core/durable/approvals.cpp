@@ -6,6 +6,7 @@
 #include "base/time_text.hpp"
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/entry_names.hpp"
+#include "core/durable/questions.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/approvers.hpp"
@@ -26,11 +27,18 @@ std::optional<error> check_approval(const context& on, const v1::ApproveTaskRequ
   return checked ? std::nullopt : std::optional{invalid("data", checked.failure().message)};
 }
 
+/// NAME#COUNT of a question's id, and any other text as it is.
+std::string_view without_attempt(const context& on, std::string_view text) {
+  return on.has(feature::question_ids) ? text.substr(0, text.find('@', text.find('#'))) : text;
+}
+
 /// The open approval that `text` means.
 result<v1::JournalKey> find_approval(const open_journal& journal, const std::string& text) {
   constexpr std::size_t named_max = 10;
-  auto wanted = parse_counted_name(text);
-  if (!wanted) return invalid("name", "must be NAME or NAME#COUNT");
+  const std::string_view counted = without_attempt(journal.on, text);
+  const auto id_of = [&](const v1::JournalKey& one) { return question_id(journal.on.tables, journal.require(one)); };
+  auto wanted = parse_counted_name(counted);
+  if (!wanted) return invalid("name", "must be NAME or NAME#COUNT, or the id of a question");
   wanted->set_kind(v1::JournalKey::KIND_APPROVAL);
   std::vector<v1::JournalKey> open;
   scan_index(journal.on.tables, journal.name(), journal_part::open, pack_key(*wanted),
@@ -38,6 +46,7 @@ result<v1::JournalKey> find_approval(const open_journal& journal, const std::str
                v1::JournalKey one = unpack_key(at);
                if (one.kind() != wanted->kind() || (!text.empty() && one.name() != wanted->name())) return false;
                if (wanted->count() != 0 && one.count() != wanted->count()) return false;
+               if (counted != text && id_of(one) != text) return false;
                open.push_back(std::move(one));
                return open.size() < named_max;
              });
@@ -50,8 +59,7 @@ result<v1::JournalKey> find_approval(const open_journal& journal, const std::str
                  {}};
   }
   std::string names;
-  for (const v1::JournalKey& one : open)
-    names += (names.empty() ? "" : ", ") + one.name() + "#" + std::to_string(one.count());
+  for (const v1::JournalKey& one : open) names += (names.empty() ? "" : ", ") + id_of(one);
   return invalid_field("name", "several approvals are open: " + names + "; name one");
 }
 
@@ -67,6 +75,15 @@ std::string answer_json(const context& on, const v1::ApproveTaskRequest& command
   add("message", command.message());
   if (!command.answered_as().empty()) add("answered_as", command.answered_as());
   return json + R"(,"data":)" + (command.data().empty() ? "null" : command.data()) + "}";
+}
+
+/// Empty unless `text` could also mean an earlier question than this open one.
+std::string warn_of_ambiguity(const open_journal& journal, const v1::JournalEntry& approval, const std::string& text) {
+  if (!journal.on.has(feature::question_ids) || without_attempt(journal.on, text) != text) return {};
+  if (!may_mean_earlier_question(journal, approval.key(), parse_counted_name(text).value())) return {};
+  return (text.empty() ? "an answer without a name" : in_quotes(text)) +
+         " could also mean an earlier question of this task; answer with the question's id, here " +
+         in_quotes(question_id(journal.on.tables, approval));
 }
 
 }  // namespace
@@ -86,6 +103,8 @@ v1::Outcome apply_approve_task(context& on, const v1::ApproveTaskRequest& comman
   const v1::JournalEntry before = journal.require(*name);
   if (const auto refused = check_approver(before.approvers(), on.by, *on.caller)) return refuse(*refused);
   if (const auto full = check_journal_room(*status, 0, command.data().size())) return refuse(*full);
+  const std::string ambiguity = warn_of_ambiguity(journal, before, command.name());
+  if (!ambiguity.empty() && status->run().is_guarded()) return refuse(errc::failed_precondition, ambiguity, "name");
 
   v1::JournalEntry entry = before;
   entry.set_value(answer_json(on, command));
@@ -93,6 +112,7 @@ v1::Outcome apply_approve_task(context& on, const v1::ApproveTaskRequest& comman
   close_entry(journal, entry, v1::JournalEntry::OUTCOME_COMPLETED, &before);
   store_status(on, id, *status);
   v1::Outcome outcome = accept(id, *status);
+  outcome.set_warning(ambiguity);
   *outcome.mutable_journal()->mutable_entry()->mutable_key() = *name;
   return outcome;
 }

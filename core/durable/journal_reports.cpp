@@ -10,6 +10,7 @@
 #include "core/admission/lingering.hpp"
 #include "core/admission/request_advice.hpp"
 #include "core/attempts/timeouts.hpp"
+#include "core/durable/drained_entities.hpp"
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/emits.hpp"
 #include "core/durable/records.hpp"
@@ -101,7 +102,7 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
   journal.summary().set_needed(needed);
   journal.summary().set_first_new_number(std::min(suspension.seen_number(), journal.summary().last_number()) + 1);
   emit_task(journal.on, "task.suspended", journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});
-  if (needed == 0) {
+  if (needed == 0 || must_hear_of_drain(journal)) {
     wake(journal);
   } else if (is_cancel_pending(journal.status)) {
     cancel_open_entries(journal);
@@ -146,10 +147,11 @@ bool passes_cancel_on(const open_journal& journal) {
 /// the next lease chooses its options.
 void renew_workflow(const open_journal& journal) {
   const auto stop = is_undoing(journal.status) ? std::optional{journal.summary().stop()} : std::nullopt;
-  const std::uint32_t level = journal.status.run().journal_level();
+  const bool is_guarded = journal.status.run().is_guarded();
   renew_journal(journal.on, journal.id, journal.status);
   v1::RunOptions& run = *journal.status.mutable_run();
-  run.set_journal_level(level);
+  run.set_journal_level(is_guarded ? guarded_journal_level : workflow_journal_level);
+  run.set_is_guarded(is_guarded);
   run.set_has_digests(true);
   run.set_is_structured(true);
   run.set_has_lost_attempt(true);
@@ -206,6 +208,8 @@ v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
   const worker_id worker{command.reporting_worker_id()};
   if (const auto field = on.has(feature::journal_digests) ? "" : find_level_21_journal_field(report); !field.empty())
     return refuse(invalid(std::string{field}, "needs rules level 21: upgrade all nodes first"));
+  if (const auto field = on.has(feature::deliveries) ? "" : find_level_22_journal_field(report); !field.empty())
+    return refuse(invalid(std::string{field}, "needs rules level 22: upgrade all nodes first"));
   const bool is_last = report.has_suspended() || report.has_restarted();
   if (!is_last && !report.has_record() && !report.has_emit()) return apply_report(on, worker, report);
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
@@ -237,6 +241,7 @@ v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
   store_status(on, id, *status);
   v1::Outcome outcome = accept(id, *status);
   if (report.record().has_call()) outcome.set_warning(warn_of_call(on, command, answer.entry()));
+  if (report.record().has_step()) outcome.set_warning(warn_of_attempts(on, report.record()));
   outcome.mutable_journal()->Swap(&answer);
   return outcome;
 }

@@ -5,6 +5,7 @@
 #include "core/journal/signal_keys.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/tasks/journal_purge.hpp"
+#include "core/tasks/lost_work.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/task_transitions.hpp"
 
@@ -20,14 +21,6 @@ std::optional<v1::JournalEntry> first_due_entry(const open_journal& journal) {
   return first ? std::optional{journal.require(*first)} : std::nullopt;
 }
 
-void end_pause(const open_journal& journal, const v1::JournalEntry& before) {
-  const bool was_awaited = is_awaited(journal, before.key());
-  v1::JournalEntry entry = before;
-  entry.clear_due_unix_ms();
-  write_entry(journal, entry, &before);
-  if (was_awaited) count_arrival(journal);
-}
-
 /// False if nothing was due.
 bool close_due_entries(const open_journal& journal) {
   bool has_changed = false;
@@ -41,9 +34,9 @@ bool close_due_entries(const open_journal& journal) {
     if (kind == v1::JournalKey::KIND_STEP) {
       end_pause(journal, *entry);
     } else {
+      const bool is_question = kind == v1::JournalKey::KIND_APPROVAL || kind == v1::JournalKey::KIND_ASK;
       close_stored(journal, *entry,
-                   kind == v1::JournalKey::KIND_APPROVAL ? v1::JournalEntry::OUTCOME_TIMED_OUT
-                                                         : v1::JournalEntry::OUTCOME_COMPLETED);
+                   is_question ? v1::JournalEntry::OUTCOME_TIMED_OUT : v1::JournalEntry::OUTCOME_COMPLETED);
     }
   }
   return has_changed;
@@ -75,6 +68,7 @@ void on_journal_timer(context& on, timer_kind kind, task_id id, std::string_view
   switch (kind) {
     case timer_kind::journal_purge:
       on_purge_timer(on, id);
+      expire_lost_work(on, id);
       return expire_signal_keys(on, id);
     case timer_kind::child_sweep:
       return on_child_sweep_timer(on, id);

@@ -6,11 +6,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/task_scope.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/request_advice.hpp"
 #include "core/journal/sender_keys.hpp"
 #include "core/journal/signal_keys.hpp"
 #include "core/journal/signals.hpp"
+#include "core/listing/scope_view.hpp"
+#include "core/queries/request_warnings.hpp"
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/untaken_signals.hpp"
@@ -18,6 +21,7 @@
 #include "core/requests/unique_claims.hpp"
 #include "core/runs/seeds.hpp"
 #include "core/tasks/key_terms.hpp"
+#include "core/tasks/lost_work.hpp"
 #include "core/tasks/signal_waiters.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tasks/task_rows.hpp"
@@ -58,10 +62,24 @@ result<v1::TaskSpec> prepare_start(const context& on, const v1::SignalTaskReques
   unique.Clear();
   unique.set_key(command.unique_key());
   unique.set_lasting(v1::Unique::ACTIVE);
+  if (start.unique().lasting() == v1::Unique::ALWAYS && on.has(feature::single_run_keys)) {
+    unique.set_lasting(v1::Unique::ALWAYS);
+    unique.set_for_ms(start.unique().for_ms());
+  }
   unique.set_on_conflict(v1::Unique::RETURN);
   if (auto failure = check_task_form(on, spec, "start.")) return *std::move(failure);
   if (auto failure = check_task_needs(on, spec, "start.")) return *std::move(failure);
   return spec;
+}
+
+/// The refusal of a guarded entity that waits for an operator.
+std::optional<error> check_not_interrupted(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (!is_guarded_entity(on.tables, id, status) || !is_interrupted_with_state(on.tables, id, status))
+    return std::nullopt;
+  return error{errc::failed_precondition,
+               "the entity " + to_string(id) + " is " + to_string(status.state()) +
+                   ", and keeps its state and messages: " + continue_or_reset(id),
+               "unique_key"};
 }
 
 std::optional<error> check_holder_for_start(const context& on, task_id id, const v1::TaskStatus& status,
@@ -72,7 +90,7 @@ std::optional<error> check_holder_for_start(const context& on, task_id id, const
                  holder + " has the type " + in_quotes(type_of(on, status)) + ", not " + in_quotes(start.type()),
                  "start.type"};
   }
-  if (!is_being_stopped(on, id, status)) return std::nullopt;
+  if (!is_being_stopped(on, id, status)) return check_not_interrupted(on, id, status);
   return error{errc::unavailable, holder + " is being stopped: try again", {}};
 }
 
@@ -88,7 +106,9 @@ void keep_start(const open_journal& receiver, const v1::TaskSpec& start) {
 
 /// [stores] Delivers a checked signal.
 v1::Outcome send_checked(const open_journal& receiver, const v1::SignalTaskRequest& command, bool is_initial) {
-  v1::JournalEntry signal = send_signal(receiver, command, receiver.on.by, is_initial);
+  const bool is_from_run = !command.on_behalf_of().empty() && receiver.on.has(feature::deliveries);
+  const std::string_view by = is_from_run ? std::string_view{command.on_behalf_of(0)} : receiver.on.by;
+  v1::JournalEntry signal = send_signal(receiver, command, by, is_initial);
   v1::Outcome outcome = accept(receiver.id, receiver.status);
   outcome.set_count(signal.key().count());
   if (command.is_request()) outcome.mutable_journal()->mutable_entry()->set_allocated_origin(signal.release_origin());
@@ -97,6 +117,7 @@ v1::Outcome send_checked(const open_journal& receiver, const v1::SignalTaskReque
 
 v1::Outcome start_with_signal(context& on, const v1::SignalTaskRequest& command, const v1::TaskSpec& start) {
   if (const task_id last = find_interrupted_holder(on.tables, command.unique_key()); last.is_set()) {
+    if (const auto waits = check_not_interrupted(on, last, load_status(on, last).value())) return refuse(*waits);
     return refuse(
         errc::failed_precondition,
         "task " + to_string(last) + ", which held the unique key last, has failed (" +
@@ -114,6 +135,7 @@ v1::Outcome start_with_signal(context& on, const v1::SignalTaskRequest& command,
   v1::Outcome outcome = send_checked(journal, command, /*is_initial=*/true);
   outcome.set_has_started(true);
   if (asks_for_resources(start)) outcome.set_warning(warn_of_request(on, id, status, &start));
+  add_warning(outcome, warn_of_unset_limits(on.tables, start.limits()));
   return outcome;
 }
 
@@ -134,6 +156,10 @@ v1::Outcome signal_with_start(context& on, const v1::SignalTaskRequest& command)
 result<task_id> find_receiver(const context& on, const v1::SignalTaskRequest& command) {
   if (command.task_id() != 0) return task_id{command.task_id()};
   if (const auto holder = find_unique_holder(on, command.unique_key())) return *holder;
+  const task_id last = find_interrupted_holder(on.tables, command.unique_key());
+  if (last.is_set() && (on.scope == nullptr || scope_view{on.tables, *on.scope}.has_task(last.value))) {
+    if (auto waits = check_not_interrupted(on, last, load_status(on, last).value())) return *std::move(waits);
+  }
   return error{errc::not_found, "no task holds the unique key " + in_quotes(command.unique_key()), "unique_key"};
 }
 
@@ -150,6 +176,11 @@ void emit_dropped(const open_journal& journal, const std::map<std::string, std::
     text += (named++ == 0 ? "" : ", ") + name + ": " + std::to_string(count);
   }
   emit_task(journal.on, "task.signals_dropped", journal.id, journal.status, {.message = user_text(text)});
+  if (!is_guarded_entity(journal.on.tables, journal.id, journal.status)) return;
+  const stored_text why = hive_text(journal.on, "the entity has ended without taking signals", "untaken");
+  note_lost_work(journal.on, journal.id, journal.status, v1::REASON_MESSAGE_DROPPED,
+                 why.followed_by(": ", user_text(text)));
+  store_status(journal.on, journal.id, journal.status);
 }
 
 /// Whether a task that has taken the key meanwhile can stand in for the successor.
@@ -204,6 +235,31 @@ void move_signals(const open_journal& ended, const std::vector<v1::JournalKey>& 
 
 }  // namespace
 
+std::optional<error> check_signal_scope(const context& on, scope_view& view, const v1::SignalTaskRequest& signal) {
+  if (signal.has_start()) {
+    if (auto refusal = check_in_scope(view.scope(), signal.start().type(), signal.start().queue(), "start."))
+      return refusal;
+  }
+  const std::string& name = signal.unique_key();
+  if (auto refusal = view.check_task(signal.task_id())) return refusal;
+  if (name.empty() || name.size() > on.state.limits.name_bytes_max) return std::nullopt;
+  // Each task that the answer could name.
+  const auto sender = read_sender(on.tables, sender_row(0, name, signal.idempotency_key()));
+  const task_id holder = read_unique_holder(on.tables, name, on.now).value_or(task_id{});
+  const task_id last = holder.is_set() || !signal.has_start() ? holder : find_interrupted_holder(on.tables, name);
+  for (const std::uint64_t task : {last.value, sender ? sender->journal.task : 0}) {
+    if (view.check_task(task)) return check_key_holder(on.tables, &view.scope(), task, name, "unique_key");
+  }
+  return std::nullopt;
+}
+
+std::optional<error> check_signal_form(const context& on, const v1::SignalTaskRequest& command) {
+  if (auto failure = check_signal(on, command)) return failure;
+  if (!command.has_start()) return std::nullopt;
+  const result<v1::TaskSpec> start = prepare_start(on, command);
+  return start ? std::nullopt : std::optional{start.failure()};
+}
+
 v1::Outcome apply_signal_task(context& on, const v1::SignalTaskRequest& command) {
   if (const auto failure = check_signal(on, command)) return refuse(*failure);
   if (auto repeated = has_sender_key(command) ? answer_repeated_sender(on, command) : std::nullopt) {
@@ -219,6 +275,7 @@ v1::Outcome apply_signal_task(context& on, const v1::SignalTaskRequest& command)
   const open_journal journal{on, *id, *status};
   if (auto repeated = command.is_request() ? std::nullopt : answer_repeated_signal(journal, command))
     return *std::move(repeated);
+  if (const auto waits = check_not_interrupted(on, *id, *status)) return refuse(waits->code, waits->message);
   if (const auto failure = check_signal_receiver(*status, command.name(), command.value())) return refuse(*failure);
   return send_checked(journal, command, /*is_initial=*/false);
 }
@@ -227,7 +284,8 @@ void pass_on_signals(context& on, task_id id, v1::TaskStatus& status) {
   const open_journal ended{on, id, status};
   v1::TaskSpec start;
   task_id holder;
-  bool has_heir = status.has_keyed() && read_message(on.tables, table::signal_start, key{}.u64(id.value), start);
+  bool has_heir = status.has_keyed() && !is_only_run_of_key(on.tables, id.value, status) &&
+                  read_message(on.tables, table::signal_start, key{}.u64(id.value), start);
   // The task may have lost its key before its end, or may keep it beyond.
   if (const auto other = has_heir ? find_unique_holder(on, start.unique().key()) : std::nullopt;
       other && *other != id) {

@@ -6,10 +6,13 @@
 
 #include "base/json_scanner.hpp"
 #include "core/durable/calls.hpp"
+#include "core/durable/deliveries.hpp"
+#include "core/durable/questions.hpp"
 #include "core/durable/replies.hpp"
 #include "core/durable/sends.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/tasks/backoff.hpp"
+#include "core/tasks/lost_work.hpp"
 #include "core/tasks/parked_index.hpp"
 #include "core/tasks/streams.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -24,10 +27,17 @@ constexpr int approvers_max = 32;
 constexpr std::uint64_t approver_bytes_max = 256;
 constexpr int passed_by_named_max = 20;
 
+v1::RetryPolicy own_policy_of(const context& on, const v1::JournalRecord::Step& step) {
+  v1::RetryPolicy policy = step.retry();
+  if (on.has(feature::clamped_attempts))
+    policy.set_max_attempts(std::min(policy.max_attempts(), on.state.limits.attempts_max));
+  return policy;
+}
+
 /// The step's own policy, and the task's where that says nothing.
 v1::RetryPolicy policy_of(const open_journal& journal, const v1::JournalRecord::Step& step) {
   v1::RetryPolicy policy = require_spec_without_payload(journal.on, journal.id).retry();
-  policy.MergeFrom(step.retry());
+  policy.MergeFrom(own_policy_of(journal.on, step));
   return policy;
 }
 
@@ -56,7 +66,7 @@ std::optional<error> check_step_record(const context& on, const v1::TaskStatus& 
         check_duration(step.ran_ms(), "record.step.ran_ms")}) {
     if (!checked) return checked.failure();
   }
-  return step.has_retry() ? check_retry(step.retry(), limits, "record.step.retry.") : std::nullopt;
+  return step.has_retry() ? check_retry(own_policy_of(on, step), limits, "record.step.retry.") : std::nullopt;
 }
 
 std::optional<error> check_wait_record(const v1::JournalRecord::Wait& wait) {
@@ -92,6 +102,7 @@ std::optional<error> check_record_body(const context& on, task_id id, const v1::
   switch (record.key().kind()) {
     case v1::JournalKey::KIND_STEP:
       if (record.has_open()) return std::nullopt;
+      if (record.has_deliver()) return check_delivery(on, record);
       if (record.has_send()) return check_send(on, journal_of(id.value, status), record.send());
       if (record.has_reply()) return check_reply(on, journal_of(id.value, status), record.reply());
       if (!record.has_step()) return invalid("record.step", "is required for a step");
@@ -99,6 +110,9 @@ std::optional<error> check_record_body(const context& on, task_id id, const v1::
     case v1::JournalKey::KIND_CALL:
       if (!record.has_call()) return invalid("record.call", "is required for a call");
       return std::nullopt;
+    case v1::JournalKey::KIND_ASK:
+      if (!record.has_deliver()) return invalid("record.deliver", "is required for an ask");
+      return check_delivery(on, record);
     case v1::JournalKey::KIND_SIGNAL:
       return invalid("record.key.kind", "cannot be a signal: name the signal in `suspended` to wait for it");
     default:
@@ -133,7 +147,7 @@ void note_work(const open_journal& journal, const v1::JournalRecord& record) {
   const std::uint32_t seen = std::min(record.seen_number(), summary.last_number());
   summary.set_worked_after_number(
       std::max(summary.worked_after_number(), record.has_send() ? seen_by_send(journal, seen) : seen));
-  end_parking(journal.on, journal.id, journal.status);
+  end_bug_parking(journal.on, journal.id, journal.status);
   if (record.has_open()) return;  // this very step may be what kills its workers
   journal.status.set_failures(0);
   journal.status.set_workers_lost(0);
@@ -149,6 +163,17 @@ void discard_ended_try(const open_journal& journal, const v1::JournalKey& name, 
   const std::uint32_t try_number = std::max(step.try_number(), 1U);
   const bool has_failed = emitting->try_number == try_number && step.outcome() == v1::JournalEntry::OUTCOME_FAILED;
   if (has_failed || emitting->try_number < try_number) discard_try(journal.on, journal.id, journal.status, name);
+}
+
+void park_for_step(const open_journal& journal, const v1::JournalEntry& step) {
+  context& on = journal.on;
+  const bool is_new = !is_parked_for(journal.status, parking_status::CAUSE_STEP);
+  parking_status& parking = begin_parking(on, journal.id, journal.status, parking_status::CAUSE_STEP);
+  parking.set_count(step.tries());
+  set_message(parking, failure_of_entry(step).cut(on.state.limits.reason_text_bytes_max));
+  if (is_new)
+    emit_task(on, "task.parked", journal.id, journal.status,
+              {.message = message_of(parking), .due_unix_ms = step.due_unix_ms()});
 }
 
 void record_step(const open_journal& journal, const v1::JournalRecord& record, v1::JournalEntry& entry,
@@ -171,12 +196,15 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   if (!has_failed) {
     entry.set_value(step.value());
     entry.set_content_type(step.content_type());
+    if (!step.dropped_message().empty())
+      note_lost_work(on, journal.id, journal.status, v1::REASON_MESSAGE_DROPPED, user_text(step.dropped_message()));
     return close_entry(journal, entry, step.outcome(), before);
   }
   *entry.mutable_error() = kept_error(step.error(), journal.status.attempt());
   entry.set_error_fields(step.error_fields());
   const v1::RetryPolicy policy = policy_of(journal, step);
-  if (!step.is_retryable() || entry.tries() >= attempts_of(policy, on.state.limits))
+  const bool is_limited = !step.is_persistent() || step.retry().max_attempts() != 0;
+  if (!step.is_retryable() || (is_limited && entry.tries() >= attempts_of(policy, on.state.limits)))
     return close_entry(journal, entry, step.outcome(), before);
   if (meets_cancel(journal.status, record, entry))
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_CANCELED, before);
@@ -184,8 +212,10 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
                                     ? step.retry_after_ms()
                                     : backoff_ms(policy, on.state.limits, entry.tries(), journal.id, entry.tries());
   entry.set_due_unix_ms(due_after(on.now, pause_ms));
+  entry.set_is_persistent(step.is_persistent());
   write_entry(journal, entry, before);
   emit_recorded(journal, entry);
+  if (step.is_persistent()) park_for_step(journal, entry);
 }
 
 void open_wait(const open_journal& journal, const v1::JournalRecord::Wait& wait, v1::JournalEntry& entry) {
@@ -204,9 +234,7 @@ void open_wait(const open_journal& journal, const v1::JournalRecord::Wait& wait,
   }
   write_entry(journal, entry, nullptr);
   emit_recorded(journal, entry);
-  if (!asks) return;
-  emit_task(on, "task.approval_requested", journal.id, journal.status,
-            {.message = user_text(counted_name(entry.key())), .due_unix_ms = entry.due_unix_ms()});
+  if (asks) announce_question(journal, entry);
 }
 
 v1::JournalEntry entry_of_first_record(const open_journal& journal, const v1::JournalRecord& record) {
@@ -216,6 +244,7 @@ v1::JournalEntry entry_of_first_record(const open_journal& journal, const v1::Jo
   entry.set_is_marker(record.is_marker());
   entry.set_is_inserted(record.is_inserted());
   entry.set_is_shielded(record.is_shielded());
+  if (record.has_undo()) entry.mutable_undo()->set_after_number(record.undo().after_number());
   entry.set_worker_id(journal.status.worker_id());
   entry.set_attempt(journal.status.attempt());
   return entry;
@@ -231,8 +260,8 @@ v1::JournalEntry withdraw_entry(const open_journal& journal, v1::JournalEntry en
   return entry;
 }
 
-/// Applies a record with `wait`, `call`, `open`, `send` or `reply`. Only the last two can have an open entry `before`
-/// it.
+/// Applies a record with `wait`, `call`, `open`, `send`, `reply` or `deliver`. Only a step that the node performs can
+/// have an open entry `before` it.
 void start_entry(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry,
                  const v1::JournalEntry* before) {
   const v1::JournalRecord& record = command.report().record();
@@ -247,6 +276,7 @@ void start_entry(const open_journal& journal, const v1::Command& command, v1::Jo
   if (record.has_call()) return open_call(journal, command, entry);
   if (record.has_send()) return perform_send(journal, record.send(), entry, before);
   if (record.has_reply()) return perform_reply(journal, record.reply(), entry, before);
+  if (record.has_deliver()) return perform_delivery(journal, command, entry, before);
   write_entry(journal, entry, nullptr);
   emit_recorded(journal, entry);
 }
@@ -259,9 +289,13 @@ bool is_new_to_level_20_workers(const v1::JournalRecord& record) {
 v1::JournalEntry record_entry(const open_journal& journal, const v1::Command& command) {
   const v1::JournalRecord& record = command.report().record();
   const auto stored = journal.find(record.key());
-  const bool can_close = record.has_step() || record.has_withdraw() || record.has_send() || record.has_reply();
+  const bool is_ask = record.key().kind() == v1::JournalKey::KIND_ASK;
+  const bool can_close = record.has_step() || record.has_withdraw() || record.has_send() || record.has_reply() ||
+                         (record.has_deliver() && !is_ask);
   if (stored && (is_closed(*stored) || !can_close)) return *stored;
   if (is_new_to_level_20_workers(record)) require_journal_level(journal.on, journal.status);
+  if (is_ask || record.has_deliver() || record.has_undo() || record.step().is_persistent())
+    require_journal_level(journal.on, journal.status, guarded_journal_level);
   const v1::JournalEntry* const before = stored ? &*stored : nullptr;
   v1::JournalEntry entry = stored ? *stored : entry_of_first_record(journal, record);
   if (record.has_withdraw()) return withdraw_entry(journal, std::move(entry), before);
@@ -309,7 +343,7 @@ void list_news(const open_journal& journal, const v1::JournalRecord& record, v1:
 
 std::optional<error> check_journal_key(const v1::JournalKey& entry, const std::string& path) {
   if (entry.kind() == v1::JournalKey::KIND_UNSPECIFIED || !v1::JournalKey::Kind_IsValid(entry.kind()))
-    return invalid(path + "kind", "must be step, sleep, approval, signal, call or timeout");
+    return invalid(path + "kind", "must be step, sleep, approval, signal, call, timeout or ask");
   if (entry.count() == 0) return invalid(path + "count", "counts from 1");
   return check_entry_name(entry.name(), path + "name");
 }
@@ -342,6 +376,13 @@ void add_record(const open_journal& journal, const v1::Command& command, v1::Jou
   if (!journal.on.has(feature::attempts_left)) return;
   const v1::TaskSpec spec = require_spec_without_payload(journal.on, journal.id);
   answer.set_attempts_left(attempts_left_of(journal.status, spec.retry(), journal.on.state.limits));
+}
+
+std::string warn_of_attempts(const context& on, const v1::JournalRecord& record) {
+  const std::uint32_t asked = record.step().retry().max_attempts();
+  if (asked <= on.state.limits.attempts_max || record.step().try_number() > 1) return {};
+  return "max_attempts is " + std::to_string(asked) + ", but a step gets at most " +
+         std::to_string(on.state.limits.attempts_max) + " attempts";
 }
 
 }  // namespace hive::core

@@ -18,6 +18,9 @@ std::optional<error> check_record(const context& on, task_id id, const v1::TaskS
 /// Applies the checked record of a command, and fills in the answer. Does not store.
 void add_record(const open_journal& journal, const v1::Command& command, v1::JournalAnswer& answer);
 
+/// Empty unless this is the first try of a step that asks for more attempts than the limit allows.
+std::string warn_of_attempts(const context& on, const v1::JournalRecord& record);
+
 /// Why the task cannot be suspended like this.
 std::optional<error> check_suspension(const context& on, task_id id, const v1::TaskStatus& status,
                                       const v1::JournalSuspension& suspension);

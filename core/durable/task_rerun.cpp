@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/admission/request_advice.hpp"
 #include "core/admission/wakings.hpp"
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/entry_names.hpp"
@@ -13,6 +14,7 @@
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/retried_calls.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/records/undo_rows.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/tasks/inherited_time.hpp"
@@ -66,6 +68,7 @@ std::optional<error> check_source(const v1::TaskStatus& status) {
   if (status.is_plan_parent() || status.plan_id() != 0)
     return refusal("the task is a plan or a part of one: use hivectl plan rerun");
   if (status.is_array() || status.array_id() != 0) return refusal("the task is an array or an item of one: retry it");
+  if (status.has_delayed_message()) return refusal("the task is a delayed message: retry it if it was not delivered");
   if (is_final(status.state())) return std::nullopt;
   return refusal("the task is " + to_string(status.state()) + ": only a finished task can be rerun");
 }
@@ -117,9 +120,11 @@ std::string warn_of_rerun(const context& on, const v1::RerunTaskRequest& command
   if (!is_workflow && !has_readers(ended)) return {};
   const journal_id source = journal_of(command.task_id(), ended);
   const std::string signals = name_left_out(on, source, copy, {v1::JournalKey::KIND_SIGNAL});
-  const std::string work = is_workflow && command.dry_run()
-                               ? name_left_out(on, source, copy, {v1::JournalKey::KIND_STEP, v1::JournalKey::KIND_CALL})
-                               : "";
+  const std::string work =
+      is_workflow && command.dry_run()
+          ? name_left_out(on, source, copy,
+                          {v1::JournalKey::KIND_STEP, v1::JournalKey::KIND_CALL, v1::JournalKey::KIND_ASK})
+          : "";
   if (signals.empty()) return work.empty() ? work : "completed work would run again, with new step keys: " + work;
   std::string warning = "the new task does not get these signals and requests: " + signals +
                         ". Send them again with new idempotency keys if it needs them";
@@ -131,7 +136,8 @@ std::string warn_of_rerun(const context& on, const v1::RerunTaskRequest& command
 }
 
 bool is_work(const v1::JournalKey& name) {
-  return name.kind() == v1::JournalKey::KIND_STEP || name.kind() == v1::JournalKey::KIND_CALL;
+  return name.kind() == v1::JournalKey::KIND_STEP || name.kind() == v1::JournalKey::KIND_CALL ||
+         name.kind() == v1::JournalKey::KIND_ASK;
 }
 
 /// Whether the work that is not kept may be a compensation. In a completed run, only a shield suggests that.
@@ -159,8 +165,24 @@ std::string warn_of_undone_work(const context& on, journal_id source, const v1::
          "first step that it undid";
 }
 
-void add_warning(v1::Outcome& outcome, const std::string& warning) {
-  if (!warning.empty()) outcome.set_warning(outcome.warning().empty() ? warning : outcome.warning() + "; " + warning);
+/// Refuses a copy that has work of a block, but not the undo of that block.
+std::optional<error> check_nothing_undone(const context& on, journal_id source, const v1::JournalStatus::Copy& copy) {
+  std::uint32_t after = copy.before_number();
+  find_undo(on.tables, source, [&](const v1::JournalEntry& undo) {
+    if (!is_closed(undo) || undo.number() >= copy.before_number()) after = std::min(after, undo.undo().after_number());
+    return false;
+  });
+  std::optional<v1::JournalKey> first;
+  scan_closed(on.tables, source, after, [&](const closed_entry& entry) {
+    if (entry.number >= copy.before_number()) return false;
+    if (is_work(entry.key)) first = entry.key;
+    return !first;
+  });
+  if (!first) return std::nullopt;
+  return error{errc::failed_precondition,
+               "the task has undone " + describe_key(*first) + ", which the rerun would take for done: rerun from " +
+                   in_quotes(kind_word(first->kind()) + ":" + counted_name(*first)) + " or earlier",
+               "from"};
 }
 
 v1::Outcome create_copy(context& on, const v1::RerunTaskRequest& command, const v1::JournalStatus::Copy& copy) {
@@ -268,6 +290,7 @@ v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command) {
                   "use hivectl task retry to repeat a workflow's failed cleanup",
                   "from");
   }
+  if (const auto undone = check_nothing_undone(on, source, copy)) return refuse(*undone);
   outcome.set_warning(warn_of_rerun(on, command, *ended, copy));
   add_warning(outcome, warn_of_undone_work(on, source, *ended, copy, outcome));
   if (command.dry_run()) return outcome;

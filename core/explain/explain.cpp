@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "base/time_text.hpp"
+#include "core/explain/explain_asks.hpp"
 #include "core/explain/explain_expressions.hpp"
 #include "core/explain/explain_failed_rules.hpp"
 #include "core/explain/explain_families.hpp"
@@ -426,7 +427,9 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
       break;
   }
   explain_parking(id, *status, now_unix_ms, answer);
+  explain_delayed_message(*status, answer);
   if (status->has_journal() || status->has_parent()) explain_journal(tables, id, *status, now_unix_ms, answer);
+  explain_failing_work(id, *status, answer);
   explain_kept_units(*status, answer);
   explain_version(tables, id, *status, answer);
   explain_sub_plans(tables, id, *status, now_unix_ms, answer);

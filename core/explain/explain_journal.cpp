@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/time_text.hpp"
+#include "core/explain/explain_asks.hpp"
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
@@ -16,6 +17,16 @@ namespace {
 
 constexpr std::size_t awaited_named_max = 10;
 
+/// A name as one word of a shell command.
+std::string as_shell_word(const std::string& name) {
+  constexpr std::string_view plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/#@";
+  const std::string options_end = name.starts_with('-') ? "-- " : "";
+  if (name.find_first_not_of(plain) == std::string::npos) return options_end + name;
+  std::string word = options_end + "'";
+  for (const char letter : name) word += letter == '\'' ? std::string{"'\\''"} : std::string{letter};
+  return word + "'";
+}
+
 std::string describe_wait(const table_reader& tables, task_id id, const v1::JournalEntry& entry, std::int64_t now) {
   const std::int64_t due = entry.due_unix_ms();
   const std::string until = due == 0 ? "" : " until " + format_time(due) + " (" + format_wait(due, now) + ")";
@@ -25,12 +36,20 @@ std::string describe_wait(const table_reader& tables, task_id id, const v1::Jour
     case v1::JournalKey::KIND_STEP:
       return "the next try of " + start + "; try " + std::to_string(entry.tries()) + " failed: " + entry.message();
     case v1::JournalKey::KIND_SIGNAL:
-      return start + "; send it with hivectl task signal " + to_string(id) + " " + entry.key().name();
+      return start + "; send it with hivectl task signal " + to_string(id) + " " + as_shell_word(entry.key().name());
     case v1::JournalKey::KIND_APPROVAL: {
       std::string who;
       for (const std::string& approver : entry.approvers()) who += (who.empty() ? " from " : ", ") + approver;
       return start + who + (entry.prompt().empty() ? "" : ": " + entry.prompt()) +
-             "; answer it with hivectl task approve " + to_string(id) + " " + entry.key().name();
+             "; answer it with hivectl task approve " + to_string(id) + " " + as_shell_word(question_id(tables, entry));
+    }
+    case v1::JournalKey::KIND_ASK: {
+      const task_id asked = asked_task(tables, entry);
+      const auto status = views::read_status(tables, asked.value);
+      start += "; it has asked " + to_string(asked) + ", which is ";
+      if (!status) return start + "gone";
+      start += status->journal().has_parking() ? "parked" : views::name_of(status->state());
+      return is_interrupted_with_state(tables, asked, *status) ? start + ": " + continue_or_reset(asked) : start;
     }
     case v1::JournalKey::KIND_CALL: {
       const auto child = views::read_status(tables, entry.child_task_id());
@@ -86,6 +105,9 @@ void explain_suspension(const table_reader& tables, task_id id, const v1::TaskSt
     names = (status.journal().needed() == 1 ? "one of " : "") + std::to_string(count) + " entries of its journal";
   answer.set_summary("Suspended since " + format_time(status.journal().suspended_unix_ms()) + ", waiting for " + names +
                      name_untaken_signals(tables, journal) + ".");
+  if (const std::string cycle = find_wait_cycle(tables, id); !cycle.empty())
+    answer.add_details("These runs wait for each other in a cycle: " + cycle +
+                       ". Cancel one of them, and replace one ask with a send.");
 }
 
 void explain_journal_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status,
@@ -108,6 +130,7 @@ void explain_refused_starts(const table_reader& tables, task_id id, const v1::Ta
   answer.add_details(
       "Signals with a start to its unique key are refused, because a new task would lose its state. Retry it, or purge "
       "it to start afresh.");
+  if (status.run().is_guarded()) answer.add_details("You can " + continue_or_reset(id) + ".");
   if (is_kept_for_key(tables, id, status)) answer.add_details("Until then, it is kept beyond its retention.");
 }
 

@@ -13,6 +13,16 @@ void explain_parking(task_id id, const v1::TaskStatus& status, std::int64_t now_
   if (!status.journal().has_parking()) return;
   const v1::JournalStatus::Parking& parking = status.journal().parking();
   const std::string since = format_time(parking.since_unix_ms());
+  if (parking.cause() == v1::JournalStatus::Parking::CAUSE_STEP) return;
+  if (parking.cause() == v1::JournalStatus::Parking::CAUSE_ATTEMPTS) {
+    answer.set_summary("Parked since " + since + ", and needs an operator: " + parking.message() + ".");
+    answer.clear_details();
+    answer.add_details("It has used up its attempts, and keeps its journal, children and timers.");
+    answer.add_details("To continue it, run hivectl task retry " + to_string(id) + ".");
+    if (!status.journal().has_stop())
+      answer.add_details("To let it clean up and end, run hivectl task cancel " + to_string(id) + ".");
+    return;
+  }
   if (status.reason() != v1::REASON_PARKED) {
     answer.add_details("It has been parked since " + since + ", and is being retried. The bug: " + parking.message());
     return;
@@ -37,6 +47,19 @@ void explain_kept_units(const v1::TaskStatus& status, v1::ExplainTaskResponse& a
     answer.add_details("It keeps " + plural(use.units(), "unit") + " of " +
                        describe_key(key_row(use.name(), use.key())) + " until it ends or restarts.");
   }
+}
+
+void explain_failing_work(task_id id, const v1::TaskStatus& status, v1::ExplainTaskResponse& answer) {
+  if (const auto& parking = status.journal().parking(); parking.cause() == v1::JournalStatus::Parking::CAUSE_STEP) {
+    answer.add_details("It has been parked since " + format_time(parking.since_unix_ms()) +
+                       ", until this step succeeds: " + parking.message());
+    answer.add_details("To try the step at once, run hivectl task retry " + to_string(id) + ".");
+  }
+  if (!status.has_lost_work()) return;
+  const v1::LostWork& lost = status.lost_work();
+  answer.add_details(
+      (lost.reason() == v1::REASON_CLEANUP_FAILED ? "Its cleanup failed at " : "It dropped a signal at ") +
+      format_time(lost.time_unix_ms()) + ": " + lost.message());
 }
 
 }  // namespace hive::core

@@ -14,4 +14,7 @@ void explain_parking(task_id id, const v1::TaskStatus& status, std::int64_t now_
 /// Adds the concurrency units that a workflow keeps while it waits.
 void explain_kept_units(const v1::TaskStatus& status, v1::ExplainTaskResponse& answer);
 
+/// Adds a persistent step that keeps failing, and lost work.
+void explain_failing_work(task_id id, const v1::TaskStatus& status, v1::ExplainTaskResponse& answer);
+
 }  // namespace hive::core

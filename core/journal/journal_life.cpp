@@ -10,6 +10,7 @@
 #include "core/records/retry_scope.hpp"
 #include "core/records/untaken_signals.hpp"
 #include "core/runs/run_options.hpp"
+#include "core/tasks/asked_tasks.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/journal_purge.hpp"
 #include "core/tasks/parked_index.hpp"
@@ -47,6 +48,7 @@ void renew_journal(context& on, task_id id, v1::TaskStatus& status) {
   if (status.has_children()) cancel_children(on, id);
   purge_before(on, id, journal_prefix(journal.name()), purge_rows_at_once);
   watch_signal_keys(journal);
+  check_asks_later(on, id);
 }
 
 void note_report(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {

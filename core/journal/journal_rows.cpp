@@ -3,6 +3,9 @@
 #include <array>
 
 #include "core/files/file_uses.hpp"
+#include "core/records/undo_rows.hpp"
+#include "core/tasks/lost_work.hpp"
+#include "core/tasks/parked_index.hpp"
 #include "core/tasks/streams.hpp"
 #include "core/tasks/task_transitions.hpp"
 #include "core/validation/text_rules.hpp"
@@ -17,7 +20,9 @@ void count_entry(v1::JournalStatus& summary, const v1::JournalEntry& entry, int 
   const auto one = static_cast<std::uint32_t>(sign);
   summary.set_entries(summary.entries() + one);
   summary.set_bytes(sign > 0 ? summary.bytes() + size_of(entry) : summary.bytes() - size_of(entry));
+  if (entry.has_undo()) summary.set_undo_entries(summary.undo_entries() + one);
   if (is_closed(entry)) return;
+  if (entry.is_persistent()) summary.set_failing_steps(summary.failing_steps() + one);
   summary.set_open_entries(summary.open_entries() + one);
   if (entry.is_shielded()) summary.set_open_shielded(summary.open_shielded() + one);
   if (is_approval(entry)) summary.set_open_approvals(summary.open_approvals() + one);
@@ -81,6 +86,14 @@ void set_message(const context& on, v1::JournalEntry& entry, const stored_text& 
   if (kept.code()) *entry.mutable_message_wording() = kept.mark();
 }
 
+stored_text failure_of_entry(const v1::JournalEntry& entry) {
+  // Hive's own wording must not become part of a user's text.
+  const stored_text message{entry.message(), entry.has_message_wording() ? &entry.message_wording() : nullptr};
+  if (message.code())
+    return message.followed_by("; ", user_text(describe_key(entry.key()) + ": " + message.user_part()));
+  return user_text(describe_key(entry.key())).followed_by(": ", message);
+}
+
 void write_entry(const open_journal& journal, const v1::JournalEntry& entry, const v1::JournalEntry* before) {
   context& on = journal.on;
   const journal_id name = journal.name();
@@ -92,6 +105,10 @@ void write_entry(const open_journal& journal, const v1::JournalEntry& entry, con
   count_entry(journal.summary(), entry, 1);
   put_message(on, table::journal, entry_row(name, entry.key()), entry);
   hold_files_named_in(on, task_owner(journal.id), entry.value());
+  if (entry.has_undo() && before == nullptr)
+    on.tables.put(table::journal_index, index_row(name, journal_part::undo, entry.key()), {});
+  if (journal.summary().failing_steps() == 0 && is_parked_for(journal.status, parking_status::CAUSE_STEP))
+    end_parking(on, journal.id, journal.status);
   if (is_closed(entry)) {
     on.tables.put(table::journal_index, number_row(name, entry.number()),
                   key{}.u8(static_cast<std::uint8_t>(entry.outcome())).bytes(pack_key(entry.key())));
@@ -113,6 +130,7 @@ void erase_entry(const open_journal& journal, const v1::JournalEntry& entry) {
   const journal_id name = journal.name();
   count_entry(journal.summary(), entry, -1);
   tables.erase(table::journal, entry_row(name, entry.key()));
+  if (entry.has_undo()) tables.erase(table::journal_index, index_row(name, journal_part::undo, entry.key()));
   if (is_closed(entry)) {
     journal.summary().clear_cached();
     tables.erase(table::journal_index, number_row(name, entry.number()));
@@ -148,6 +166,8 @@ void close_entry(const open_journal& journal, v1::JournalEntry& entry, v1::Journ
   }
   const bool is_canceled = outcome == v1::JournalEntry::OUTCOME_CANCELED;
   if (is_canceled || entry.key().kind() != v1::JournalKey::KIND_SIGNAL) emit_recorded(journal, entry);
+  if (is_failed_undo(entry))
+    note_lost_work(journal.on, journal.id, journal.status, v1::REASON_CLEANUP_FAILED, failure_of_entry(entry));
   if (is_canceled && is_cancel_pending(journal.status)) {
     summary.mutable_stop()->set_first_number(entry.number());
     cancel_open_entries(journal);
@@ -171,6 +191,14 @@ bool is_awaited(const open_journal& journal, const v1::JournalKey& entry) {
   if (!is_suspended(journal.status)) return false;
   const auto mark = read_open_mark(journal, entry);
   return mark && mark->attempt == journal.status.attempt();
+}
+
+void end_pause(const open_journal& journal, const v1::JournalEntry& before) {
+  const bool was_awaited = is_awaited(journal, before.key());
+  v1::JournalEntry entry = before;
+  entry.clear_due_unix_ms();
+  write_entry(journal, entry, &before);
+  if (was_awaited) count_arrival(journal);
 }
 
 void count_arrival(const open_journal& journal) {

@@ -39,6 +39,9 @@ std::optional<error> check_journal_room(const v1::TaskStatus& status, std::uint3
 v1::JournalEntry new_entry(const context& on, const v1::JournalKey& name);
 void set_message(const context& on, v1::JournalEntry& entry, const stored_text& text);
 
+/// The entry's name with its error message.
+stored_text failure_of_entry(const v1::JournalEntry& entry);
+
 /// Writes an entry, open or closed, and its index rows. `before` is the open entry that it replaces, if there is one.
 void write_entry(const open_journal& journal, const v1::JournalEntry& entry, const v1::JournalEntry* before);
 void erase_entry(const open_journal& journal, const v1::JournalEntry& entry);
@@ -57,6 +60,9 @@ void emit_recorded(const open_journal& journal, const v1::JournalEntry& entry);
 bool mark_awaited(const open_journal& journal, const v1::JournalKey& entry);
 /// Whether the task is suspended and waits for this open entry.
 bool is_awaited(const open_journal& journal, const v1::JournalKey& entry);
+/// Makes the next try of this open step due now.
+void end_pause(const open_journal& journal, const v1::JournalEntry& before);
+
 /// One of the awaited entries is ready. Wakes the task if it needs no more.
 void count_arrival(const open_journal& journal);
 /// Queues a task that is waiting, with the reason `resumed`. A plan may be held.

@@ -43,6 +43,7 @@ bool has_child_begun(const table_reader& tables, std::uint64_t id, const v1::Tas
   if (child.journal().generation() != 0 || (child.has_rerun() && child.run().is_fixed())) return true;
   return has_entry_of_kind(tables, journal_of(id, child), v1::JournalKey::KIND_STEP) ||
          has_entry_of_kind(tables, journal_of(id, child), v1::JournalKey::KIND_CALL) ||
+         has_entry_of_kind(tables, journal_of(id, child), v1::JournalKey::KIND_ASK) ||
          has_outside_input(tables, id, child);
 }
 

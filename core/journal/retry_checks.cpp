@@ -5,7 +5,9 @@
 
 #include "core/journal/journal.hpp"
 #include "core/journal/retried_calls.hpp"
+#include "core/records/record_reader.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/records/undo_rows.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/tasks/task_rows.hpp"
 
@@ -92,12 +94,33 @@ std::optional<error> check_not_replaced(const context& on, task_id id, const v1:
   return retry_refusal("its parent was rerun as " + to_string(rerun) + ", which starts a child of its own");
 }
 
+/// Whether a step above this one is retrying its sub-plan by its own policy. A client's retry clears its failures.
+bool is_in_retried_sub_plan(const context& on, v1::TaskStatus status) {
+  while (const auto plan = views::read_plan(on.tables, status.plan_id())) {
+    status = load_status(on, task_id{plan->parent_step_id()}).value_or(v1::TaskStatus{});
+    if (status.failures() != 0) return true;
+  }
+  return false;
+}
+
+std::optional<error> check_unknown_outcomes(const context& on, const retry_scope& scope, const v1::TaskStatus& status) {
+  if (!status.run().is_guarded() || !is_in_retried_sub_plan(on, status)) return std::nullopt;
+  const auto step =
+      scope.find_removed([](const v1::JournalEntry& one) { return one.error().type() == "OutcomeUnknown"; });
+  if (!step) return std::nullopt;
+  return retry_refusal(describe_key(step->key()) +
+                       " may have had its effect: check that, and then retry the outermost plan");
+}
+
 }  // namespace
 
 std::optional<error> check_workflow_retry(const context& on, task_id id, const v1::TaskStatus& status) {
   const retry_scope scope = retry_scope::of(on.tables, id.value, status);
   if (scope.stop && !scope.stop->has_cleanup_left) return undone_refusal(id, status);
-  if (!scope.stop && may_have_undone(status.journal())) {
+  if (auto unknown = check_unknown_outcomes(on, scope, status)) return unknown;
+  const bool repeats_undo = status.journal().undo_entries() != 0 && scope.find_removed(is_failed_undo);
+  if (!scope.stop && !repeats_undo && may_have_undone(status.journal())) {
+    if (status.journal().has_raised_after_undo()) return undone_refusal(id, status);
     return retry_refusal("the function went on" + name_next_entry(scope, status.journal().failed_number()) +
                          " after it failed, and may have undone earlier steps: " + rerun_advice(id, status, "NAME"));
   }

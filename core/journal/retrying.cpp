@@ -9,7 +9,9 @@
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/retried_calls.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/records/undo_rows.hpp"
 #include "core/state/row_budget.hpp"
+#include "core/tasks/lost_work.hpp"
 #include "core/tasks/task_transitions.hpp"
 
 namespace hive::core {
@@ -117,7 +119,14 @@ void forget_failures(const open_journal& journal) {
   take_cursor(journal, journal_part::retry);
   forget_batch(journal, cursor_in(journal_part::open).u8(v1::JournalKey::KIND_CALL));
   journal.summary().clear_failed_number();
+  journal.summary().clear_has_raised_after_undo();
   journal.summary().clear_suspended_position();
+  const auto stays_failed = [&](const v1::JournalEntry& undo) {
+    return is_failed_undo(undo) && undo.number() <= journal.summary().worked_after_number();
+  };
+  if (journal.status.lost_work().reason() == v1::REASON_CLEANUP_FAILED &&
+      !find_undo(journal.on.tables, journal.name(), stays_failed))
+    forget_lost_work(journal.on, journal.id, journal.status);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/journal/asks.hpp"
 #include "core/journal/signal_keys.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/tables/scans.hpp"
@@ -58,7 +59,7 @@ std::uint64_t check_sender(context& on, std::uint64_t number, const std::string&
   const auto status = sender->has_reply() ? std::nullopt : load_status(on, task_id{sender->journal.task});
   const std::int64_t settled = find_settled_time(on, *sender, status);
   const std::int64_t due = purge_due(on, settled != 0 ? settled : on.now, sender_key_retention_ms);
-  if (due <= on.now) {
+  if (due <= on.now && release_ask(on, sender->journal.task, row)) {
     on.tables.erase(table::sender_key, row);
     return sender->reply.size();
   }
@@ -67,7 +68,7 @@ std::uint64_t check_sender(context& on, std::uint64_t number, const std::string&
     sender->retries = status ? status->rerun().count() : 0;
     on.tables.put(table::sender_key, row, sender->row());
   }
-  check_sender_after(on, due, number, row);
+  check_sender_after(on, due > on.now ? due : due_after(on.now, sender_key_retention_ms), number, row);
   return sender->reply.size();
 }
 
@@ -133,7 +134,9 @@ void move_sender(context& on, journal_id from, std::uint32_t count, journal_id t
   sender->journal = to;
   sender->count = moved.key().count();
   if (!sender->has_reply()) sender->settled_unix_ms = 0;
-  on.tables.put(table::sender_key, row_of_origin(from.task, moved.origin()), sender->row());
+  const key row = row_of_origin(from.task, moved.origin());
+  on.tables.put(table::sender_key, row, sender->row());
+  move_ask(on, row, from.task, to.task);
 }
 
 void answer_sender(const open_journal& journal, const v1::JournalEntry& request, sender_state outcome,
@@ -143,7 +146,9 @@ void answer_sender(const open_journal& journal, const v1::JournalEntry& request,
   sender->state = outcome;
   sender->reply = reply;
   sender->settled_unix_ms = std::max<std::int64_t>(journal.on.now, 1);
-  journal.on.tables.put(table::sender_key, row_of_origin(journal.id.value, request.origin()), sender->row());
+  const key row = row_of_origin(journal.id.value, request.origin());
+  journal.on.tables.put(table::sender_key, row, sender->row());
+  pass_reply_to_ask(journal.on, journal.id, row);
 }
 
 void expire_sender_keys(context& on) {

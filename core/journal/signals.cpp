@@ -38,7 +38,14 @@ std::optional<v1::JournalEntry> count_as_next(const open_journal& journal, v1::J
   return before;
 }
 
-/// Whether the task is an entity that is suspended until a signal arrives.
+/// What the worker says about the signal that the command's report rejects.
+std::string_view reported_failure(const context& on) {
+  if (on.report == nullptr) return {};
+  return on.report->has_parked() ? on.report->parked().message() : on.report->failed().message();
+}
+
+}  // namespace
+
 bool is_entity_awaiting_signals(const open_journal& journal) {
   const table_reader& tables = journal.on.tables;
   if (!is_suspended(journal.status) || !journal.status.has_published() || !has_entity_state(tables, journal.id))
@@ -52,14 +59,6 @@ bool is_entity_awaiting_signals(const open_journal& journal) {
   });
   return is_awaiting;
 }
-
-/// What the worker says about the signal that the command's report rejects.
-std::string_view reported_failure(const context& on) {
-  if (on.report == nullptr) return {};
-  return on.report->has_parked() ? on.report->parked().message() : on.report->failed().message();
-}
-
-}  // namespace
 
 std::optional<error> check_signal_content(const context& on, const std::string& name, const std::string& value) {
   if (auto failure = check_entry_name(name, "name")) return failure;
@@ -81,6 +80,8 @@ std::optional<error> check_signal_receiver(const v1::TaskStatus& status, const s
   if (is_final(status.state()))
     return error{errc::failed_precondition, "the task is " + to_string(status.state()) + " and takes no signals", {}};
   if (status.is_array()) return error{errc::failed_precondition, "the task is an array: signal one of its items", {}};
+  if (status.has_delayed_message())
+    return error{errc::failed_precondition, "the task is a delayed message and takes no signals", {}};
   if (auto failure = check_journal_is_settled(status)) return failure;
   const v1::JournalStatus& summary = status.journal();
   if (summary.untaken_signals() >= untaken_signals_max || summary.untaken_bytes() + value.size() > untaken_bytes_max) {

@@ -10,6 +10,9 @@
 /// Internal to core: signals for rules that send them, or that wait for them without a worker.
 namespace hive::core {
 
+/// Whether the task is an entity that is suspended until a signal arrives.
+bool is_entity_awaiting_signals(const open_journal& journal);
+
 /// invalid_argument unless a signal can have this name and value.
 std::optional<error> check_signal_content(const context& on, const std::string& name, const std::string& value);
 /// unavailable while a rerun or retry is still preparing the task's journal.

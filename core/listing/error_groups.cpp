@@ -96,6 +96,16 @@ class pattern_writer {
 
 std::string error_pattern(std::string_view message) { return pattern_writer{message}.write(); }
 
+std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status) {
+  const v1::LostWork& lost = status.lost_work();
+  // A failed undo matters more than the error that it was to make up for.
+  const bool has_failed_undo = lost.reason() == v1::REASON_CLEANUP_FAILED && status.journal().undo_entries() != 0;
+  if (status.state() == v1::TASK_STATE_FAILED && !has_failed_undo)
+    return listed_failure{status.reason(), reason_text_of(status), status.finished_unix_ms()};
+  if (!status.has_lost_work()) return std::nullopt;
+  return listed_failure{lost.reason(), message_of(lost), lost.time_unix_ms()};
+}
+
 const std::string& error_grouping::type_of(const v1::TaskStatus& status) {
   const auto known = types_.find(status.signature_id());
   if (known != types_.end()) return known->second;
@@ -104,11 +114,12 @@ const std::string& error_grouping::type_of(const v1::TaskStatus& status) {
 }
 
 std::string error_grouping::group_of(const v1::TaskStatus& status) {
-  if (status.state() != v1::TASK_STATE_FAILED) return {};
+  const auto failure = listed_failure_of(status);
+  if (!failure) return {};
   content_hash hash;
   hash.add(type_of(status));
-  hash.add(std::to_string(status.reason()));
-  const stored_text text = reason_text_of(status);
+  hash.add(std::to_string(failure->reason));
+  const stored_text& text = failure->text;
   hash.add(error_pattern(text.user_part()));
   if (text.code()) hash.add(error_pattern(*text.code()));
   return to_hex(hash.value(), id_digits);

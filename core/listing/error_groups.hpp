@@ -2,9 +2,11 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "core/records/stored_text.hpp"
 #include "core/tables/table.hpp"
 #include "hive/v1/api.pb.h"
 
@@ -14,6 +16,16 @@ namespace hive::core::views {
 /// digits in them, but for a number that says what went wrong ("code 137", "signal 9", "HTTP 502").
 std::string error_pattern(std::string_view message);
 
+/// What a task is listed with among the failures.
+struct listed_failure {
+  v1::Reason reason = v1::REASON_UNSPECIFIED;
+  stored_text text;
+  std::int64_t unix_ms = 0;
+};
+
+/// The task's own failure or its lost work. Nothing if it has neither.
+std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status);
+
 /// Which tasks failed alike: by type, reason and pattern of the message. Where hive worded the message, its code counts
 /// instead of its wording. Bulk changes select by group, so a group depends on the task's row alone: it is the same on
 /// every node, and before and after the level is raised.
@@ -21,7 +33,7 @@ class error_grouping {
  public:
   explicit error_grouping(const table_reader& tables) : tables_(tables) {}
 
-  /// 16 hexadecimal digits; empty for a task that has not failed.
+  /// 16 hexadecimal digits; empty for a task without a listed failure.
   std::string group_of(const v1::TaskStatus& status);
   const std::string& type_of(const v1::TaskStatus& status);
 

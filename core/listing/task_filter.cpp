@@ -86,7 +86,11 @@ bool task_filter::passes_in_any_state(std::uint64_t id, const v1::TaskStatus& st
   if (!request_.version().empty() && status.run().version() != request_.version()) return false;
   if (request_.is_parked() && !status.journal().has_parking()) return false;
   if (request_.has_journal() && !has_used_journal(tables_, id, status)) return false;
-  if (!life_.has(status)) return false;
+  // Among the failures, a task that goes on after a loss counts as finished at that time.
+  const bool is_of_failures = !request_.error_group().empty() || request_.with_error_groups();
+  const bool is_lost = is_of_failures && status.finished_unix_ms() == 0;
+  const std::int64_t finished_unix_ms = is_lost ? status.lost_work().time_unix_ms() : status.finished_unix_ms();
+  if (!life_.created.has(status.created_unix_ms()) || !life_.finished.has(finished_unix_ms)) return false;
   if (!request_.stage().empty() && status.stage() != request_.stage()) return false;
   if (!has_all_labels(status.annotations(), request_.annotations())) return false;
   if (!is_wanted_signature(status.signature_id())) return false;

@@ -4,12 +4,11 @@
 #include <string>
 
 #include "base/task_scope.hpp"
+#include "core/durable/keyed_signals.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/queries/scoped_files.hpp"
-#include "core/records/interrupted_holder.hpp"
 #include "core/records/key_holder_rows.hpp"
-#include "core/records/sender_key_rows.hpp"
 #include "core/records/uploader_rows.hpp"
 
 namespace hive::core {
@@ -20,24 +19,6 @@ using command_body = v1::Command::BodyCase;
 error cannot_be_limited() {
   return {
       errc::permission_denied, "this change cannot be limited to a scope; use a token or certificate without one", {}};
-}
-
-std::optional<error> check_signal_scope(const context& on, scope_view& view, const v1::SignalTaskRequest& signal) {
-  if (signal.has_start()) {
-    if (auto refusal = check_in_scope(view.scope(), signal.start().type(), signal.start().queue(), "start."))
-      return refusal;
-  }
-  const std::string& name = signal.unique_key();
-  if (auto refusal = view.check_task(signal.task_id())) return refusal;
-  if (name.empty() || name.size() > on.state.limits.name_bytes_max) return std::nullopt;
-  // Each task that the answer could name.
-  const auto sender = read_sender(on.tables, sender_row(0, name, signal.idempotency_key()));
-  const task_id holder = read_unique_holder(on.tables, name, on.now).value_or(task_id{});
-  const task_id last = holder.is_set() || !signal.has_start() ? holder : find_interrupted_holder(on.tables, name);
-  for (const std::uint64_t task : {last.value, sender ? sender->journal.task : 0}) {
-    if (view.check_task(task)) return check_key_holder(on.tables, &view.scope(), task, name, "unique_key");
-  }
-  return std::nullopt;
 }
 
 std::optional<error> check_move_scope(scope_view& view, const v1::MoveTask& move) {

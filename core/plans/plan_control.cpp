@@ -242,6 +242,7 @@ std::optional<error> check_parent(const context& on, task_id id) {
                  "parent_task_id"};
   };
   if (status->is_plan_parent()) return unfit("it already has a plan");
+  if (status->has_delayed_message()) return unfit("it is a delayed message");
   if (status->is_array() || status->array_id() != 0) return unfit("it is an array or an item of one");
   if (status->plan_id() != 0) return unfit("it is a step of plan " + hive::to_string(task_id{status->plan_id()}));
   if (is_final(status->state())) return unfit("it is " + to_string(status->state()));

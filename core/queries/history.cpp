@@ -77,12 +77,13 @@ std::int64_t retention_ms_of(const table_reader& tables, const v1::TaskSpec& spe
   return queue && queue->retention_ms() != 0 ? queue->retention_ms() : node_retention_ms;
 }
 
-/// hive's clients give every create a key, which they need only while they retry it: 32 hex digits in C++, and 20 hex
-/// digits, a dash and a count in Python. The HTTP API derives one from the call id.
+/// hive's clients give every create a key, which they need only while they retry it: 20 hex digits, a dash and a
+/// count. The HTTP API derives one from the call id.
 bool is_chosen_key(std::string_view name) {
   if (read_call_key(name)) return false;
   const std::size_t digits = std::min(name.size(), name.find_first_not_of("0123456789abcdef"));
-  if (digits == name.size()) return digits != 0 && digits != 32;
+  // Up to release 1.2.0, the C++ client wrote its count as 12 hex digits, without the dash.
+  if (digits == name.size()) return digits != 0 && (digits != 32 || name.substr(20, 5) != "00000");
   return digits != 20 || name[digits] != '-' ||
          name.find_first_not_of("0123456789", digits + 1) != std::string_view::npos;
 }
@@ -100,7 +101,8 @@ bool has_live_key(const table_reader& tables, std::uint64_t id, const v1::TaskSt
 history_class class_of(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status,
                        const v1::TaskSpec& spec, std::int64_t unix_ms) {
   if (has_live_key(tables, id, status, spec, unix_ms)) return history_class::with_live_key;
-  return status.state() == v1::TASK_STATE_FAILED ? history_class::failed : history_class::completed;
+  const bool has_failed = status.state() == v1::TASK_STATE_FAILED || status.has_lost_work();
+  return has_failed ? history_class::failed : history_class::completed;
 }
 
 /// Returns about how many bytes its purge frees; 0 if it was not added.

@@ -53,6 +53,10 @@ result<v1::GetJournalResponse> get_journal(const table_reader& tables, const v1:
   if (request.page_token().empty() && has_new_keys(*status)) {
     page->set_step_key_prefix(step_key_prefix(task_id{request.task_id()}, *status));
     page->set_is_structured(status->run().is_structured());
+    page->set_is_guarded(status->run().is_guarded());
+  }
+  for (v1::JournalEntry& entry : *page->mutable_entries()) {
+    if (entry.key().kind() == v1::JournalKey::KIND_APPROVAL) entry.set_id(question_id(tables, entry));
   }
   v1::GetJournalResponse response;
   *response.mutable_journal() = *std::move(page);

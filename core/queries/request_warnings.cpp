@@ -7,8 +7,11 @@
 #include "base/released_words.hpp"
 #include "base/worker_features.hpp"
 #include "core/plan_documents/linking.hpp"
+#include "core/queries/unset_limit.hpp"
 #include "core/records/definition_rows.hpp"
+#include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/tables/features.hpp"
 #include "core/views/worker_resources.hpp"
 
 namespace hive::core {
@@ -103,8 +106,11 @@ bool request_warnings::is_memory_unenforced(const v1::TaskSpec& spec, bool is_pl
 }
 
 void request_warnings::check_step(const v1::PlannedStep& step, const std::string& place) {
-  if (lines_.size() == step_warnings_max || comparisons_ >= worker_comparisons_max) return;
+  if (lines_.size() >= step_warnings_max || comparisons_ >= worker_comparisons_max) return;
   const v1::TaskSpec& task = step.task();
+  if (const std::string unset = warn_of_unset_limits(tables_, task.limits());
+      !unset.empty() && warned_.insert(unset).second)
+    lines_.push_back("step " + step.step().name() + place + ": " + unset);
   if (!asks_for_resources(task) || step.step().is_left_out() || step.step().has_reuse()) return;
   const v1::StepPlacement& placement = step.step().placement();
   const bool inherits_queue = !place.empty() && task.queue().empty();
@@ -127,6 +133,8 @@ void request_warnings::check_step(const v1::PlannedStep& step, const std::string
 }
 
 std::vector<std::string> request_warnings::with_sub_plans(const v1::BeginPlan& begin, const core_limits& limits) {
+  if (std::string unset = warn_of_unset_limits(tables_, begin.document().limits()); !unset.empty())
+    lines_.push_back(std::move(unset));
   if (!begin.documents().plans().empty()) {
     v1::PlanDocuments documents = begin.documents();
     // Whoever starts the plan reports a failure. The definitions that were found before it still count.
@@ -148,6 +156,16 @@ std::vector<std::string> request_warnings::of_definition(const std::string& name
   const auto stored = read_definition(tables_, name, version);
   if (!stored) return {};
   return of_plan(stored->create_plan().begin(), stored->create_plan().steps(), limits);
+}
+
+std::string warn_of_unset_limits(const table_reader& tables,
+                                 const google::protobuf::RepeatedPtrField<v1::LimitUse>& uses) {
+  for (const v1::LimitUse& use : uses) {
+    if (has_template_mark(use.name()) || tables.get(table::limit, limit_settings_row(use.name()))) continue;
+    if (!has_feature(tables, feature::setting_warnings)) break;
+    return unset_limit_warning(use.name());
+  }
+  return {};
 }
 
 }  // namespace hive::core

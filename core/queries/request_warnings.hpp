@@ -70,6 +70,10 @@ class request_warnings {
   std::vector<std::string> lines_;
 };
 
+/// Names the first of these limits that is not set, and so restricts nothing. Empty if there is none.
+std::string warn_of_unset_limits(const table_reader& tables,
+                                 const google::protobuf::RepeatedPtrField<v1::LimitUse>& uses);
+
 /// Appends the warnings of request_warnings::of_plan() to those of a response.
 template <class Steps>
 void add_request_warnings(const table_reader& tables, const v1::BeginPlan& begin, const Steps& steps,

@@ -68,6 +68,7 @@ std::unique_ptr<task_source> choose_source_by_id(const table_reader& tables, con
                                                  const task_filter& filter, const id_span& ids) {
   const auto [first, last] = ids;
   if (request.is_parked()) return parked_tasks(tables, first, last, request.newest_first());
+  if (!request.error_group().empty()) return tasks_with_failures(tables, first, last, request.newest_first());
   if (request.array_id() != 0) return tasks_in_range(tables, first, last, request.newest_first());
   if (request.worker_id() != 0 && request.plan_id() == 0) {
     return tasks_of_worker(tables, request.worker_id(), first, last, request.newest_first());
@@ -234,14 +235,13 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
                   const id_span& ids, v1::ListTasksResponse& response) {
   v1::ListTasksRequest failed = request;
   failed.clear_states();
-  failed.add_states(v1::TASK_STATE_FAILED);
-  failed.set_newest_first(true);
   task_filter filter{tables, failed, began_unix_ms};
   filter.limit_to(request.caller());
   error_grouping errors{tables};
   std::map<std::string, v1::ErrorGroup> groups;
   std::set<std::pair<std::string, std::uint64_t>> plans_of_groups;
-  const auto source = choose_source(tables, failed, filter, ids, std::nullopt);
+  const auto source = narrow_by_labels(tables, tasks_with_failures(tables, ids.first, ids.last, /*newest_first=*/true),
+                                       request.labels(), /*newest_first=*/true);
   std::uint64_t looked_at = source->entries_read();
   while (const auto candidate = source->next()) {
     if (looked_at++ >= entries_looked_at_max) {
@@ -255,15 +255,16 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
       if (!spec || !filter.passes(candidate->task, *status, *spec)) continue;
     }
     // What is wrong with a plan whose step has failed is told by the step.
-    if (status->reason() == v1::REASON_PLAN_FAILED && request.type().empty()) continue;
+    const listed_failure failure = listed_failure_of(*status).value();
+    if (failure.reason == v1::REASON_PLAN_FAILED && request.type().empty()) continue;
     const std::string id = errors.group_of(*status);
     v1::ErrorGroup& group = groups[id];
-    const std::int64_t at = status->finished_unix_ms();
+    const std::int64_t at = failure.unix_ms;
     if (group.count() == 0) {
       group.set_id(id);
       group.set_type(errors.type_of(*status));
-      group.set_reason(status->reason());
-      group.set_message(std::string{cut_utf8(status->reason_text(), error_text_bytes_max)});
+      group.set_reason(failure.reason);
+      group.set_message(std::string{cut_utf8(failure.text.whole(), error_text_bytes_max)});
       group.set_task_id(candidate->task);
       group.set_first_unix_ms(at);
     }

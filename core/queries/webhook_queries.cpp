@@ -68,6 +68,8 @@ std::span<const std::string_view> built_in_event_names() {
                                                                  "task.approval_requested",
                                                                  "task.suspended",
                                                                  "task.parked",
+                                                                 "task.cleanup_failed",
+                                                                 "task.message_dropped",
                                                                  "task.restarted",
                                                                  "task.diverged",
                                                                  "task.journal_large",

@@ -11,6 +11,7 @@
 #include "core/records/event_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
+#include "core/tables/scans.hpp"
 #include "core/views/limit_usage.hpp"
 #include "core/views/usage_summary.hpp"
 #include "core/views/worker_resources.hpp"
@@ -128,6 +129,10 @@ v1::StatusResponse summarize(const table_reader& tables) {
   for (const char* const kind : {"p", "t", "w"}) for_each_counter(tables, kind, add_counter);
   count_queued(tables, by_type);
   response.set_parked_tasks(tables.size(table::parked));
+  scan_prefix(tables, table::parked, {}, [&response](std::string_view, std::string_view needs_operator) {
+    if (!needs_operator.empty()) response.set_stalled_tasks(response.stalled_tasks() + 1);
+  });
+  response.set_lost_work_tasks(tables.size(table::lost_work));
   for (auto& [type, counts] : by_type) {
     counts.set_type(type);
     *response.add_tasks() = std::move(counts);

@@ -59,6 +59,8 @@ task_id owner_of_timer(const table_reader& tables, std::string_view row, std::st
     case timer_kind::sender_key_expiry:
     case timer_kind::stream_trim:
     case timer_kind::label_sweep:
+    case timer_kind::ask_check:
+    case timer_kind::drain_sweep:
       break;
   }
   return {};
@@ -67,7 +69,7 @@ task_id owner_of_timer(const table_reader& tables, std::string_view row, std::st
 bool is_shared_timer(std::string_view row) {
   const timer_kind kind = kind_of_timer(row);
   return kind == timer_kind::limit_key || kind == timer_kind::schedule_start || kind == timer_kind::plan_line ||
-         kind == timer_kind::queue_sort || kind == timer_kind::files;
+         kind == timer_kind::queue_sort || kind == timer_kind::files || kind == timer_kind::ask_check;
 }
 
 std::uint64_t count_failed_timers(const table_reader& tables) {

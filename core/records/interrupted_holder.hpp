@@ -18,9 +18,21 @@ inline bool has_entity_state(const table_reader& tables, task_id id) {
   return start < value.size() && (value[start] == '{' || value[start] == '[');
 }
 
+inline bool is_guarded_entity(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  return status.run().is_guarded() && status.has_published() && has_entity_state(tables, id);
+}
+
+/// The two ways out for an interrupted holder.
+inline std::string continue_or_reset(task_id id) {
+  return "continue it with hivectl task retry " + to_string(id) + ", or reset it with hivectl task purge " +
+         to_string(id);
+}
+
 /// Whether the task has published values, and has failed for a reason that its code did not choose. An entity chooses
-/// no failure but its total timeout.
+/// no failure but its total timeout. A guarded entity is also interrupted by that, and by a cancel.
 inline bool is_interrupted_with_state(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  if (is_guarded_entity(tables, id, status))
+    return status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;
   if (status.state() != v1::TASK_STATE_FAILED || status.published().names() == 0) return false;
   const v1::Reason reason = status.reason();
   if (has_entity_state(tables, id)) return reason != v1::REASON_TOTAL_TIMEOUT;

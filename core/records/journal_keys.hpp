@@ -35,6 +35,7 @@ enum class journal_part : std::uint8_t {
   await = 'a',       // nothing -> needs_all | (size u8 | packed key)...: awaited entries that are not marked yet
   about = 'b',       // packed key of a call | number -> packed key; the steps that read its child's id or signal it
   cancel = 'c',      // nothing -> the packed key at which a cancel goes on through the open entries
+  undo = 'd',        // packed key -> nothing; exactly the entries that undo others
   ended = 'e',       // nothing -> ended_stop: the cancel that a retry of a workflow must not take back
   signal_key = 'k',  // level 20 only: idempotency key -> the signal's count; stored under the NEXT generation
   number = 'n',      // number -> outcome | packed key; exactly the closed entries

@@ -8,6 +8,7 @@
 
 #include "core/records/record_reader.hpp"
 #include "core/records/stream_rows.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -70,7 +71,7 @@ std::uint64_t size_of(const v1::JournalEntry& entry) {
 }
 
 std::string kind_word(v1::JournalKey::Kind kind) {
-  constexpr std::array words{"entry", "step", "sleep", "approval", "signal", "call", "timeout"};
+  constexpr std::array words{"entry", "step", "sleep", "approval", "signal", "call", "timeout", "ask"};
   const auto index = static_cast<std::size_t>(kind);
   return words[index < words.size() ? index : 0];
 }
@@ -80,6 +81,11 @@ std::string counted_name(const v1::JournalKey& entry) {
 }
 
 std::string describe_key(const v1::JournalKey& entry) { return kind_word(entry.kind()) + " " + counted_name(entry); }
+
+std::string question_id(const table_reader& tables, const v1::JournalEntry& approval) {
+  const std::string counted = approval.key().name() + "#" + std::to_string(approval.key().count());
+  return has_feature(tables, feature::question_ids) ? counted + "@" + std::to_string(approval.attempt()) : counted;
+}
 
 std::optional<v1::JournalEntry> read_entry(const table_reader& tables, journal_id journal,
                                            const v1::JournalKey& entry) {

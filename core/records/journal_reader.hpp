@@ -39,7 +39,8 @@ bool is_spared_by_cancel(const table_reader& tables, const v1::TaskStatus& paren
 
 /// The function has recorded work after it saw the failure or the cancel that ended it.
 inline bool may_have_undone(const v1::JournalStatus& summary) {
-  return summary.failed_number() != 0 && summary.worked_after_number() >= summary.failed_number();
+  return summary.has_raised_after_undo() ||
+         (summary.failed_number() != 0 && summary.worked_after_number() >= summary.failed_number());
 }
 
 /// Whether the task is an array that a function has called, and that function still exists and may read its items.
@@ -54,6 +55,9 @@ std::string kind_word(v1::JournalKey::Kind kind);
 std::string counted_name(const v1::JournalKey& entry);
 /// "step plan#2".
 std::string describe_key(const v1::JournalKey& entry);
+/// "payout#2@7", which names an approval in all of its task's journals, because attempt numbers never repeat. Below
+/// rules level 22, "payout#2".
+std::string question_id(const table_reader& tables, const v1::JournalEntry& approval);
 
 std::optional<v1::JournalEntry> read_entry(const table_reader& tables, journal_id journal, const v1::JournalKey& entry);
 /// Of an entry that an index names: throws broken_invariant if it is missing.

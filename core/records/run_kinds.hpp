@@ -11,6 +11,8 @@ namespace hive::core {
 
 /// The level of the journal protocol that has digests, markers, shields and parking.
 constexpr std::uint32_t workflow_journal_level = 21;
+/// The level that adds messages to any task, undos, persistent steps and guarded runs.
+constexpr std::uint32_t guarded_journal_level = 22;
 
 inline bool knows_workflows(const v1::WorkerSpec& worker) { return worker.journal_level() >= workflow_journal_level; }
 

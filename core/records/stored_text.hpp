@@ -66,6 +66,8 @@ inline stored_text user_text(std::string_view text) { return {text, nullptr}; }
 HIVE_STORED_TEXT(v1::TaskStatus, reason_text)
 HIVE_STORED_TEXT(v1::TaskStatus, failure_text)
 HIVE_STORED_TEXT(v1::PastAttempt, text)
+HIVE_STORED_TEXT(v1::JournalStatus::Parking, message)
+HIVE_STORED_TEXT(v1::LostWork, message)
 HIVE_STORED_TEXT(v1::PlanStatus, reason_text)
 HIVE_STORED_TEXT(v1::StepAnswer, text)
 HIVE_STORED_TEXT(v1::Array::Ending, text)

@@ -33,6 +33,9 @@ struct untaken_signal {
 /// In the order in which they arrived.
 std::vector<untaken_signal> read_untaken_signals(const table_reader& tables, journal_id journal);
 
+/// Whether a task that has just ended keeps its unique key, which therefore gets no successor.
+bool is_only_run_of_key(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status);
+
 /// How many signals a task that has just ended leaves behind: the untaken ones that do not move on.
 std::uint32_t count_left_signals(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status);
 

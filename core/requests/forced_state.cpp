@@ -21,6 +21,7 @@ std::optional<error> check_force(const context& on, task_id id, const v1::TaskSt
   if (status.is_plan_parent()) return refusal("the task is the parent of a plan and ends with its plan");
   if (status.is_array()) return refusal("the task is an array and ends with its items");
   if (status.has_sub_plan()) return refusal("the step runs a sub-plan and ends with it");
+  if (status.has_delayed_message()) return refusal("the task is a delayed message: cancel, move or retry it instead");
   if ((status.plan_id() != 0 || is_item(status)) && !is_queued && !is_held(status.state())) {
     return refusal("the task is " + to_string(status.state()) +
                    ": the state of a step or item can be forced only while it is queued, leased or running");

@@ -11,6 +11,7 @@
 #include "core/listing/scope_view.hpp"
 #include "core/plan_validation/item_naming.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/queries/request_warnings.hpp"
 #include "core/queries/scoped_files.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/retention_rows.hpp"
@@ -259,6 +260,7 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
     items = *std::move(listed);
   }
   if (const auto full = check_queue_room(on, spec, "spec."); full && !needs_no_place(on, spec)) return refuse(*full);
+  const std::string clash = warn_of_holder(on, spec);
   unique_claim claim = claim_unique_key(on, spec);
   if (claim.answer) return *std::move(claim.answer);
   const task_id id = take_task_ids(on);
@@ -266,6 +268,8 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
       create_task(on, id, spec, command.content_hash(), items ? &*items : nullptr, claim.after);
   v1::Outcome outcome = accept(id, status);
   if (asks_for_resources(spec)) outcome.set_warning(warn_of_request(on, id, status, &spec));
+  add_warning(outcome, clash);
+  add_warning(outcome, warn_of_unset_limits(on.tables, spec.limits()));
   return outcome;
 }
 

@@ -8,6 +8,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/tasks/predecessor.hpp"
 #include "core/tasks/uniqueness.hpp"
+#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
@@ -64,6 +65,16 @@ bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
          queue_row(on.state.signatures.at(status->signature_id()).record.queue()) == queue_row(spec.queue());
 }
 
+std::string warn_of_holder(const context& on, const v1::TaskSpec& spec) {
+  if (!spec.has_unique() || !on.has(feature::holder_types)) return {};
+  const auto holder = find_unique_holder(on, spec.unique().key());
+  const auto status = holder ? load_status(on, *holder) : std::nullopt;
+  if (!status || type_of(on, *status) == spec.type()) return {};
+  return "the unique key " + in_quotes(spec.unique().key()) + " belongs to " + to_string(*holder) +
+         ", which has the type " + in_quotes(type_of(on, *status)) + ", not " + in_quotes(spec.type()) +
+         "; give each type its own keys";
+}
+
 unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
   if (!on.has_level_19() || !spec.has_unique()) return {};
   const v1::Unique& unique = spec.unique();
@@ -73,12 +84,16 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
   if (!status) throw broken_invariant{"a unique key points to no task"};
   if (const auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "spec.unique.key"))
     return {refuse(*foreign), {}};
+  const std::string clash = warn_of_holder(on, spec);
+  if (!clash.empty() && unique.is_type_checked()) return {refuse(errc::already_exists, clash, "spec.unique.key"), {}};
   if (unique.on_conflict() != v1::Unique::RESTART && starts_behind(on, unique, *holder, *status)) {
     return {std::nullopt, *holder};
   }
   if (unique.on_conflict() == v1::Unique::RETURN) {
     v1::Outcome outcome = accept(*holder, *status);
     outcome.set_is_replay(true);
+    outcome.set_warning(clash);
+    if (!clash.empty()) outcome.set_holder_type(type_of(on, *status));
     return {outcome, {}};
   }
   const bool waits = !is_held(status->state()) && !is_final(status->state()) && !is_active_function(*status);

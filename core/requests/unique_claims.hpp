@@ -22,4 +22,7 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec);
 /// [stores] That has ended.
 void start_successor(context& on, task_id id);
 
+/// Empty unless a task of another type holds the spec's unique key.
+std::string warn_of_holder(const context& on, const v1::TaskSpec& spec);
+
 }  // namespace hive::core

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "core/records/run_kinds.hpp"
+#include "core/records/version_rows.hpp"
 #include "core/runs/version_counts.hpp"
 #include "core/validation/worker_versions.hpp"
 
@@ -15,7 +16,7 @@ v1::RunOptions& run_of_lease(v1::TaskStatus& status) {
   v1::RunOptions& run = *status.mutable_run();
   if (status.has_key_prefix()) {
     run.set_has_digests(true);
-    run.set_journal_level(workflow_journal_level);
+    run.set_journal_level(std::max(run.journal_level(), workflow_journal_level));
   }
   status.clear_has_key_prefix();
   return run;
@@ -31,6 +32,12 @@ bool has_older_worker(const machine_state& state, std::string_view type) {
   return !older.empty() && (older.begin()->first.empty() || older.contains(type));
 }
 
+/// For a worker that knows workflows.
+std::uint32_t journal_level_of(const context& on, const v1::WorkerSpec& worker) {
+  return std::min(worker.journal_level(),
+                  on.has(feature::guarded_runs) ? guarded_journal_level : workflow_journal_level);
+}
+
 void choose_options(const context& on, v1::TaskStatus& status, const v1::WorkerSpec& worker, const std::string& type) {
   const bool has_digests = status.has_run() && status.run().has_digests();
   if (!has_digests && status.has_journal() && has_begun_run(status)) return;
@@ -39,9 +46,13 @@ void choose_options(const context& on, v1::TaskStatus& status, const v1::WorkerS
     v1::RunOptions& run = run_of_lease(status);
     run.set_is_structured(workflow->is_structured());
     run.set_keeps_limits(workflow->keeps_limits());
+    run.set_is_guarded(workflow->is_guarded() && workflow->is_structured() &&
+                       journal_level_of(on, worker) >= guarded_journal_level);
+    if (run.is_guarded()) run.set_journal_level(guarded_journal_level);
   } else if (has_digests) {
     status.mutable_run()->clear_is_structured();
     status.mutable_run()->clear_keeps_limits();
+    status.mutable_run()->clear_is_guarded();
   } else {
     status.set_has_key_prefix(!has_older_worker(on.state, type));
   }
@@ -99,10 +110,15 @@ void end_run_attempt(context& on, task_id id, v1::TaskStatus& status, v1::TaskSt
 void begin_run_attempt(const context& on, task_id id, v1::TaskStatus& status, const v1::WorkerSpec& worker,
                        v1::TaskAssignment& message) {
   if (!knows_workflows(worker) || !on.has(feature::step_key_seeds)) return;
-  message.set_journal_level(workflow_journal_level);
+  message.set_journal_level(journal_level_of(on, worker));
+  if (message.journal_level() >= guarded_journal_level) message.set_failures(status.failures());
   if (!status.has_run() || !status.run().is_fixed()) choose_options(on, status, worker, message.spec().type());
   if (has_new_keys(status)) message.set_step_key_prefix(step_key_prefix(id, status));
   if (status.has_run()) message.set_is_structured(status.run().is_structured());
+  if (!status.run().is_guarded()) return;
+  message.set_is_guarded(true);
+  message.set_is_version_draining(is_version_draining(on.tables, status.run().version()));
+  status.mutable_run()->set_knows_of_drain(message.is_version_draining());
 }
 
 void fix_run(context& on, v1::TaskStatus& status) {
@@ -115,8 +131,10 @@ void fix_run(context& on, v1::TaskStatus& status) {
   if (!version.empty() && check_version(version, {})) pin_run(on, status, version);
 }
 
-void require_journal_level(const context& on, v1::TaskStatus& status) {
-  if (on.has(feature::step_key_seeds)) run_of_lease(status).set_journal_level(workflow_journal_level);
+void require_journal_level(const context& on, v1::TaskStatus& status, std::uint32_t level) {
+  if (!on.has(feature::step_key_seeds)) return;
+  v1::RunOptions& run = run_of_lease(status);
+  run.set_journal_level(std::max(run.journal_level(), level));
 }
 
 void note_run_transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState to) {

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "core/records/run_kinds.hpp"
 #include "core/state/machine_state.hpp"
 
 /// Internal to core: the options of a durable function's run (TaskStatus.run), and the workers that may continue it
@@ -16,9 +17,9 @@ void begin_run_attempt(const context& on, task_id id, v1::TaskStatus& status, co
 /// and pins the run to its worker's version.
 void fix_run(context& on, v1::TaskStatus& status);
 
-/// The journal of a held task gets something that a worker of release 1.1.0 could misread, so no such worker gets the
+/// The journal of a held task gets something that a worker below this level could misread, so no such worker gets the
 /// task again before it restarts.
-void require_journal_level(const context& on, v1::TaskStatus& status);
+void require_journal_level(const context& on, v1::TaskStatus& status, std::uint32_t level = workflow_journal_level);
 
 /// Call before the task's state changes to `to`.
 void note_run_transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState to);

@@ -21,7 +21,9 @@ enum class feature : std::uint32_t {
   call_attribution = 21,      // a child records the worker whose call created it
   checked_files = 21,         // declared inputs and outputs must name stored files
   checked_successors = 21,    // a replaced or retried task loses its place behind the holder of its unique key
+  clamped_attempts = 22,      // a step that asks for too many attempts gets the limit
   completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
+  deliveries = 22,            // a function sends to and asks any task, marks undos, and has persistent steps
   error_fields = 21,          // a failed step keeps its exception's arguments and fields
   event_number_skips = 21,    // a restore skips the event numbers that may have been used
   exact_outputs = 21,         // an output that is stored as base64 is decoded, and one that cannot be read is not null
@@ -30,7 +32,9 @@ enum class feature : std::uint32_t {
   folder_parts = 21,          // a gathered folder that exceeds the limits of one tree is stored in parts
   frugal_eviction = 21,       // an upload that cannot fit evicts nothing from the cache
   grouped_purges = 22,        // the retention of a task ends on a whole second
+  guarded_runs = 22,          // a run can wait for an operator instead of losing its cleanup or state
   holder_first = 21,          // a reservation does not block work that a holder of its limit waits for
+  holder_types = 22,          // a create notices that a task of another type holds its unique key
   item_depth_limit = 21,      // items that are nested too deeply to be read back are refused
   item_failure_causes = 21,   // an array's message names an item's failed sub-plan or internal error
   journal_digests = 21,       // entries keep digests, positions and flags, and can be opened, withdrawn and shielded
@@ -41,6 +45,7 @@ enum class feature : std::uint32_t {
   large_listings = 21,        // a tree's listing may exceed level_20_listing_bytes_max
   lasting_signal_keys = 21,   // a signal's idempotency key outlives restarts, and is tied to the signal's name
   lineage_keys = 21,          // new plans record their lineage, use the full cache key, and choose a twin at its lease
+  lost_work = 22,             // failed cleanups and dropped signals are listed among the failures
   marked_item_source = 21,    // an item's cache key covers the step that listed it, if a marker names that step
   named_items = 21,           // an array can name its items, and take the items of an earlier array
   newer_syntax = 21,          // more units, counts and shell launchers are understood (base/syntax_scope.hpp)
@@ -50,6 +55,7 @@ enum class feature : std::uint32_t {
   parking = 21,               // a function that has met a bug is retried without limit
   pause_messages = 21,        // pausing a paused schedule replaces its message
   published_state = 21,       // a function publishes named values
+  question_ids = 22,          // an answer can name exactly one approval, and ambiguous names are noticed
   recoverable_pieces = 21,    // a lost piece keeps its object's name, because the object may come back
   refused_step_places = 21,   // a refusal names a step by its position in the plan's document
   rejected_signals = 21,      // a signal that does not fit its schema is skipped
@@ -65,8 +71,10 @@ enum class feature : std::uint32_t {
   row_checksums = 22,         // the store adds a checksum to each row that it writes; no command depends on this
   row_file_holds = 21,        // a row holds the files that it names, without the help of a rule
   scopes = 21,                // a caller, worker, plan or schedule can be limited to some types and queues
+  setting_warnings = 22,      // an outcome names limits that are not set, and settings that were dropped
   signal_starts = 21,         // a signal can start its task, and a successor gets it if that task does not take it
   signature_budgets = 21,     // signatures are charged to their owners, instead of sharing one limit
+  single_run_keys = 22,       // a unique key that lasts always gets no successor
   sorted_runs = 21,           // the store may keep scattered rows in sorted runs; no command depends on this
   start_gate = 21,            // an offer checks nested work for ancestor stops and throttling
   step_key_seeds = 21,        // step keys begin with a random seed, and runs go only to workers that know it

@@ -96,6 +96,8 @@ enum class timer_kind : std::uint8_t {
   sender_key_expiry = 44,  // id 0: forget the oldest keys of table::sender_key
   stream_trim = 45,        // task: erase the stream items that it no longer keeps
   label_sweep = 46,        // id 0: go on indexing the labels of tasks from before rules level 21
+  ask_check = 47,          // task: fail the asks that it can no longer answer
+  drain_sweep = 48,        // task: wake the idle entities of draining versions, from this id on
 };
 
 /// A row of table::timer, in the order in which they are due.

@@ -83,7 +83,7 @@ enum class table : std::uint8_t {
   signal_key,           // the idempotency keys of signals, which outlive their journal's generation
   worker_version,       // the versions of the workers' code, with their drains and pinned runs
   kept_units,           // the units of concurrency limits that workflows keep while they wait
-  parked,               // task -> ""; the durable functions that a bug has parked
+  parked,               // task -> "o" if it needs an operator, or ""; the durable functions that are parked
   sender_key,           // the idempotency keys of requests and of signals with a start, and the replies
   signal_start,         // task -> TaskSpec; the newest start among its signals, for a successor
   last_holder,          // the tasks that held unique keys last, for reading their published state and streams
@@ -91,9 +91,11 @@ enum class table : std::uint8_t {
   stream,               // the items of the tasks' streams, and the tries that are emitting
   file_uploader,  // hash | kind | hash of a caller's name -> ""; the pieces and trees that scoped callers have uploaded
   task_label,     // hash of a label | task -> ""; see core/records/label_rows.hpp
+  ask,            // the functions that wait for replies; see core/records/ask_rows.hpp
+  lost_work,      // task -> ""; exactly the tasks with TaskStatus.lost_work
 };
 
-constexpr std::size_t table_count = 76;
+constexpr std::size_t table_count = 78;
 
 /// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{"meta",
@@ -171,7 +173,9 @@ constexpr std::array<std::string_view, table_count> table_names{"meta",
                                                                 "published",
                                                                 "stream",
                                                                 "file_uploader",
-                                                                "task_label"};
+                                                                "task_label",
+                                                                "ask",
+                                                                "lost_work"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.

@@ -5,20 +5,35 @@
 /// Internal to core: table::parked, which has a row for exactly the tasks whose JournalStatus.parking is set.
 namespace hive::core {
 
-/// Does not store. Marks the task as parked, unless it is already.
-inline v1::JournalStatus::Parking& begin_parking(context& on, task_id id, v1::TaskStatus& status) {
-  if (!status.journal().has_parking()) {
-    on.tables.put(table::parked, key{}.u64(id.value), {});
-    status.mutable_journal()->mutable_parking()->set_since_unix_ms(on.now);
-  }
-  return *status.mutable_journal()->mutable_parking();
+using parking_status = v1::JournalStatus::Parking;
+
+inline bool is_parked_for(const v1::TaskStatus& status, parking_status::Cause cause) {
+  return status.journal().has_parking() && status.journal().parking().cause() == cause;
 }
 
-/// Does not store. Call when a function has got past any bug that it had met, or has ended.
+/// Does not store. Marks the task as parked for this cause, unless it is already.
+inline parking_status& begin_parking(context& on, task_id id, v1::TaskStatus& status, parking_status::Cause cause) {
+  const bool is_new = !is_parked_for(status, cause);
+  parking_status& parking = *status.mutable_journal()->mutable_parking();
+  if (is_new) {
+    on.tables.put(table::parked, key{}.u64(id.value), cause == parking_status::CAUSE_ATTEMPTS ? "o" : "");
+    parking.Clear();
+    parking.set_since_unix_ms(on.now);
+    parking.set_cause(cause);
+  }
+  return parking;
+}
+
+/// Does not store. Call when the cause is gone, or the function has ended.
 inline void end_parking(context& on, task_id id, v1::TaskStatus& status) {
   if (!status.journal().has_parking()) return;
   on.tables.erase(table::parked, key{}.u64(id.value));
   status.mutable_journal()->clear_parking();
+}
+
+/// Does not store. The function has got past any bug that it had met. A failing step keeps it parked.
+inline void end_bug_parking(context& on, task_id id, v1::TaskStatus& status) {
+  if (is_parked_for(status, parking_status::CAUSE_UNSPECIFIED)) end_parking(on, id, status);
 }
 
 }  // namespace hive::core

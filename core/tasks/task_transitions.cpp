@@ -1,5 +1,6 @@
 #include "core/tasks/task_transitions.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +29,7 @@
 #include "core/state/machine_state.hpp"
 #include "core/state/retention.hpp"
 #include "core/tasks/array_task.hpp"
+#include "core/tasks/asked_tasks.hpp"
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/journal_purge.hpp"
@@ -112,6 +114,21 @@ void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended,
   set_text(one, text.cut(past_text_bytes_max));
 }
 
+/// Such a task is never queued. Its timer delivers the message.
+void schedule_message(context& on, task_id id, v1::TaskStatus& status) {
+  if (status.state() != v1::TASK_STATE_SCHEDULED)
+    transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_NOT_BEFORE);
+  status.set_due_unix_ms(std::max(status.not_before_unix_ms(), on.now));
+  arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
+}
+
+/// Whether the attempt of a guarded run has failed without an exception that the function could have handled.
+bool is_guarded_interruption(const v1::TaskStatus& status, const attempt_failure& how) {
+  if (!status.run().is_guarded()) return false;
+  if (how.reason == v1::REASON_RUN_TIMEOUT) return true;
+  return !status.has_error() && (how.is_retryable || status.journal().is_active());
+}
+
 }  // namespace
 
 void keep_last_attempt(const context& on, v1::TaskStatus& status) {
@@ -138,7 +155,9 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
     note_journal_transition(status, to);
     if (from == v1::TASK_STATE_QUEUED) forget_cached_waking(on.state, id);
     if (!is_held(to)) discard_open_tries(on, id, status);
-    if (is_final(to) || reason == v1::REASON_SUSPENDED) end_parking(on, id, status);
+    if (is_final(to) || is_parked_for(status, parking_status::CAUSE_ATTEMPTS)) end_parking(on, id, status);
+    if (reason == v1::REASON_SUSPENDED) end_bug_parking(on, id, status);
+    if (is_final(to)) check_asks_later(on, id);
     // A forced state passes through blocked, whether or not the task runs again.
     if (is_final(from) && reason != v1::REASON_UPDATED_BY_CLIENT) on_journal_task_reopened(on, id, status, from);
   }
@@ -180,6 +199,7 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   status.set_cancel_requested(false);
   status.set_cancel_reason(v1::REASON_UNSPECIFIED);
   status.set_finished_unix_ms(0);
+  if (status.has_delayed_message()) return schedule_message(on, id, status);
   if (status.not_before_unix_ms() > on.now) {
     transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_NOT_BEFORE, text);
     status.set_due_unix_ms(status.not_before_unix_ms());
@@ -235,12 +255,14 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   const bool was_held = is_held(status.state());
   if (how.is_revoked && was_held) abandon_attempt(on, id, status, how.reason);
   const bool is_workflow = status.has_journal() && status.run().is_structured() && status.run().is_fixed();
+  const bool was_undoing = is_undoing(status);
   const auto stop = is_workflow ? std::optional{status.journal().stop()} : std::nullopt;
   transition(on, id, status, how.state, how.reason, how.text);
   const bool has_untaken = status.journal().untaken_signals() != 0;
   if (has_untaken && how.text.empty()) note_left_signals(on, id, status);
   if (status.has_journal()) name_unfinished_work(on, id, status);
   if (stop) note_workflow_end(on, id, status, *stop);
+  if (was_undoing || status.journal().undo_entries() != 0) note_failed_cleanup(on, id, status, was_undoing);
   forget_limits(on, status);
   if (status.has_run()) sign_for_end(on, status);
   release_signature_charge(on, id);
@@ -277,6 +299,26 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
 void finish_task(context& on, task_id id, v1::TaskStatus& status, const ending& how) {
   end_task(on, id, status, how);
   if (is_item(status) || status.plan_id() != 0) on_member_ended(on, id, status);
+}
+
+void fail_or_stall(context& on, task_id id, v1::TaskStatus& status, const ending& how) {
+  if (!status.run().is_guarded() || status.worker_id() == 0) return finish_task(on, id, status, how);
+  if (how.is_revoked) abandon_attempt(on, id, status, how.reason);
+  status.mutable_journal()->set_is_active(true);  // so that a cancel lets it clean up
+  transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_PARKED, how.text);
+  if (!status.past_attempts().empty()) status.mutable_past_attempts()->rbegin()->set_reason(how.reason);
+  parking_status& parking = begin_parking(on, id, status, parking_status::CAUSE_ATTEMPTS);
+  parking.set_count(1);
+  set_message(parking, reason_text_of(status));
+  status.mutable_journal()->set_is_waking(true);
+  status.set_failures(0);
+  status.set_workers_lost(0);
+  status.set_returns(0);
+  status.clear_failure_reason();
+  set_failure_text(status, {});
+  emit_task(on, "task.parked", id, status, {.message = reason_text_of(status)});
+  store_status(on, id, status);
+  admit_task(on, id, status);
 }
 
 void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worker, v1::TaskState to,
@@ -347,7 +389,7 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
         hive_text(on, reworded("workers returned the task " + std::to_string(status.returns()) + " times in a row",
                                "it was given back " + std::to_string(status.returns()) + " times in a row"))
             .followed_by("; the last time: ", text);
-    return finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_RETURNED_TOO_OFTEN, why});
+    return fail_or_stall(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_RETURNED_TOO_OFTEN, why});
   }
   if (!is_pausing) return requeue_task(on, id, status, v1::REASON_LEASE_RETURNED, text);
   const std::int64_t run_ms = run_time(on, status);
@@ -370,7 +412,8 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
     finish_task(on, id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), how.text, how.is_revoked});
     return;
   }
-  if (is_undoing(status) && (how.reason == v1::REASON_HANDLER_ERROR || !how.is_retryable)) {
+  const bool may_stall = is_guarded_interruption(status, how);
+  if (is_undoing(status) && !may_stall && (how.reason == v1::REASON_HANDLER_ERROR || !how.is_retryable)) {
     const ending stop = ending_of_undo(status);
     return finish_task(on, id, status, {stop.state, stop.reason, how.text, how.is_revoked});
   }
@@ -397,7 +440,9 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
       return;
     }
   }
-  finish_task(on, id, status, {v1::TASK_STATE_FAILED, how.reason, how.text, how.is_revoked});
+  const ending failed{v1::TASK_STATE_FAILED, how.reason, how.text, how.is_revoked};
+  if (may_stall) return fail_or_stall(on, id, status, failed);
+  finish_task(on, id, status, failed);
 }
 
 void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
@@ -448,7 +493,12 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
   } else {
     reindex_labels(on, id, {});
   }
-  if (status.has_journal()) purge_journal(on, id);
+  if (status.has_journal()) {
+    purge_journal(on, id);
+    check_asks_later(on, id);
+  }
+  if (status.has_lost_work()) on.tables.erase(table::lost_work, row);
+  if (status.has_delayed_message()) on.tables.erase(table::signal_start, row);
   if (has_readers(status)) purge_messages(on, id, status);
   if (!is_final(status.state())) count_pinned_run(on, status.run().version(), -1);
   if (status.has_result()) on.tables.erase(table::task_result, row);

@@ -24,6 +24,10 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
 /// [stores] end_task, then on_member_ended if the task is a step or an item.
 void finish_task(context& on, task_id id, v1::TaskStatus& status, const ending& how);
 
+/// [stores] A held task has used up its attempts without a word from its code. A guarded run is parked until an
+/// operator retries or cancels it, so that it can still clean up. Any other task ends as `how` says.
+void fail_or_stall(context& on, task_id id, v1::TaskStatus& status, const ending& how);
+
 /// [stores] An attempt failed: counts it, then back off and retry, or end as failed (as canceled, if that was
 /// requested). Tells the plan.
 struct attempt_failure {

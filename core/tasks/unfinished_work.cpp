@@ -4,10 +4,13 @@
 #include <string_view>
 #include <vector>
 
+#include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/records/undo_rows.hpp"
 #include "core/records/untaken_signals.hpp"
 #include "core/tasks/child_links.hpp"
+#include "core/tasks/lost_work.hpp"
 
 namespace hive::core {
 namespace {
@@ -82,6 +85,7 @@ bool is_cleanup_left(const context& on, const v1::TaskStatus& status, const retr
   const v1::TaskReport* const report = on.report;
   // The status still shows a `cancel --now`, which may have stopped the function between two steps.
   if (report == nullptr || report->task_id() != scope.journal.task || status.cancel_requested()) return has_met_cancel;
+  if (status.journal().undo_entries() != 0 && scope.find_removed(is_failed_undo)) return true;
   if (report->has_canceled() || report->has_completed() || report->has_restarted()) return false;
   // An error of the code itself can be fixed by a deployment.
   if (has_met_cancel && report->journal().failed_number() == 0) return true;
@@ -111,14 +115,33 @@ void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status)
 
 void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1::JournalStatus::Stop& stop) {
   if (status.state() == v1::TASK_STATE_COMPLETED || stop.state() == v1::TASK_STATE_UNSPECIFIED) return;
+  // A retry continues an entity. Its shielded entries are those of a handler, not of a cleanup.
+  const bool is_entity = status.run().is_guarded() && has_entity_state(on.tables, id);
+  if (is_entity && !may_have_undone(status.journal())) return;
   ended_stop ended{stop.state(), stop.reason(), stop.first_number(), /*has_cleanup_left=*/true};
   const retry_scope scope{on.tables, journal_of(id.value, status), status.journal().worked_after_number(),
                           /*is_structured=*/true, ended};
-  ended.has_cleanup_left = is_cleanup_left(on, status, scope, stop.first_number() != 0);
+  // Such a run still owes its cleanup, even if it never met the cancel.
+  const bool is_cut_short =
+      status.run().is_guarded() && (on.report == nullptr || status.cancel_requested()) && !is_entity;
+  ended.has_cleanup_left = is_cut_short || is_cleanup_left(on, status, scope, stop.first_number() != 0);
   if (!ended.has_cleanup_left && !may_have_undone(status.journal())) return;
   on.tables.put(table::journal_index, index_prefix(scope.journal, journal_part::ended), ended.row());
   if (ended.has_cleanup_left)
     add_end_note(on, status, hive_text(on, "hivectl task retry repeats the cleanup", "cleanup_left"));
+}
+
+void note_failed_cleanup(context& on, task_id id, v1::TaskStatus& status, bool was_undoing) {
+  if (status.lost_work().reason() == v1::REASON_CLEANUP_FAILED) return;  // an undo has named its own error
+  const journal_id journal = journal_of(id.value, status);
+  bool is_left =
+      find_undo(on.tables, journal, [](const v1::JournalEntry& undo) { return !is_closed(undo); }).has_value();
+  if (const auto stop = read_ended_stop(on.tables, journal)) {
+    is_left = is_left || stop->has_cleanup_left;
+  } else if (was_undoing && may_have_undone(status.journal())) {
+    is_left = is_left || on.report == nullptr || on.report->has_failed();
+  }
+  if (is_left) note_lost_work(on, id, status, v1::REASON_CLEANUP_FAILED, reason_text_of(status));
 }
 
 }  // namespace hive::core

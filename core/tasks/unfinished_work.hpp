@@ -15,4 +15,8 @@ void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status)
 /// not take it back, and says in the task's message what a retry does. Does not store the status.
 void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1::JournalStatus::Stop& stop);
 
+/// Does not store. Lists a function that has just ended among the failures, if it has not finished its cleanup.
+/// `was_undoing`: it had been canceled or had timed out.
+void note_failed_cleanup(context& on, task_id id, v1::TaskStatus& status, bool was_undoing);
+
 }  // namespace hive::core

@@ -13,6 +13,8 @@
 #include "core/bulk/bulk_changes.hpp"
 #include "core/calls/remembered_calls.hpp"
 #include "core/children/children.hpp"
+#include "core/durable/deliveries.hpp"
+#include "core/durable/drained_entities.hpp"
 #include "core/durable/durable_rules.hpp"
 #include "core/events/event_rules.hpp"
 #include "core/families/ancestor_holds.hpp"
@@ -20,6 +22,7 @@
 #include "core/files/cache_entries.hpp"
 #include "core/files/hold_sweep.hpp"
 #include "core/files/trees.hpp"
+#include "core/journal/asks.hpp"
 #include "core/journal/sender_keys.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_line.hpp"
@@ -119,10 +122,10 @@ void on_task_timer(context& on, timer_kind kind, task_id id) {
   switch (kind) {
     case timer_kind::ready:
       if (status->has_rules() && (end_wait(on, id, *status) || begin_next_round(on, id, *status))) return;
-      if (status->state() == v1::TASK_STATE_SCHEDULED && status->due_unix_ms() <= on.now) {
-        make_ready(on, id, *status, v1::REASON_WAITS_FOR_WORKER);
-      }
-      return;
+      if (status->state() != v1::TASK_STATE_SCHEDULED || status->due_unix_ms() > on.now) return;
+      if (status->reason() == v1::REASON_PARKED && status->due_unix_ms() == 0) return;  // it waits for an operator
+      if (status->has_delayed_message()) return deliver_delayed_message(on, id, *status);
+      return make_ready(on, id, *status, v1::REASON_WAITS_FOR_WORKER);
     case timer_kind::queue_timeout:
       return on_queue_timeout(on, id, *status);
     case timer_kind::run_timeout:
@@ -215,6 +218,10 @@ void fire_timer(context& on, const due_timer& timer) {
       return on_stream_timer(on, task_id{id});
     case timer_kind::label_sweep:
       return continue_label_sweep(on);
+    case timer_kind::ask_check:
+      return settle_asks_to(on, task_id{id});
+    case timer_kind::drain_sweep:
+      return wake_drained_entities(on, task_id{id});
     case timer_kind::recovery:
       return on_recovery_timer(on, task_id{id}, timer.value);
     case timer_kind::array_gather:

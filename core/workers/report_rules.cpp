@@ -13,6 +13,7 @@
 #include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
 #include "core/journal/published_state.hpp"
+#include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/log_row.hpp"
 #include "core/state/plan_record.hpp"
@@ -173,10 +174,14 @@ void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskR
     if (limit.is_total) return end_out_of_time(on, id, status, /*is_revoked=*/false);
     if (limit.due_unix_ms != run_limit{}.due_unix_ms) return fail_out_of_time(on, id, status, /*is_revoked=*/false);
   }
-  fail_attempt(
-      on, id, status,
-      {v1::REASON_HANDLER_ERROR, user_text(failed.message()), may_retry(on, id, status, failed.is_retryable())},
-      failed.retry_after_ms());
+  // Another attempt might not meet the same error, and would then take the undone steps for done.
+  const bool follows_undo = failed.has_error() && status.journal().undo_entries() != 0;
+  // An entity's undos belong to messages that it has finished.
+  if (follows_undo && status.journal().failed_number() == 0 && !has_entity_state(on.tables, id))
+    status.mutable_journal()->set_has_raised_after_undo(true);
+  const bool is_retryable = !follows_undo && may_retry(on, id, status, failed.is_retryable());
+  fail_attempt(on, id, status, {v1::REASON_HANDLER_ERROR, user_text(failed.message()), is_retryable},
+               failed.retry_after_ms());
 }
 
 /// A signal is rejected only when it has failed the task for good: the next attempt may have code that accepts it.

@@ -1,4 +1,5 @@
 #include "core/workers/worker_rules.hpp"
+#include <algorithm>
 
 #include "base/wording.hpp"
 #include "core/admission/abandoned_grants.hpp"
@@ -7,6 +8,7 @@
 #include "core/admission/worker_reservations.hpp"
 #include "core/attempts/timeouts.hpp"
 #include "core/records/journal_reader.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/records/version_rows.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/runs/version_counts.hpp"
@@ -118,9 +120,9 @@ void lose_task(context& on, task_id id, v1::TaskStatus& status, bool was_alone) 
   }
   const std::uint32_t lost_max = on.state.limits.poison_workers_lost;
   if (lost_max != 0 && status.workers_lost() >= lost_max) {
-    finish_task(on, id, status,
-                {v1::TASK_STATE_FAILED, v1::REASON_POISON,
-                 hive_text(on, "lost " + std::to_string(status.workers_lost()) + " workers in a row")});
+    fail_or_stall(on, id, status,
+                  {v1::TASK_STATE_FAILED, v1::REASON_POISON,
+                   hive_text(on, "lost " + std::to_string(status.workers_lost()) + " workers in a row")});
     return;
   }
   requeue_task(on, id, status, v1::REASON_WORKER_LOST);
@@ -199,6 +201,11 @@ std::optional<error> check_code(const context& on, const v1::WorkerSpec& spec, c
     const bool is_new_version = connected == nullptr || connected->spec().version() != spec.version();
     if (auto full = is_new_version ? check_version_room(on, spec.version(), "spec.version") : std::nullopt) return full;
   }
+  const auto lacks_base = [&spec](const v1::WorkflowType& one) {
+    return one.is_guarded() && (!one.is_structured() || spec.journal_level() < guarded_journal_level);
+  };
+  if (on.has(feature::guarded_runs) && std::ranges::any_of(spec.workflows(), lacks_base))
+    return invalid_field("spec.workflows", "is_guarded needs is_structured and a journal_level of at least 22");
   return connected != nullptr ? std::nullopt : check_type_modules(on, spec);
 }
 
@@ -339,6 +346,8 @@ v1::Outcome apply_drain_version(context& on, const v1::DrainVersion& command) {
     outcome.set_is_replay(true);
   } else {
     if (const auto failure = set_version_draining(on, version, is_draining)) return refuse(*failure);
+    if (is_draining && on.has(feature::guarded_runs) && read_version(on.tables, version).runs() != 0)
+      arm_timer(on, on.now, timer_kind::drain_sweep, 0);
     for (const auto& [id, worker] : on.state.workers) {
       if (worker.record.spec().version() != version) continue;
       v1::Worker record = worker.record;

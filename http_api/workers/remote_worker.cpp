@@ -38,7 +38,7 @@ bool needs_another_end(const v1::Status& answer) {
 /// Whether the worker must see this refusal of its registration. Others are retried here.
 bool is_for_worker(const error& refusal) {
   const errc code = refusal.code;
-  if (refusal.field == call_id_header || refusal.field == "spec.version" || refusal.field == "spec.workflows")
+  if (refusal.field == call_id_header || refusal.field == "spec.version" || refusal.field.starts_with("spec.workflows"))
     return true;
   if (code == errc::resource_exhausted) return refusal.field == "quota";  // otherwise the node is only busy or full
   return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
@@ -172,6 +172,8 @@ void remote_worker::send_registration() {
     refusal.field = spec.workflows().empty() ? "spec.version" : "spec.workflows";
     return end(refusal);
   }
+  if (is_release_1_2_or_older(link_->hello) && has_guarded_workflows(registration_.spec()))
+    return end({node_is_too_old().code, node_is_too_old().message, guarded_workflows_field});
   stage_ = stage::registering;
   v1::RegisterWorkerRequest request = registration_;
   // The worker may have moved to another node while this one was frozen or cut off. Registering then would displace

@@ -27,8 +27,8 @@ std::string_view blamed_failure_key(const report_outline& report, std::string_vi
 
 /// The record of the step's failure would repeat these fields, and be refused as well.
 bool is_fault_of_step(std::string_view field) {
-  constexpr std::array<std::string_view, 5> repeated{"record.digest", "record.position", "record.is_marker",
-                                                     "record.is_inserted", "record.is_shielded"};
+  constexpr std::array<std::string_view, 6> repeated{"record.digest",      "record.position",    "record.is_marker",
+                                                     "record.is_inserted", "record.is_shielded", "record.undo"};
   return std::ranges::count(repeated, field) == 0 && !field.starts_with("journal.published");
 }
 
@@ -86,7 +86,9 @@ report_outline outline_of(const v1::TaskReport& report) {
     const v1::JournalRecord::Step& step = report.record().step();
     outline.can_fail_step = step.outcome() != v1::JournalEntry::OUTCOME_FAILED || step.is_retryable();
   } else if (report.has_record()) {
-    outline.can_fail_step = report.record().has_send() || report.record().has_reply();
+    const v1::JournalRecord& record = report.record();
+    outline.can_fail_step = record.has_send() || record.has_reply() ||
+                            (record.has_deliver() && record.key().kind() == v1::JournalKey::KIND_STEP);
   }
   return outline;
 }

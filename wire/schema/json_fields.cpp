@@ -14,13 +14,13 @@ namespace {
 
 using google::protobuf::FieldDescriptor;
 
-constexpr std::array<std::string_view, 28> hidden = {
+constexpr std::array<std::string_view, 29> hidden = {
     "call_identity",  "signature_id",      "has_timeouts",         "created_seq",   "path_ms",
     "sweep",          "path_need_plus_1",  "incarnation",          "sweep_next",    "on_behalf_of",
     "has_rules",      "has_good_need",     "has_passed_over_need", "has_place",     "finally_steps_final",
     "is_finishing",   "steps_under_way",   "schedule_id",          "aged_priority", "next_task_id",
     "last_task_id",   "successor_task_id", "retry_until_unix_ms",  "seed_high",     "seed_low",
-    "has_key_prefix", "lineage",           "tracks_lineage"};
+    "has_key_prefix", "lineage",           "tracks_lineage",       "questions"};
 constexpr std::array<std::string_view, 4> time_bounds = {"created_after_unix_ms", "created_before_unix_ms",
                                                          "finished_after_unix_ms", "finished_before_unix_ms"};
 constexpr std::string_view time_ending = "_unix_ms";
@@ -109,7 +109,7 @@ std::optional<std::string> content_type_of(const google::protobuf::Message& mess
   if (owner.starts_with("Signal") || owner == "ApproveTaskRequest" || owner == "Call") return "application/json";
   if (owner == "DefinitionCall" || owner == "RunDefinitionRequest" || owner == "SubmitPlanFileRequest")
     return "application/json";
-  if (owner == "RerunPlanRequest" || owner == "Send") return "application/json";
+  if (owner == "RerunPlanRequest" || owner == "Send" || owner == "Deliver") return "application/json";
   constexpr std::array<std::string_view, 5> of_messages = {"Reply", "RequestReply", "PublishedValue", "StreamEmit",
                                                            "StreamItem"};
   if (std::ranges::count(of_messages, owner) != 0 || bytes.name() == "error_fields") return "application/json";

@@ -8,6 +8,7 @@
 #include "apps/hivectl/definitions/definition_commands.hpp"
 #include "apps/hivectl/limits/limit_settings.hpp"
 #include "base/released_words.hpp"
+#include "core/queries/unset_limit.hpp"
 #include "core/schedules/scheduled_call.hpp"
 #include "core/validation/spec_rules.hpp"
 
@@ -215,6 +216,12 @@ class change_planner {
     return {};
   }
 
+  /// The files' limits are set before anything that uses them.
+  [[nodiscard]] bool is_about_wanted_limit(const std::string& warning) const {
+    const auto is_named = [&](const auto& one) { return warning.ends_with(core::unset_limit_warning(one.first)); };
+    return state_.limits && std::ranges::any_of(*state_.limits, is_named);
+  }
+
   void note_new_version(const wanted<v1::DefinePlanRequest>& asked, const v1::DefinePlanResponse& tried) {
     v1::StoredDefinition& next = new_versions_[tried.definition().name()];
     *next.mutable_definition() = tried.definition();
@@ -225,7 +232,7 @@ class change_planner {
       // The schedules of the files are checked against the new version, and updated with it.
       const bool is_outdated = code.kind() == v1::WarningCode::KIND_SCHEDULE_BROKEN && state_.schedules &&
                                state_.schedules->contains(code.schedule());
-      if (!is_outdated) plan_.warnings.push_back(asked.place + ": " + line);
+      if (!is_outdated && !is_about_wanted_limit(line)) plan_.warnings.push_back(asked.place + ": " + line);
     }
   }
 
@@ -242,8 +249,12 @@ class change_planner {
     trial.set_is_dry_run(true);
     const auto tried = connection_.set_schedule(std::move(trial));
     if (!tried) return tried.failure();
-    for (const std::string& note : tried->notes())
-      plan_.warnings.push_back(asked.place + ": schedules." + spec.name() + ": " + note);
+    for (int i = 0; const std::string& note : tried->notes()) {
+      // A file states the whole schedule, so it drops settings on purpose.
+      const bool is_drop = warning_code_of(*tried, i++, note).kind() == v1::WarningCode::KIND_DROPPED_SETTINGS;
+      if (!is_drop && !is_about_wanted_limit(note))
+        plan_.warnings.push_back(asked.place + ": schedules." + spec.name() + ": " + note);
+    }
     return {};
   }
 

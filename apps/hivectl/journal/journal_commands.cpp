@@ -61,6 +61,8 @@ std::string entry_detail(const v1::JournalEntry& entry) {
   if (entry.origin().has_start()) add("with a start");
   if (entry.is_copied()) add("copied");
   if (entry.is_shielded()) add("shielded");
+  if (entry.has_undo()) add("undo");
+  if (entry.receiver_task_id() != 0) add(to_string(task_id{entry.receiver_task_id()}));
   if (entry.is_marker()) add("change marker");
   if (entry.child_task_id() != 0) add(to_string(task_id{entry.child_task_id()}));
   if (entry.number() == 0 && entry.tries() == 0 && entry.key().kind() == v1::JournalKey::KIND_STEP) add("started");
@@ -125,6 +127,7 @@ int answer_approval(session& context, const approve_options& options) {
   if (!connection) return context.failed_status;
   const auto answered = connection->approve(std::move(request));
   if (!answered) return fail(context, answered.failure());
+  if (!answered->warning().empty()) std::cerr << "warning: " << one_line(answered->warning()) << "\n";
   return print_outcome(context, *answered,
                        to_string(*id) + "  " + one_line(core::counted_name(answered->key())) +
                            (options.is_rejected ? " rejected" : " approved"));
@@ -180,7 +183,8 @@ void add_journal_commands(CLI::App& tasks, session& context) {
   const auto [approve, answer] = add_journal_command(
       tasks, context, "approve", "Approve or reject what a durable function has asked for.", answer_approval);
   approve->add_option("id", answer->id, "Task")->required();
-  approve->add_option("name", answer->name, "Approval, as NAME or NAME#COUNT; optional if only one is open");
+  approve->add_option("name", answer->name,
+                      "The question's id from task explain, or NAME[#COUNT]; optional for the first question");
   approve->add_flag("--reject", answer->is_rejected, "Reject instead of approving");
   approve->add_option("--data", answer->data, "JSON to pass to the function: text, @FILE, or - for standard input");
   approve->add_option("--message", answer->message, "Reason, passed to the function");

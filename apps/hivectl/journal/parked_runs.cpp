@@ -6,12 +6,24 @@
 #include "base/utf8.hpp"
 
 namespace hive::hivectl {
+namespace {
+
+std::string next_try_text(const v1::TaskStatus& status) {
+  if (status.reason() == v1::REASON_SUSPENDED) return "after backoff";
+  if (status.reason() != v1::REASON_PARKED) return name_of(status.state());
+  return status.due_unix_ms() == 0 ? "needs an operator" : short_time(status.due_unix_ms());
+}
+
+}  // namespace
 
 std::string parking_text(const v1::TaskStatus& status) {
   if (!status.journal().has_parking()) return {};
   const v1::JournalStatus::Parking& parking = status.journal().parking();
-  const std::string text =
-      "since " + short_time(parking.since_unix_ms()) + ", " + plural(parking.count(), "bug") + " in a row";
+  const std::string since = "since " + short_time(parking.since_unix_ms()) + ", ";
+  if (parking.cause() == v1::JournalStatus::Parking::CAUSE_ATTEMPTS)
+    return since + "needs an operator's retry or cancel";
+  const bool is_for_step = parking.cause() == v1::JournalStatus::Parking::CAUSE_STEP;
+  const std::string text = since + plural(parking.count(), is_for_step ? "failure" : "bug") + " in a row";
   return status.reason() == v1::REASON_PARKED ? text : text + ": " + parking.message();
 }
 
@@ -21,12 +33,10 @@ table parked_table(const google::protobuf::RepeatedPtrField<v1::Task>& tasks) {
   for (const v1::Task& task : tasks) {
     const v1::TaskStatus& status = task.status();
     const v1::JournalStatus::Parking& parking = status.journal().parking();
-    rows.rows.push_back(
-        {to_string(task_id{task.id()}), task.spec().type(),
-         task.step_name().empty() ? task.spec().title() : task.step_name(), status.run().version(),
-         short_time(parking.since_unix_ms()), std::to_string(parking.count()),
-         status.reason() == v1::REASON_PARKED ? short_time(status.due_unix_ms()) : name_of(status.state()),
-         one_line(cut_utf8(parking.message(), bug_bytes_shown))});
+    rows.rows.push_back({to_string(task_id{task.id()}), task.spec().type(),
+                         task.step_name().empty() ? task.spec().title() : task.step_name(), status.run().version(),
+                         short_time(parking.since_unix_ms()), std::to_string(parking.count()), next_try_text(status),
+                         one_line(cut_utf8(parking.message(), bug_bytes_shown))});
   }
   return rows;
 }

@@ -27,7 +27,8 @@ constexpr std::array tables_of_tasks{
     core::table::plan_waiting, core::table::plan_document,  core::table::sub_plan,      core::table::signal_wait,
     core::table::array,        core::table::array_item,     core::table::array_value,   core::table::journal,
     core::table::signal_key,   core::table::signal_start,   core::table::journal_index, core::table::child,
-    core::table::parked,       core::table::kept_units,     core::table::published,     core::table::stream};
+    core::table::parked,       core::table::kept_units,     core::table::published,     core::table::stream,
+    core::table::lost_work};
 
 /// What the rules find in the place of a lost row while they remove its owner. Some must read it to clear its indexes.
 enum class stand_in : std::uint8_t { nothing, empty_value, damaged_value };

@@ -69,6 +69,8 @@ void print_task(const session& context, const v1::Task& task) {
       {"stage", status.stage()},
       {"reason", describe_reason(status)},
       {"parked", parking_text(status)},
+      {"lost work",
+       status.has_lost_work() ? name_of(status.lost_work().reason()) + ": " + status.lost_work().message() : ""},
       {"exception", status.error().type()},
       {"attempt", status.attempt() > 0 ? std::to_string(status.attempt()) : ""},
       {"failures",

@@ -34,7 +34,7 @@ void add_list(CLI::App& tasks, session& context) {
   command->add_option("--array", options->array, "Only the started items of this array");
   command->add_option("--parent", options->parent, "Only the children of this durable function");
   command->add_flag("--needs-approval", options->needs_approval, "Only functions and steps that wait for an approval");
-  command->add_flag("--parked", options->is_parked, "Only durable functions that a bug has parked, with their errors");
+  command->add_flag("--parked", options->is_parked, "Only durable functions that are parked, with their errors");
   add_version_filter(*command, options->version);
   command->add_option("--worker", options->worker, "Only tasks currently assigned to this worker (id or name)");
   command->add_option("--title-contains", options->title_contains, "Only tasks whose title contains this text");

@@ -51,6 +51,12 @@ int retry_group(session& context, client& connection, const v1::ListTasksRequest
   return started ? follow_change(context, connection, *started) : fail(context, started.failure());
 }
 
+std::string error_text(const v1::ErrorGroup& group) {
+  if (group.message().empty()) return name_of(group.reason());
+  const bool is_lost_work = group.reason() == v1::REASON_CLEANUP_FAILED || group.reason() == v1::REASON_MESSAGE_DROPPED;
+  return (is_lost_work ? name_of(group.reason()) + ": " : "") + one_line(cut_utf8(group.message(), error_bytes_shown));
+}
+
 }  // namespace
 
 bool task_filter_options::is_empty() const {
@@ -76,7 +82,7 @@ void add_filter_options(CLI::App& command, task_filter_options& options) {
   command.add_option("--stage", options.stage, "Only tasks with this stage");
   command.add_option("--annotation", options.annotations, "Only tasks with this annotation, as KEY=VALUE; repeatable")
       ->allow_extra_args(false);
-  command.add_flag("--parked", options.is_parked, "Only durable functions that a bug has parked");
+  command.add_flag("--parked", options.is_parked, "Only durable functions that are parked");
   add_version_filter(command, options.version);
   add_life_options(command, options.life);
 }
@@ -117,10 +123,8 @@ int show_failures(session& context, const failures_options& options) {
   }
   table rows{{"GROUP", "COUNT", "TYPE", "FIRST", "LAST", "NEWEST", "ERROR"}, {}};
   for (const v1::ErrorGroup& group : found->error_groups())
-    rows.rows.push_back(
-        {group.id(), std::to_string(group.count()), group.type(), short_time(group.first_unix_ms()),
-         short_time(group.last_unix_ms()), to_string(task_id{group.task_id()}),
-         group.message().empty() ? name_of(group.reason()) : one_line(cut_utf8(group.message(), error_bytes_shown))});
+    rows.rows.push_back({group.id(), std::to_string(group.count()), group.type(), short_time(group.first_unix_ms()),
+                         short_time(group.last_unix_ms()), to_string(task_id{group.task_id()}), error_text(group)});
   context.out.print(rows);
   if (found->are_error_groups_partial()) std::cerr << "only the newest 100,000 failed tasks are counted\n";
   return 0;

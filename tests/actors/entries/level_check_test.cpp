@@ -117,3 +117,17 @@ TEST_CASE("below rules level 20 an event's metadata is refused by name") {
   command.mutable_publish_event()->mutable_task()->set_metadata("{}");
   CHECK(fit_to_level(command, core::level_19).value_or(error{}).field == "metadata");
 }
+
+TEST_CASE("below rules level 22 its run option and its records are refused by name") {
+  std::vector<std::pair<v1::Command, std::string>> cases{
+      {{}, "is_guarded"}, {{}, "deliver"}, {{}, "undo"}, {{}, "is_persistent"}, {{}, "dropped_message"}};
+  cases[0].first.mutable_register_worker()->mutable_spec()->add_workflows()->set_is_guarded(true);
+  cases[1].first.mutable_report()->mutable_record()->mutable_deliver();
+  cases[2].first.mutable_report()->mutable_record()->mutable_undo();
+  cases[3].first.mutable_report()->mutable_record()->mutable_step()->set_is_persistent(true);
+  cases[4].first.mutable_report()->mutable_record()->mutable_step()->set_dropped_message("signal go");
+  for (auto& one : cases) {
+    CHECK_THAT(fit_to_level(one.first, core::level_21).value_or(error{}).field, Catch::EndsWith(one.second));
+    CHECK_FALSE(fit_to_level(one.first, core::level_22).has_value());
+  }
+}

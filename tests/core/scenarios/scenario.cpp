@@ -199,6 +199,10 @@ const char* name_of(timer_kind kind) {
       return "stream_trim";
     case timer_kind::label_sweep:
       return "label_sweep";
+    case timer_kind::ask_check:
+      return "ask_check";
+    case timer_kind::drain_sweep:
+      return "drain_sweep";
   }
   return "unknown";
 }

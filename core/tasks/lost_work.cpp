@@ -1,0 +1,38 @@
+#include "core/tasks/lost_work.hpp"
+
+#include "core/state/retention.hpp"
+#include "core/state/task_state.hpp"
+
+namespace hive::core {
+
+void note_lost_work(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text) {
+  constexpr std::size_t message_bytes_max = 1024;
+  if (!on.has(feature::lost_work)) return;
+  if (!status.has_lost_work()) {
+    on.tables.put(table::lost_work, key{}.u64(id.value), {});
+    arm_timer(on, due_after(on.now, retention_of(on, status)), timer_kind::journal_purge, id.value);
+  }
+  v1::LostWork& lost = *status.mutable_lost_work();
+  lost.set_reason(reason);
+  lost.set_count(lost.count() + 1);
+  lost.set_time_unix_ms(on.now);
+  set_message(lost, text.cut(message_bytes_max));
+  emit_task(on, reason == v1::REASON_CLEANUP_FAILED ? "task.cleanup_failed" : "task.message_dropped", id, status,
+            {.message = message_of(lost)});
+}
+
+void forget_lost_work(context& on, task_id id, v1::TaskStatus& status) {
+  on.tables.erase(table::lost_work, key{}.u64(id.value));
+  status.clear_lost_work();
+}
+
+void expire_lost_work(context& on, task_id id) {
+  if (!on.tables.get(table::lost_work, key{}.u64(id.value))) return;
+  v1::TaskStatus status = load_status(on, id).value();
+  const std::int64_t due = purge_due(on, status.lost_work().time_unix_ms(), retention_of(on, status));
+  if (due > on.now) return arm_timer(on, due, timer_kind::journal_purge, id.value);
+  forget_lost_work(on, id, status);
+  store_status(on, id, status);
+}
+
+}  // namespace hive::core

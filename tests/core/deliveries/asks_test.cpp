@@ -1,0 +1,126 @@
+// Requests that a function sends, and how their outcomes reach it.
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "core/tables/scans.hpp"
+#include "tests/core/deliveries/deliveries_fixture.hpp"
+
+namespace hive::core {
+
+TEST_CASE_METHOD(deliveries_fixture, "an ask suspends until its reply, and follows its request") {
+  auto receiver = tell();
+  const auto asker = run();
+  ask_and_wait(asker, 0);
+  std::uint32_t count = 1;
+  SECTION("in one journal") { count = 2; }
+  SECTION("through a restart") { restart(receiver, 1); }
+  SECTION("to a successor") { receiver = finish_after(receiver, 1); }
+  pass(3 * day_ms);
+  take();
+  REQUIRE(is_suspended(asker));
+  CHECK_THAT(explanation(asker), Catch::Contains("it has asked " + named(receiver)));
+  reply(receiver, count, "7");
+  CHECK(is_queued(asker));
+  CHECK(texts(asker) == entry_texts{"ask say=7"});
+  finish_after(receiver, count);
+  expect_no_message_rows();
+  CHECK(tables.size(table::ask) == 0);
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "an ask fails when no reply can come") {
+  const auto asker = run();
+  const auto receiver = ask_and_wait(asker, 0);
+  SECTION("its receiver completes") { finish_after(receiver, 1); }
+  SECTION("its receiver fails") { raise_error(receiver); }
+  SECTION("its receiver restarts after taking it") { restart(receiver, 1); }
+  pass(0);
+  CHECK(is_queued(asker));
+  CHECK(entries(asker).at(0).error().type() == "Unanswered");
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "an ask waits for the operator of an interrupted entity") {
+  const auto asker = run();
+  const auto entity = ask_and_wait(asker, 0);
+  sent(entity, publishing({{"state", "[7]"}}));
+  raise_error(entity);
+  for (int i = 0; i < 3; ++i) pass(10 * day_ms);
+  CHECK_THAT(explanation(asker), Catch::Contains("hivectl task retry " + named(entity)));
+  SECTION("who continues it") {
+    retried(entity);
+    reply(entity, 1, "7");
+    CHECK(texts(asker) == entry_texts{"ask say=7"});
+  }
+  SECTION("who resets it") {
+    purge_task(entity);
+    pass(0);
+    CHECK_THAT(entries(asker).at(0).message(), Catch::Contains("was purged"));
+  }
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a retried ask gets the reply to its first request, even days later") {
+  const auto asker = run();
+  const auto receiver = ask_and_wait(asker, 0, hour_ms);
+  SECTION("after a cancel") { cancel_and_confirm(asker); }
+  SECTION("after a timeout") {
+    pass(hour_ms);
+    CHECK(texts(asker) == entry_texts{"ask say timed out"});
+    take();
+    raise_error(asker);
+  }
+  reply(receiver, 1, "7");
+  pass(3 * day_ms);
+  retried(asker);
+  CHECK(recorded(asker, message(asker, ask_named(), 0)).value() == "7");
+  CHECK(count_events(receiver, "task.signaled") == 1);
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a retry repeats a request that was rejected") {
+  const auto asker = run();
+  const auto receiver = ask_and_wait(asker, 0);
+  v1::TaskReport refusal = reply_report(receiver, 1, "");
+  refusal.mutable_record()->mutable_reply()->set_is_rejected(true);
+  refusal.mutable_record()->mutable_reply()->set_message("no funds");
+  sent(receiver, refusal);
+  CHECK(entries(asker).at(0).error().type() == "Rejected");
+  CHECK(entries(asker).at(0).message() == "no funds");
+  take();
+  raise_error(asker);
+  retried(asker);
+  ask_and_wait(asker, 0);
+  reply(receiver, 2, "7");
+  CHECK(texts(asker) == entry_texts{"ask say=7"});
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a late reply reaches neither a withdrawn ask nor the ask of the next journal") {
+  const auto asker = run();
+  const auto receiver = run();
+  for (const std::uint32_t count : {1U, 2U}) sent(asker, message(asker, ask_named(count), receiver));
+  withdraw(asker, ask_named(2));
+  reply(receiver, 2, "7");
+  CHECK(texts(asker) == entry_texts{"ask say#2 withdrawn", "ask say open"});
+  restart(asker);
+  ask_and_wait(asker, receiver);
+  reply(receiver, 1, "8");
+  reply(receiver, 3, "9");
+  CHECK(texts(asker) == entry_texts{"ask say=9"});
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "explain names a cycle of asks and calls") {
+  const auto first = run();
+  const auto second = ask_and_wait(first, 0);
+  const auto child = call(second, of_type("child")).child_task_id();
+  suspend(second, {call_named("child")});
+  take();
+  CHECK_THAT(explanation(first), !Catch::Contains("cycle"));
+  ask_and_wait(child, first);
+  CHECK_THAT(explanation(first),
+             Catch::Contains(named(first) + " -> " + named(second) + " -> " + named(child) + " -> " + named(first)));
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "the checker notices an ask that no reply would reach") {
+  ask_and_wait(run(), 0);
+  tables.erase(table::ask, first_key(tables.inner, table::ask, GENERATE("a", "w")).value());
+  CHECK(check(tables.inner).violations_size() == 1);
+}
+
+}  // namespace hive::core

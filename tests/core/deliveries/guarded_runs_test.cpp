@@ -1,0 +1,137 @@
+// Runs and entities that wait for an operator instead of losing work.
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "tests/core/deliveries/deliveries_fixture.hpp"
+
+namespace hive::core {
+
+TEST_CASE_METHOD(deliveries_fixture, "a guarded run keeps its option, and goes only to workers of journal level 22") {
+  const auto id = run();
+  CHECK(out.assignments.at(0).message.journal_level() == 22);
+  suspend(id, {});
+  v1::WorkerSpec spec = worker.spec();
+  spec.set_journal_level(21);
+  CHECK(verdict(join(spec)) == "invalid_argument spec.workflows");
+  spec.clear_workflows();
+  worker = join(spec).worker();
+  CHECK(take().empty());
+  spec.set_journal_level(22);
+  worker = join(spec).worker();
+  CHECK(take().at(0).is_guarded());
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a guarded run that has used up its attempts waits for a retry or a cancel") {
+  const bool is_canceled = GENERATE(false, true);
+  v1::TaskSpec order = of_type("function");
+  order.mutable_retry()->set_max_attempts(1);
+  order.mutable_timeouts()->set_run_ms(hour_ms);
+  const auto id = run(order);
+  do_step(id, "charge");
+  SECTION("by run timeouts") { pass(hour_ms); }
+  SECTION("by crashed processes") { give_up(id, 0, /*is_retryable=*/true); }
+  SECTION("by lost workers") {
+    for (std::uint32_t i = 0; i < core_limits{}.poison_workers_lost; ++i) {
+      sent(id, open_report(id, "ship"));
+      lose_worker();
+      take();
+    }
+  }
+  for (int i = 0; i < 2; ++i) pass(10 * day_ms);
+  CHECK(take().empty());
+  CHECK(summarize(tables.inner).stalled_tasks() == 1);
+  CHECK_THAT(explanation(id),
+             Catch::Contains("needs an operator") && Catch::Contains("hivectl task cancel " + named(id)));
+  REQUIRE(verdict(is_canceled ? cancel_task(id) : retry_task(id)) == "accepted");
+  CHECK(take().at(0).journal().is_cancel_pending() == is_canceled);
+  CHECK(texts(id).at(0) == "step charge=1");
+  CHECK(summarize(tables.inner).parked_tasks() == 0);
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "the total timeout wakes a run that waits for an operator") {
+  v1::TaskSpec order = of_type("function");
+  order.mutable_timeouts()->set_total_ms(hour_ms);
+  const auto id = run(order);
+  do_step(id, "charge");
+  give_up(id);
+  pass(hour_ms);
+  take();
+  confirm(id);
+  CHECK(task(id).reason() == v1::REASON_TOTAL_TIMEOUT);
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a canceled entity refuses messages until it is continued or reset") {
+  const auto id = tell();
+  idle(id, 1);
+  cancel_and_confirm(id);
+  for (int i = 0; i < 3; ++i) pass(10 * day_ms);
+  for (const v1::Command& command : {keyed("say"), without_start(keyed("say")), signal_command(id, "say")})
+    CHECK_THAT(apply(command).status().message(),
+               Catch::Contains("task retry " + named(id)) && Catch::Contains("task purge " + named(id)));
+  SECTION("continued") {
+    retried(id);
+    CHECK(tell("2") == id);
+    CHECK(texts(id) == entry_texts{"signal say=1", "signal say#2=2"});
+  }
+  SECTION("reset") {
+    purge_task(id);
+    CHECK(applied(keyed("say")).has_started());
+  }
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a retry continues an entity that was stopped within a handler") {
+  const auto id = tell();
+  idle(id, 1);
+  tell("2");
+  v1::TaskReport booking = open_report(id, "book");
+  booking.mutable_record()->set_is_shielded(true);
+  sent(id, booking);
+  cancel_task(id);
+  for (int i = 0; i < 3; ++i) pass(10 * day_ms);
+  REQUIRE(task(id).state() == v1::TASK_STATE_CANCELED);
+  retried(id);
+  CHECK_FALSE(task(id).journal().has_stop());
+  CHECK(tell("3") == id);
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "an idle entity is woken once when its version drains") {
+  set_batch(1);
+  const auto order = run();
+  suspend(order, {signal_named("address")});
+  const auto id = tell();
+  do_step(id, "book");
+  const bool is_busy = GENERATE(false, true);
+  if (!is_busy) idle(id, 1);
+  v1::Command command;
+  command.mutable_drain_version()->set_version("v1");
+  applied(command);
+  pass(0);
+  if (is_busy) idle(id, 1);
+  CHECK(is_suspended(order));
+  CHECK(take().at(0).is_version_draining());
+  idle(id, 1);
+  CHECK(is_suspended(id));
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a dropped signal is a failure that outlasts a restart, and then expires") {
+  const auto id = tell();
+  v1::TaskReport made = step_report(id, step_named("say.state:1"));
+  made.mutable_record()->mutable_step()->set_dropped_message("signal say: no funds");
+  for (int i = 0; i < 2; ++i) sent(id, made);
+  restart(id, 1);
+  CHECK(failures() == entry_texts{"REASON_MESSAGE_DROPPED"});
+  CHECK(count_events(id, "task.message_dropped") == 1);
+  pass(10 * day_ms);
+  CHECK_FALSE(task(id).has_lost_work());
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a signal that an entity ends without is a failure") {
+  const auto id = tell();
+  idle(id, 1);
+  signal(id, "say");
+  take();
+  finish(id);
+  CHECK(failures() == entry_texts{"REASON_MESSAGE_DROPPED"});
+}
+
+}  // namespace hive::core
