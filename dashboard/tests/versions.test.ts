@@ -32,8 +32,8 @@ const bug = "KeyError: '<img src=x onerror=alert(1)>'";
 const park = { parked: { message: bug } };
 
 /** Registers a worker. The returned function plays one attempt of the next task of that type. */
-async function register(type: string, version?: string) {
-  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: `${type}-${version ?? "any"}`, slots: 1, task_types: [type], journal_level: 21, version, grace_ms: 600_000 });
+async function register(type: string, version?: string, spec: object = {}) {
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: `${type}-${version ?? "any"}`, slots: 1, task_types: [type], journal_level: 21, version, grace_ms: 600_000, ...spec });
   return async (...reports: object[]) => {
     const [{ task_id, attempt }] = (await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
     const { items } = await api<{ items: { status?: object }[] }>("POST", `/sessions/${session_id}/reports`, { reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })) });
@@ -88,6 +88,25 @@ test("parked runs need attention, and are filtered and retried", async () => {
   await button(page, "Retry all…").click();
   await confirm(page, "Retry 2");
   expect([await attempt({ completed: {} }), await attempt({ completed: {} })]).toEqual(ids.slice(1));
+  expect(faults).toEqual([]);
+  await page.close();
+});
+
+test("a dropped signal and a run without attempts need attention", async () => {
+  const attempt = await register("account", undefined, { journal_level: 22, workflows: [{ type: "account", is_structured: true, is_guarded: true }] });
+  const id = await create("account", "account 7");
+  const dropped = "signal deposit: no funds";
+  await attempt({ record: { key: key("step", "deposit"), step: { outcome: "completed", dropped_message: dropped } } }, { failed: { message: "the process was killed" } });
+
+  const { page, faults } = await show("/");
+  const attention = page.getByLabel("Needs attention");
+  await attention.getByText("Needs an operator's retry or cancel").waitFor();
+  await attention.getByRole("link", { name: "1 account task dropped a signal" }).click();
+  await page.getByRole("table", { name: "Tasks", exact: true }).getByRole("link", { name: "account 7" }).click();
+  await page.getByLabel("Lost work").getByText(dropped).waitFor();
+  await page.getByLabel("Parking").getByText("when you retry it").waitFor();
+  await button(page, "Retry now").click();
+  expect(await attempt({ completed: {} })).toBe(id);
   expect(faults).toEqual([]);
   await page.close();
 });

@@ -291,8 +291,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "workflows that a bug has parked: 3"
+              summary: "parked workflows: 3"
               runbook: docs/operate/monitoring.md#hivetasksparked
+  - interval: 1m
+    input_series:
+      - {series: 'hive_cleanups_failed_total{instance="n1"}', values: '0x10 1x20'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: HiveCleanupFailed}
+      - eval_time: 15m
+        alertname: HiveCleanupFailed
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "a workflow could not undo its work"
+              runbook: docs/operate/monitoring.md#hivecleanupfailed
   - interval: 1m
     input_series:
       - {series: 'hive_schedule_next_timestamp_seconds{instance="n1"}', values: '600x30'}

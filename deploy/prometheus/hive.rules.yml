@@ -234,8 +234,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "workflows that a bug has parked: {{ $value | humanize }}"
+          summary: "parked workflows: {{ $value | humanize }}"
           runbook: docs/operate/monitoring.md#hivetasksparked
+      - alert: HiveCleanupFailed
+        expr: max by (job, cluster, namespace, service) (increase(hive_cleanups_failed_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "a workflow could not undo its work"
+          runbook: docs/operate/monitoring.md#hivecleanupfailed
       - alert: HiveSchedulesLate
         expr: max by (job, cluster, namespace, service) (time() - (hive_schedule_next_timestamp_seconds > 0)) > 60
         for: 1m

@@ -212,7 +212,7 @@ export interface components {
         };
         /** @description Something that needs an operator. */
         OperatorNotice: {
-            /** @description The subject: room, history, certificate, member, damage or backup. More may be added. */
+            /** @description The subject: room, history, certificate, member, damage, backup or run. More may be added. */
             kind?: string;
             /** @description True if work or data is affected now, or will be soon. */
             is_urgent: boolean;
@@ -326,7 +326,7 @@ export interface components {
             is_paused: boolean;
             /**
              * Format: uint64
-             * @description The number of durable functions that a bug has parked.
+             * @description The number of durable functions that are parked.
              */
             parked_tasks: number;
             /**
@@ -353,6 +353,16 @@ export interface components {
             certificate_expiry_at?: string;
             /** @description What needs an operator, the most urgent first. */
             notices: components["schemas"]["OperatorNotice"][];
+            /**
+             * Format: uint64
+             * @description The number of parked functions that wait for an operator's retry or cancel.
+             */
+            stalled_tasks: number;
+            /**
+             * Format: uint64
+             * @description The number of tasks with a cleanup or signal that has failed for good.
+             */
+            lost_work_tasks: number;
         };
         /** @description Checks a node's database for inconsistencies. */
         CheckRequest: Record<string, never>;
@@ -535,6 +545,8 @@ export interface components {
             for_ms: number;
             /** @description What happens if another task already holds the key. Default: `return`. */
             on_conflict?: components["schemas"]["UniqueOnConflict"];
+            /** @description If the holder has another type, the request fails with `already_exists`, whatever `on_conflict` says. Ignored until all members run release 1.3.0 or later. */
+            is_type_checked: boolean;
         };
         /** @description The run of a schedule that a task was created for. */
         ScheduledTime: {
@@ -808,9 +820,10 @@ export interface components {
          *     - `signal`: A message that a client sends.
          *     - `call`: A child task, array or plan.
          *     - `timeout`: The time limit of a wait for the signal of this name; it works like a sleep.
+         *     - `ask`: A request to another task, and the wait for its reply.
          * @enum {string}
          */
-        JournalKeyKind: "step" | "sleep" | "approval" | "signal" | "call" | "timeout";
+        JournalKeyKind: "step" | "sleep" | "approval" | "signal" | "call" | "timeout" | "ask";
         /** @description Identifies an entry within its journal. As text it is NAME for the first of a name, and NAME#COUNT for later ones. */
         JournalKey: {
             /** @description What the entry stands for. */
@@ -828,7 +841,7 @@ export interface components {
          *
          *     - `completed`: It has a value; also a sleep that is over, and an approval that was rejected.
          *     - `failed`: A step failed for good; a child failed, was refused, or was canceled by somebody else.
-         *     - `timed_out`: Nobody answered an approval in time.
+         *     - `timed_out`: Nobody answered an approval or ask in time.
          *     - `canceled`: The function itself was canceled.
          *     - `withdrawn`: The function canceled this entry.
          * @enum {string}
@@ -909,10 +922,13 @@ export interface components {
          *     - `internal_error`: Failed or canceled: a bug in hive kept the task or its plan from continuing.
          *     - `throttled`: Scheduled: the function starts when its plan or call tree has less work queued.
          *     - `parent_canceling`: Scheduled: a task or plan above it is being canceled, so it does not start.
-         *     - `parked`: Scheduled: the function has met a bug, and is retried until its code is fixed.
+         *     - `parked`: Scheduled: the function waits for fixed code, or for an operator.
+         *     - `cleanup_failed`: Only for lost work: a function could not undo its work.
+         *     - `message_dropped`: Only for lost work: an entity has dropped a signal.
+         *     - `undeliverable`: Failed: the receiver of a delayed message could not take it.
          * @enum {string}
          */
-        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling" | "parked";
+        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling" | "parked" | "cleanup_failed" | "message_dropped" | "undeliverable";
         /** @description The items of an array, counted by state. */
         ItemCounts: {
             /**
@@ -958,6 +974,14 @@ export interface components {
         };
         /** @description Internal. What the node needs to answer a signal's sender, or to pass the signal on to a successor. */
         SignalOrigin: Record<string, never>;
+        /** @description Marks an entry as the compensation of a block of work. A retry or rerun never reuses that work without it. */
+        JournalUndo: {
+            /**
+             * Format: uint32
+             * @description The highest number that the function had received when the block began.
+             */
+            after_number: number;
+        };
         /** @description One step, wait, signal or call. An entry is open until it has an outcome. A closed entry never changes. */
         JournalEntry: {
             /** @description Identifies the entry. */
@@ -1053,6 +1077,17 @@ export interface components {
             error_fields?: unknown;
             /** @description For a signal: its sender waits for a reply. */
             is_request: boolean;
+            /** @description Set if the entry undoes earlier ones. */
+            undo?: components["schemas"]["JournalUndo"];
+            /** @description For a step: its task is parked while it is being retried. */
+            is_persistent: boolean;
+            /**
+             * @description For an ask: the task that got the request.
+             * @example task-0000000000001
+             */
+            receiver_task_id?: string;
+            /** @description For an approval in a GetJournal response: names exactly this question, also after a restart or retry. */
+            id?: string;
         };
         /** @description The answer to a JournalRecord. */
         JournalAnswer: {
@@ -1126,10 +1161,12 @@ export interface components {
             attempt: number;
             /** @description The answer to a worker's `record` report. */
             journal?: components["schemas"]["JournalAnswer"];
-            /** @description Set if no known worker offers the resources of a new, retried, moved or called task. */
+            /** @description A likely mistake, such as a limit that is not set, or resources that no worker offers. */
             warning?: string;
             /** @description Set if a worker's report was refused: what the worker must do about it. */
             advice?: components["schemas"]["ReportAdvice"];
+            /** @description Set if the unique key was held by a task of another type: that type. */
+            holder_type?: string;
         };
         /** @description The task that was created, or that its idempotency or unique key refers to. */
         CreatedTask: WithRequired<components["schemas"]["TaskResultItem"], "task_id" | "state">;
@@ -1271,11 +1308,19 @@ export interface components {
             /** @description Answered approvals are copied too. */
             keeps_approvals: boolean;
         };
-        /** @description The state of a function that keeps meeting a bug. */
+        /**
+         * @description Why a function is parked.
+         *
+         *     - `step`: A persistent step, such as an undo, has failed and is retried.
+         *     - `attempts`: It has used up its attempts, and waits for an operator's retry or cancel.
+         * @enum {string}
+         */
+        ParkingCause: "step" | "attempts";
+        /** @description The state of a function that cannot get further. */
         Parking: {
             /**
              * Format: uint32
-             * @description How many attempts in a row have met a bug.
+             * @description How many attempts in a row have met a bug, or how many tries of the step have failed.
              */
             count: number;
             /**
@@ -1283,8 +1328,10 @@ export interface components {
              * @description When the first of them ended.
              */
             since_at?: string;
-            /** @description The latest bug, at most 4 KiB. */
+            /** @description The latest error, at most 4 KiB. */
             message?: string;
+            /** @description Why it is parked. Not set for a bug. */
+            cause?: components["schemas"]["ParkingCause"];
         };
         /** @description Internal. The closed entries that a worker keeps of a suspended function. */
         CachedJournal: Record<string, never>;
@@ -1363,7 +1410,7 @@ export interface components {
             copy?: components["schemas"]["Copy"];
             /** @description The journal has reached half of a limit. */
             is_large: boolean;
-            /** @description Set from a bug until the function gets past it, also while it is being retried. */
+            /** @description Set until a parked function gets further, also while it is being retried. */
             parking?: components["schemas"]["Parking"];
         };
         /** @description The worker through which a durable function started a child. */
@@ -1488,6 +1535,8 @@ export interface components {
             journal_level: number;
             /** @description Only workers of this version get the task. */
             version?: string;
+            /** @description The run waits for an operator instead of losing work; see WorkflowType. */
+            is_guarded: boolean;
         };
         /** @description The units that a workflow keeps between its attempts. */
         KeptUnits: {
@@ -1544,6 +1593,47 @@ export interface components {
              * @description The number of the oldest items that are no longer kept.
              */
             removed_items: number;
+        };
+        /** @description A cleanup or an entity's signal that has failed for good, although the task itself may not have. */
+        LostWork: {
+            /** @description What was lost last: `cleanup_failed` or `message_dropped`. */
+            reason?: components["schemas"]["Reason"];
+            /**
+             * Format: uint32
+             * @description How often the task has lost work.
+             */
+            count: number;
+            /**
+             * Format: date-time
+             * @description When it last did.
+             */
+            time_at?: string;
+            /** @description The latest error, at most 1 KiB. */
+            message?: string;
+        };
+        /** @description A set of tasks: those whose type matches one of `task_types`, and whose queue matches one of `queues`. A name that ends in `*` is a prefix. */
+        TaskScope: {
+            /** @description The types. If empty, any. Only the exact name matches the type `process`. */
+            task_types: string[];
+            /** @description The queues. If empty, any. */
+            queues: string[];
+        };
+        /** @description A signal that a function has sent with a delay. Its task needs no worker, and its payload is the signal's value. */
+        DelayedMessage: {
+            /**
+             * @description The function that sent it.
+             * @example task-0000000000001
+             */
+            sender_task_id?: string;
+            /**
+             * @description The receiver, unless it is addressed by its key.
+             * @example task-0000000000001
+             */
+            receiver_task_id?: string;
+            /** @description The receiver's unique key. */
+            unique_key?: string;
+            /** @description The signal's name. */
+            name?: string;
         };
         /** @description The current state of a task. */
         TaskStatus: {
@@ -1744,6 +1834,10 @@ export interface components {
             published?: components["schemas"]["PublishedStatus"];
             /** @description Set once a step has emitted a value. */
             stream?: components["schemas"]["StreamStatus"];
+            /** @description Set if a cleanup or an entity's signal has failed for good. */
+            lost_work?: components["schemas"]["LostWork"];
+            /** @description Set if the task stands for a signal that was sent with a delay. */
+            delayed_message?: components["schemas"]["DelayedMessage"];
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -1859,7 +1953,7 @@ export interface components {
             array_id?: string;
             /** @description Only tasks in this queue. */
             queue?: string;
-            /** @description Only failed tasks in the error group with this id. */
+            /** @description Only tasks in the error group with this id. */
             error_group?: string;
             /** @description Also groups all matching failed tasks by error, not only this page. */
             with_error_groups: boolean;
@@ -1882,7 +1976,7 @@ export interface components {
             parent_task_id?: string;
             /** @description Only tasks with a label whose value contains this text of up to 256 bytes, ignoring ASCII case. A bulk change refuses this filter. */
             label_contains?: string;
-            /** @description Only durable functions that a bug has parked. */
+            /** @description Only durable functions that are parked. */
             is_parked: boolean;
             /** @description Only durable functions that are pinned to this worker version. */
             version?: string;
@@ -1915,7 +2009,7 @@ export interface components {
             /** @description The last of its steps in this group. */
             step_name: string;
         };
-        /** @description Failed tasks with the same type, reason and message, ignoring numbers and ids in the message. */
+        /** @description Failed tasks with the same type, reason and message, ignoring numbers and ids in the message. Tasks with `lost_work` count too, in any state. */
         ErrorGroup: {
             /** @description The group's id. Pass it as the filter `error_group`. */
             id: string;
@@ -2448,6 +2542,8 @@ export interface components {
              * @description How much of the stream's limit this generation has used.
              */
             stream_bytes: number;
+            /** @description As in an assignment. Set only in the first page of a GetJournal response. */
+            is_guarded: boolean;
         };
         /** @description A page of a task's journal. */
         GetJournalResponse: {
@@ -2706,7 +2802,7 @@ export interface components {
              * @example task-0000000000001
              */
             task_id?: string;
-            /** @description The approval: NAME for the open one, NAME#COUNT for exactly that one, or empty for the only one. */
+            /** @description The approval: its `id`. NAME, NAME#COUNT or an empty text mean the open one that fits. If they could also mean an earlier question, the response has a warning, and a run with `is_guarded` refuses the answer. */
             name?: string;
             /** @description Rejects instead of approving. */
             is_rejected?: boolean;
@@ -2723,6 +2819,8 @@ export interface components {
             key: components["schemas"]["JournalKey"];
             /** @description The task's state afterwards. */
             state: components["schemas"]["TaskState"];
+            /** @description Set if the name could also have meant an earlier question. */
+            warning?: string;
         };
         /** @description Creates a new task from a finished one, with a copy of the first part of its journal. */
         RerunTaskRequest: {
@@ -2836,6 +2934,8 @@ export interface components {
         SetLimitResponse: {
             /** @description The limit. */
             limit: components["schemas"]["Limit"];
+            /** @description Names the earlier settings that the request has removed by leaving them out. */
+            warning?: string;
         };
         /** @description Deletes a limit. */
         DeleteLimitRequest: {
@@ -3104,6 +3204,8 @@ export interface components {
         SetQueueResponse: {
             /** @description The queue. */
             queue: components["schemas"]["Queue"];
+            /** @description Names the earlier settings that the request has removed by leaving them out. */
+            warning?: string;
         };
         /** @description Pauses a queue. */
         PauseQueueRequest: {
@@ -3417,6 +3519,8 @@ export interface components {
             is_structured: boolean;
             /** @description The task keeps its units of concurrency limits while it waits. */
             keeps_limits: boolean;
+            /** @description The run waits for an operator when it has used up its lost workers or run timeouts, and refuses ambiguous answers. An entity keeps its state after a cancel, and is told when its version drains. Needs `is_structured` and journal level 22. Refused until all members run release 1.3.0 or later. */
+            is_guarded: boolean;
         };
         /** @description What a worker offers. */
         WorkerSpec: {
@@ -3468,7 +3572,7 @@ export interface components {
             grants_max: number;
             /**
              * Format: uint32
-             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. Default: that of 1.1.0.
+             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. Default: that of 1.1.0.
              */
             journal_level: number;
             /** @description The version of its code, at most 64 bytes. A durable function that it begins runs only on workers of this version. */
@@ -3511,13 +3615,6 @@ export interface components {
             total: string;
             /** @description The part of the total that attempts hold. */
             used: string;
-        };
-        /** @description A set of tasks: those whose type matches one of `task_types`, and whose queue matches one of `queues`. A name that ends in `*` is a prefix. */
-        TaskScope: {
-            /** @description The types. If empty, any. Only the exact name matches the type `process`. */
-            task_types: string[];
-            /** @description The queues. If empty, any. */
-            queues: string[];
         };
         /** @description A registered worker. Its record is purged once it has been lost or gone for the retention time. */
         Worker: {
@@ -4104,13 +4201,14 @@ export interface components {
          * @description The topic of a warning.
          *
          *     - `document`: A likely mistake that the plan's document shows by itself.
-         *     - `resources`: No known worker offers the requested resources.
+         *     - `resources`: No known worker offers the requested resources, or a requested limit is not set.
          *     - `schedule_times`: The schedule will not run at all times that one might expect.
          *     - `schedule_broken`: A schedule cannot start the new version of its definition.
          *     - `skipped_links`: A `foreach` over a folder skips the links in it.
+         *     - `dropped_settings`: A replacement leaves out earlier settings.
          * @enum {string}
          */
-        WarningCodeKind: "document" | "resources" | "schedule_times" | "schedule_broken" | "skipped_links";
+        WarningCodeKind: "document" | "resources" | "schedule_times" | "schedule_broken" | "skipped_links" | "dropped_settings";
         /** @description What a warning is about. Programs should decide by this, because a release may reword the warning. */
         WarningCode: {
             /** @description The topic. */
@@ -5575,7 +5673,9 @@ export interface components {
          *     - task.signal_rejected: A signal did not fit its schema, and the function will skip it. The message names it.
          *     - task.approval_requested: A durable function asks for an approval. The message names it.
          *     - task.suspended: A durable function gives up its worker to wait.
-         *     - task.parked: A durable function has met a bug, and is retried later. The message describes the bug.
+         *     - task.parked: A durable function has met a bug or a failing undo, or needs an operator. The message says why.
+         *     - task.cleanup_failed: A durable function could not undo its work. The message says why.
+         *     - task.message_dropped: An entity has dropped a signal. The message says why.
          *     - task.restarted: A durable function starts over with an empty journal.
          *     - task.diverged: The code of a durable function no longer asks for steps in its journal. The message names them.
          *     - task.journal_large: The task's journal has reached half of its limit.
@@ -5651,6 +5751,8 @@ export interface components {
             metadata?: string;
             /** @description The task's queue, unless that is `default`. */
             queue?: string;
+            /** @description For `task.approval_requested`: the id to answer with. */
+            question_id?: string;
         };
         /**
          * @description An event about a plan.
@@ -6802,13 +6904,22 @@ export interface components {
             attempts_left: number;
             /**
              * Format: uint32
-             * @description 21 if the worker has declared that `journal_level` and all members know it. Otherwise reports must not use its fields.
+             * @description 21 or 22: the highest `journal_level` that the worker and all members know. Reports must not use the fields of a higher one.
              */
             journal_level: number;
             /** @description A step's key is this text, "/" and NAME#COUNT. If it is not set, the journal is of release 1.1.0's kind: the prefix is TASK/GENERATION, and entries have no digests, positions or markers. */
             step_key_prefix?: string;
             /** @description The run's option of that name; see WorkflowType. */
             is_structured: boolean;
+            /** @description The run's option of that name; see WorkflowType. */
+            is_guarded: boolean;
+            /** @description For a guarded run: its version is draining, so an entity should restart when idle. */
+            is_version_draining: boolean;
+            /**
+             * Format: uint32
+             * @description From journal level 22: how many attempts have failed since the last recorded work.
+             */
+            failures: number;
             /** @description True if the node has replaced the payload's markers. Whatever still looks like a marker is then data. */
             is_payload_resolved?: boolean;
         };
@@ -6871,7 +6982,7 @@ export interface components {
             grants_max?: number;
             /**
              * Format: uint32
-             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. Default: that of 1.1.0.
+             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. Default: that of 1.1.0.
              */
             journal_level?: number;
             /** @description The version of its code, at most 64 bytes. A durable function that it begins runs only on workers of this version. */
@@ -7032,6 +7143,10 @@ export interface components {
             ran_ms?: number;
             /** @description The arguments and fields of a failed try's exception: JSON, at most 16 KiB. */
             error_fields?: unknown;
+            /** @description For a failed try: only the step's own `retry.max_attempts` limits its tries, and the task is parked meanwhile. */
+            is_persistent?: boolean;
+            /** @description For a completed step: an entity has dropped a signal for this reason, which is listed among the failures. */
+            dropped_message?: string;
         };
         /** @description Opens a sleep, a timeout or an approval. */
         Wait: {
@@ -7089,6 +7204,32 @@ export interface components {
             /** @description Why the request is rejected. It is cut to 4 KiB. */
             message?: string;
         };
+        /** @description A message to any task, which the node delivers once. A step sends a signal, and its value is the receiver's id. An ask sends a request, and stays open until the reply. A failure has the type Undeliverable, Rejected or Unanswered. */
+        Deliver: {
+            /**
+             * @description The receiver.
+             * @example task-0000000000001
+             */
+            task_id?: string;
+            /** @description Instead of task_id: the task that holds this unique key. */
+            unique_key?: string;
+            /** @description With `unique_key`: the task to create if none holds the key. */
+            start?: components["schemas"]["TaskSpec"];
+            /** @description The message's name. */
+            name?: string;
+            /** @description The message's value: JSON, at most as large as a payload. Default: null. */
+            value?: string;
+            /**
+             * Format: int64
+             * @description For a step: delivers the signal this much later. The step's value is then the id of a task that stands for it.
+             */
+            delay_ms?: number;
+            /**
+             * Format: int64
+             * @description For an ask: how long to wait for the reply. 0 means no limit.
+             */
+            timeout_ms?: number;
+        };
         /** @description A worker's request to add to the journal of a task that it holds. Without a key, it only asks what is new. */
         JournalRecord: {
             /** @description The entry. */
@@ -7107,6 +7248,8 @@ export interface components {
             send?: components["schemas"]["Send"];
             /** @description A step that answers a request. */
             reply?: components["schemas"]["Reply"];
+            /** @description A step that signals any task, or the start of an ask. */
+            deliver?: components["schemas"]["Deliver"];
             /**
              * Format: uint32
              * @description The answer lists the entries that were closed after this number.
@@ -7134,6 +7277,8 @@ export interface components {
             is_inserted?: boolean;
             /** @description The task's cancel and total timeout must not reach the entry or its child. */
             is_shielded?: boolean;
+            /** @description The entry undoes earlier ones. */
+            undo?: components["schemas"]["JournalUndo"];
         };
         /** @description Ends an attempt until entries have closed. The task is blocked meanwhile, and holds no worker. */
         JournalSuspension: {
@@ -7352,6 +7497,7 @@ export type TaskError = components['schemas']['TaskError'];
 export type Reason = components['schemas']['Reason'];
 export type ItemCounts = components['schemas']['ItemCounts'];
 export type SignalOrigin = components['schemas']['SignalOrigin'];
+export type JournalUndo = components['schemas']['JournalUndo'];
 export type JournalEntry = components['schemas']['JournalEntry'];
 export type JournalAnswer = components['schemas']['JournalAnswer'];
 export type ReportAdviceAction = components['schemas']['ReportAdviceAction'];
@@ -7366,6 +7512,7 @@ export type PastAttempt = components['schemas']['PastAttempt'];
 export type Rerun = components['schemas']['Rerun'];
 export type Stop = components['schemas']['Stop'];
 export type Copy = components['schemas']['Copy'];
+export type ParkingCause = components['schemas']['ParkingCause'];
 export type Parking = components['schemas']['Parking'];
 export type CachedJournal = components['schemas']['CachedJournal'];
 export type JournalStatus = components['schemas']['JournalStatus'];
@@ -7381,6 +7528,9 @@ export type KeptUnits = components['schemas']['KeptUnits'];
 export type KeyedStatus = components['schemas']['KeyedStatus'];
 export type PublishedStatus = components['schemas']['PublishedStatus'];
 export type StreamStatus = components['schemas']['StreamStatus'];
+export type LostWork = components['schemas']['LostWork'];
+export type TaskScope = components['schemas']['TaskScope'];
+export type DelayedMessage = components['schemas']['DelayedMessage'];
 export type TaskStatus = components['schemas']['TaskStatus'];
 export type NamedFile = components['schemas']['NamedFile'];
 export type TaskResult = components['schemas']['TaskResult'];
@@ -7484,7 +7634,6 @@ export type WorkerSpec = components['schemas']['WorkerSpec'];
 export type WorkerState = components['schemas']['WorkerState'];
 export type TaskAttempt = components['schemas']['TaskAttempt'];
 export type ResourceLoad = components['schemas']['ResourceLoad'];
-export type TaskScope = components['schemas']['TaskScope'];
 export type Worker = components['schemas']['Worker'];
 export type RegisterWorkerResponse = components['schemas']['RegisterWorkerResponse'];
 export type HeartbeatRequest = components['schemas']['HeartbeatRequest'];
@@ -7695,6 +7844,7 @@ export type Open = components['schemas']['Open'];
 export type Withdraw = components['schemas']['Withdraw'];
 export type Send = components['schemas']['Send'];
 export type Reply = components['schemas']['Reply'];
+export type Deliver = components['schemas']['Deliver'];
 export type JournalRecord = components['schemas']['JournalRecord'];
 export type JournalSuspension = components['schemas']['JournalSuspension'];
 export type JournalRestart = components['schemas']['JournalRestart'];

@@ -15,8 +15,8 @@ import { fullNameOf, nameOf } from "./entries";
 
 export function JournalApproval({ id, entry, onDone }: { id: string; entry: JournalEntry; onDone: () => void }) {
   const name = nameOf(entry.key);
-  // With its count, a late click cannot answer the next round.
-  const answer = { operation: "ApproveTask", path: `/tasks/${id}/approve`, body: { name: `${entry.key.name}#${entry.key.count}` } };
+  // With its id, a late click cannot answer the next round.
+  const answer = { operation: "ApproveTask", path: `/tasks/${id}/approve`, body: { name: entry.id ?? `${entry.key.name}#${entry.key.count}` } };
   const effects = { approve: "The function will continue, and this cannot be undone.", reject: "The function will be told, and this cannot be undone." };
   return <Question name={name} subject={<b>{name}</b>} approvers={entry.approvers ?? []} question={entry.prompt && <p class="question">{entry.prompt}</p>} answer={answer} effects={effects} onDone={onDone} />;
 }

@@ -43,6 +43,7 @@ export function remarksOn(entry: JournalEntry): { short: string; long: string }[
     [is_marker && !is_inserted, "took the new branch", "The run came to this guard after the code had changed, and took the new branch."],
     [is_marker && is_inserted, "kept the old branch", "The run had passed this point before the guard was added, and keeps the old branch."],
     [!is_marker && is_inserted, "inserted", "Changed code added this entry behind the point that the run had reached."],
+    [entry.undo, "undo", "This entry undoes earlier work, which a retry or rerun therefore cannot reuse."],
     [entry.is_shielded, "shielded", "This entry is shielded: the task's cancel and total timeout do not reach it."],
     [entry.outcome === "withdrawn", "canceled by the function", "The function canceled this entry."],
     [!entry.outcome && entry.is_withdrawing, "canceled by the function", "The function canceled this child, which has not ended yet."],

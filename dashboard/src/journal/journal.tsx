@@ -21,6 +21,7 @@ const Child = ({ entry }: { entry: JournalEntry }) => (entry.is_plan ? <a href={
 
 function noteOf(entry: JournalEntry) {
   if (entry.child_task_id) return <Child entry={entry} />;
+  if (entry.receiver_task_id) return <a href={`tasks/${entry.receiver_task_id}`}>asked task</a>;
   if (entry.outcome) return entry.is_copied ? "copied" : (entry.message ?? (entry.by && `by ${entry.by}`));
   if (!entry.due_at) return null;
   return (
@@ -138,7 +139,7 @@ export function Journal({ task, onChange }: { task: Task; onChange: () => void }
   return (
     <>
       {approvals.slice(0, approvalsMax).map((one) => (
-        <JournalApproval key={fullNameOf(one.key)} id={id} entry={one} onDone={reload} />
+        <JournalApproval key={one.id ?? fullNameOf(one.key)} id={id} entry={one} onDone={reload} />
       ))}
       <section>
         <h2>Journal {entries && <small class="quiet">{plural(entries.length, "entry", "entries")}</small>}</h2>

@@ -11,6 +11,7 @@ import { Missing } from "../parts/page";
 import { TaskName } from "../parts/task_name";
 import { count, plural, words } from "../parts/text";
 import { Ago } from "../parts/time";
+import { failureOf, stateOfGroup } from "../task/lost_work";
 import { readFailures } from "./failures";
 
 interface Item {
@@ -107,6 +108,7 @@ function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
           </>
         )}
         <small>{first.status.journal?.parking?.message}</small>
+        {first.status.journal?.parking?.cause === "attempts" && <small>Needs an operator's retry or cancel</small>}
       </>
     ),
   }));
@@ -165,7 +167,7 @@ const errorItem = (group: ErrorGroup): Item => ({
   at: group.last_at,
   text: (
     <>
-      <a href={`tasks?state=failed&error_group=${group.id}&finished_after=1h`}>{plural(group.count, `${group.type} task`)} failed</a> <FailedPlans group={group} most={1} />
+      <a href={`tasks${queryOf({ state: stateOfGroup(group), error_group: group.id, finished_after: "1h" })}`}>{plural(group.count, `${group.type} task`)} {failureOf(group)}</a> <FailedPlans group={group} most={1} />
       <small>{group.message || words(group.reason)}</small>
     </>
   ),

@@ -34,6 +34,7 @@ export async function readFailures(signal: AbortSignal) {
   const covered = new Set([...plans.repaired, ...plans.open.filter((plan) => open.has(plan.spec.root_plan_id ?? plan.id)).map((plan) => plan.id)]);
 
   const isShownElsewhere = ({ id, spec, status, items }: Task): boolean => {
+    if (status.lost_work) return false;
     if (covered.has(status.plan_id ?? "")) return true;
     if (status.reason === "items_failed") return arrays.has(id) || ((items?.failed ?? 0) > groupTasksMax && largeTypes.has(spec.type ?? ""));
     const parentError = failed.get(status.parent?.task_id ?? "")?.status.reason_text;

@@ -11,6 +11,7 @@ import { Table, type Column } from "../parts/table";
 import { TaskName } from "../parts/task_name";
 import { count, plural, short, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
+import { stateOfGroup } from "../task/lost_work";
 import { shownState } from "../task/parking";
 import { StartTaskButton } from "../task/start";
 import { BulkActions } from "./bulk";
@@ -53,7 +54,7 @@ function Errors({ fields }: { fields: Record<string, string> }) {
                   {one.type} · {words(one.reason)} · last seen <Ago at={one.last_at} /> · first seen <Ago at={one.first_at} />
                 </p>
                 <p class="actions">
-                  <a href={"tasks" + queryOf({ ...own, state: "failed" })}>Show {one.count === 1 ? "task" : `all ${count(one.count)}`}</a>
+                  <a href={"tasks" + queryOf({ ...own, state: stateOfGroup(one) })}>Show {one.count === 1 ? "task" : `all ${count(one.count)}`}</a>
                   <TaskLink id={one.task_id}>Newest</TaskLink>
                   <BulkActions filter={own} actions={["retry", "purge"]} isOne={one.count === 1} what={`${plural(one.count, "task")} with this error`} />
                 </p>

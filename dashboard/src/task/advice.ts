@@ -9,6 +9,7 @@ const rewrites: [RegExp, string][] = [
   [/^See its sub-plan with hivectl plan explain /, "Its sub-plan is "],
   [/hivectl task explain (task-\w{13} (?:shows what it is waiting for|explains the first unfinished one)\.)$/, "$1"],
   [/ To retry it at once, run hivectl task retry task-\w{13}\.$/, ""],
+  [/^To try the step at once, run hivectl task retry task-\w{13}\.$/, ""],
   [/with hivectl task move task-\w{13} --to-version VERSION\.$/, "to another version."],
   [/through hivectl task move task-\w{13} --to-version VERSION\.$/, "if you move it."],
   [/(Resume it|Release it|Release them) with hivectl (?:queue resume|hold release) .*$/, "$1 on the page “Queues and limits”."],

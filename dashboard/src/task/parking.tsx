@@ -5,31 +5,47 @@ import { count } from "../parts/text";
 import { Ago } from "../parts/time";
 
 /** Whether a parked run waits for its next try. It keeps its parking during that try, until it gets past the bug. */
-const isPausing = ({ status }: Task) => status.state === "scheduled" && status.journal?.parking !== undefined;
+const isPausing = ({ status }: Task) => (status.state === "scheduled" || status.reason === "suspended") && status.journal?.parking !== undefined;
 
 /** The word that a task's state is shown with. */
 export const shownState = (task: Task) => (isPausing(task) ? "parked" : task.status.state);
+
+/** The heading and the advice for a parked run. */
+function textsOf({ status }: Task): [string, string] {
+  const cause = status.journal?.parking?.cause;
+  if (cause === "attempts") return ["Needs an operator", "The run has used up its attempts. Retry it to continue, or cancel it to let it clean up."];
+  if (cause === "step") return ["Parked by a failing step", "The step is retried, and the run continues by itself when it succeeds."];
+  return ["Parked by a bug", status.run?.version ? "Deploy fixed code as a new version, and move the run to it." : "The run continues by itself when you deploy fixed code."];
+}
+
+function NextTry({ task }: { task: Task }) {
+  const { status } = task;
+  if (!isPausing(task)) return <>{status.worker_id ? "running now" : "when a worker takes it"}</>;
+  if (status.due_at) return <Ago at={status.due_at} />;
+  return <>{status.reason === "suspended" ? "after the step's backoff" : "when you retry it"}</>;
+}
 
 export function Parking({ task, onChange }: { task: Task; onChange: () => void }) {
   const { id, status } = task;
   const parking = status.journal?.parking;
   if (!parking) return null;
+  const [heading, advice] = textsOf(task);
   return (
     <section class="details parking" aria-label="Parking">
       <h2>
-        Parked by a bug
+        {heading}
         {isPausing(task) && <Action isMain label="Retry now" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={onChange} />}
       </h2>
       <p class="description">{parking.message}</p>
       <Facts
         facts={[
           ["Since", <Ago at={parking.since_at} />],
-          ["Failed tries", count(parking.count)],
-          ["Next try", isPausing(task) ? <Ago at={status.due_at} /> : status.worker_id ? "running now" : "when a worker takes it"],
+          ["Failed tries", parking.cause !== "attempts" && count(parking.count)],
+          ["Next try", <NextTry task={task} />],
           ["Version", status.run?.version],
         ]}
       />
-      <p class="quiet">{status.run?.version ? "Deploy fixed code as a new version, and move the run to it." : "The run continues by itself when you deploy fixed code."}</p>
+      <p class="quiet">{advice}</p>
     </section>
   );
 }

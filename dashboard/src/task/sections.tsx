@@ -13,6 +13,7 @@ import { pairs, plural, words, withoutEscapes } from "../parts/text";
 import { Span, Time } from "../parts/time";
 import { MoveRunButton } from "../versions/move";
 import { withoutCommands } from "./advice";
+import { LostWork } from "./lost_work";
 import { Parking } from "./parking";
 
 /** Reads a task with everything that these sections need. */
@@ -81,6 +82,7 @@ export function Situation({ task, onChange }: { task: Task; onChange: () => void
     <>
       {status.reason === "waits_for_approval" && status.plan_id && <ApprovalById id={id} plan={status.plan_id} onDone={onChange} />}
       <Parking task={task} onChange={onChange} />
+      <LostWork task={task} />
       {!isOver && status.reason !== "parked" && <Why id={id} />}
       {status.state === "failed" && <p class="problem">{status.reason_text || words(status.reason)}</p>}
       {status.progress_ppm > 0 && !isOver && (
