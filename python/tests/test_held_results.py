@@ -1,7 +1,7 @@
 """A cancel or a failover while a replay holds a result back for outside work. The worker has a child process."""
 
 import asyncio
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from types import SimpleNamespace
 
 import pytest
@@ -64,7 +64,7 @@ def test_a_cancel_still_reaches_the_cleanup(scene):
 
 @pytest.mark.long
 def test_a_failover_swaps_no_result(tmp_path):
-    with Cluster() as cluster, Client(cluster.url) as client, ExitStack() as stack:
+    with Cluster() as cluster, closing(Client(cluster.url)) as client, ExitStack() as stack:
         scene = Scene(SimpleNamespace(url=cluster.url, client=client), "async-processes", tmp_path, stack)
         handle = held_payout(scene)
         cluster.kill_leader()

@@ -2,7 +2,7 @@
 
 import asyncio
 import uuid
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from datetime import timedelta
 from types import SimpleNamespace
 
@@ -14,6 +14,7 @@ from waiting_for import SECONDS
 from hive_orchestration import (
     Client,
     Context,
+    Hive,
     HiveError,
     InvalidArgumentError,
     StepFailed,
@@ -113,7 +114,7 @@ def test_a_cancel_ends_a_request_and_an_undo_can_be_a_message(scene):
 
 @pytest.mark.long
 def test_an_open_request_and_its_undo_outlast_the_leader(tmp_path):
-    with Cluster() as cluster, Client(cluster.url) as client, ExitStack() as stack:
+    with Cluster() as cluster, closing(Client(cluster.url)) as client, ExitStack() as stack:
         scene = Scene(SimpleNamespace(url=cluster.url, client=client), "plain-processes", tmp_path, stack)
 
         @scene.workflow(edition=True)
@@ -183,7 +184,7 @@ def test_a_local_id_without_await_is_a_bug():
 
 
 def test_local_messages_need_a_target_and_eager_mode(capsys):
-    entity = workflow(stock)
+    entity = Hive("shop", edition=2027).workflow(stock)
 
     @workflow
     def order(ctx):

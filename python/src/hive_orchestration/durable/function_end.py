@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import traceback
 from collections.abc import Iterable, Mapping
 from typing import Callable
 
+from ..base.interpreter import names_on_way_of
 from ..context import TaskError
 from .bugs import text_of
 from .handles import Read
@@ -118,5 +118,4 @@ def _has_missed_handler(failure: BaseException | None) -> bool:
     """Whether an async function's cancel has passed through code that names only the cancel of plain functions."""
     if not isinstance(failure, asyncio.CancelledError):
         return False
-    names = (frame.f_code.co_names for frame, _ in traceback.walk_tb(failure.__traceback__))
-    return any("TaskStoppedError" in used and "CancelledError" not in used for used in names)
+    return any("TaskStoppedError" in used and "CancelledError" not in used for used in names_on_way_of(failure))
