@@ -98,7 +98,7 @@ test("a refusal in the wrong form leaves the approval open", async () => {
   await work([order]);
   const run = await asking();
   const flags = [{ approved: false }, { approve: 0 }, { ok: false }, { is_rejected: true }, { rejcet: true }];
-  for (const answer of [false, 0, "reject", { decision: "denied" }, ...flags]) {
+  for (const answer of [false, 0, "no", "reject", { answer: "no" }, { decision: "denied" }, ...flags]) {
     for (const handle of [run, client.plan(run.id)])
       await expect(call(handle, "approve", "release", answer)).rejects.toThrow("{ reject: true }");
   }
@@ -114,7 +114,8 @@ test("a refusal in the wrong form leaves the approval open", async () => {
 test("a consent in the wrong form approves, and warns", async () => {
   await work([order]);
   const seen = watchWarnings();
-  for (const answer of [true, { approve: true }, { comment: "no objections" }, { rejected: false }, { notify: false }]) {
+  const extras = [{ comment: "no objections" }, { notify: false }, { urgent: "no" }];
+  for (const answer of [true, { approve: true }, { rejected: false }, ...extras]) {
     const run = await asking();
     await call(run, "approve", "release", answer);
     expect(await run.result()).toBe(true);

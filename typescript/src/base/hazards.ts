@@ -12,7 +12,7 @@ export interface Stray {
 
 export type Hazard = (stray: Stray) => boolean;
 
-const REFUSAL = /^(no|false|reject(ed)?|deny|denied|declined?|refused?)$/i;
+const REFUSAL = /^(reject(ed)?|deny|denied|declined?|refused?)$/i;
 const CONSENT = /^((approv|accept|allow|confirm|grant).*|ok|yes|answer|decision|result|value|)$/;
 
 /** Whether the texts differ by at most one added, missing or wrong letter, or by two swapped ones. */
@@ -51,15 +51,16 @@ export const isIdempotencyKey: Hazard = ({ name, value, others }) => {
 export const isRejectFlag: Hazard = ({ name, value }) => Boolean(value) && namesRefusal(name);
 
 function namesRefusal(name: string): boolean {
-  return resembles(name, "reject") || partsOf(name).some((part) => part !== "no" && REFUSAL.test(part));
+  return resembles(name, "reject") || partsOf(name).some((part) => REFUSAL.test(part));
 }
 
 /** The same, or `false`, `{ approved: false }` or `{ decision: "reject" }`. */
 export const isRefusal: Hazard = ({ name, value, others }) => {
   if (namesRefusal(name)) return Boolean(value) && (name === "reject" || !others.reject);
   if (others.reject) return false;
-  if (typeof value === "string") return REFUSAL.test(value);
-  return !value && CONSENT.test(partsOf(name).at(-1) ?? "");
+  if (typeof value === "string" && REFUSAL.test(value)) return true;
+  const isNo = typeof value === "string" ? /^(no|false)$/i.test(value) : !value;
+  return isNo && CONSENT.test(partsOf(name).at(-1) ?? "");
 };
 
 /** `"mail"`, or `{ startAt: "mail" }` as in Python: the other steps or items would run again too. */
