@@ -16,7 +16,7 @@ export type { CacheOptions } from "./client/cache.js";
 export type { PlanFile, PlanFilter, PlanOptions, ScheduleAction, TaskFilter } from "./client/client.js";
 export { Client, getClient, setClient } from "./client/client.js";
 export type { EventOptions, HiveEvent } from "./client/events.js";
-export type { AnswerOptions, Handle, MoveOptions, PlanHandle } from "./client/handle.js";
+export type { AnswerOptions, Handle, MoveOptions, PlanHandle, Question } from "./client/handle.js";
 export type { KeyedHandle, KeyedOptions } from "./client/keyed.js";
 export type { PublishedOptions, PublishedState } from "./client/published.js";
 export type { AskOptions } from "./client/requests.js";

@@ -42,3 +42,24 @@ test("an invalid version is not dropped", async () => {
   const offer = new Offer(WHOLE, () => {});
   await expect(offer.register(node("invalid_argument", "version"))).rejects.toMatchObject({ field: "version" });
 });
+
+const GUARDED = { type: "shop.order", is_guarded: true };
+
+test.each<ErrorCode>(["invalid_argument", "failed_precondition"])(
+  "an app's workflows wait for the upgrade of a cluster that answers %s",
+  async (code) => {
+    const open = async (spec: Api.OpenSessionRequest) => {
+      if (spec.workflows?.includes(GUARDED)) throw new HiveError(code, "refused", { field: "workflows[1].is_guarded" });
+      return spec as unknown as Api.Session;
+    };
+    const warnings: string[] = [];
+    const app = { ...WHOLE, task_types: [...WHOLE.task_types, "shop.order"], workflows: [...WHOLE.workflows, GUARDED] };
+    const offer = new Offer(app, (text) => warnings.push(text));
+    expect([await offer.register(open), await offer.upgrade(open), offer.isReduced]).toEqual([WHOLE, undefined, true]);
+    expect(warnings).toEqual([expect.stringContaining("edition 2027 yet name=w: the worker takes no shop.order")]);
+    expect([await offer.upgrade(node("internal")), offer.isReduced]).toEqual([app, false]);
+
+    const alone = new Offer({ name: "w", task_types: ["shop.order"], workflows: [GUARDED] }, () => {});
+    await expect(alone.register(open)).rejects.toMatchObject({ code: "unavailable", message: warnings[0] });
+  },
+);

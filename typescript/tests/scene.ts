@@ -2,7 +2,17 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Api, Client, type Handle, setClient, type TaskRef, Worker, type WorkerOptions } from "hive-orchestration";
+import {
+  type Api,
+  Client,
+  type Handle,
+  Hive,
+  type HiveOptions,
+  setClient,
+  type TaskRef,
+  Worker,
+  type WorkerOptions,
+} from "hive-orchestration";
 import { Server, type ServerOptions } from "hive-orchestration/testing";
 import { afterAll, expect, onTestFinished } from "vitest";
 import { reservePort } from "../src/base/ports.js";
@@ -46,6 +56,15 @@ export function work(tasks: TaskRef[], options: Partial<WorkerOptions> = {}): Pr
   const worker = new Worker({ tasks, slots: 4, grace: "1m", ...options });
   onTestFinished(() => worker.stop());
   return worker.start();
+}
+
+let appCount = 0;
+
+/** An app with a name of its own. If the test starts its worker, that stops at the test's end. */
+export function newApp(options: Partial<HiveOptions> = {}, name = `app${++appCount}`): Hive {
+  const app = new Hive(name, { edition: 2027, slots: 4, grace: "1m", ...options });
+  onTestFinished(() => app.stop());
+  return app;
 }
 
 /** The environment of a child process. It keeps the variables that stop Bun and Deno from using the network. */

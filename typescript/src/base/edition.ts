@@ -8,11 +8,13 @@ export const UNIQUE_KEY_BYTES_MAX = 128;
 /** With the node's default backoff, these take about 4 minutes. */
 const MAX_ATTEMPTS = 10;
 
-function withPrefix(type: string, given: TaskOptions["unique"]): TaskOptions["unique"] {
+/** Keeps a unique key from reaching a task of another type. */
+function ownUnique({ type, app }: TaskRef, given: TaskOptions["unique"]): TaskOptions["unique"] {
   const unique = typeof given === "string" ? { key: given } : given;
-  if (typeof unique?.key !== "string" || !unique.key) return given; // the node refuses an invalid key
+  if (typeof unique?.key !== "string" || !unique.key) return given; // that of keyed(), or an invalid one
+  if (!app?.prefixesKeys) return { is_type_checked: true, ...unique };
   const key = `${type}:${unique.key}`;
-  const fits = Buffer.byteLength(key) <= UNIQUE_KEY_BYTES_MAX;
+  const fits = Buffer.byteLength(key) <= UNIQUE_KEY_BYTES_MAX || key.includes("${{"); // the node must read a template
   return { ...unique, key: fits ? key : createHash("sha256").update(key).digest("hex") };
 }
 
@@ -24,6 +26,6 @@ export function optionsFor(task: TaskRef, given: TaskOptions = {}, isFromApp = f
   checkOptionValues(stated);
   const options = { ...task.options, ...stated };
   if (!options.queue) options.maxAttempts ??= MAX_ATTEMPTS; // it would override the queue's policy
-  if (task.app?.prefixesKeys) options.unique = withPrefix(task.type, options.unique);
+  if (hasEdition(task)) options.unique = ownUnique(task, options.unique);
   return options;
 }

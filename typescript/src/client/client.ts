@@ -16,7 +16,7 @@ import {
 import { checkCreate } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { optionsFor } from "../base/edition.js";
-import { hasCode, invalid, isNewerField } from "../base/errors.js";
+import { HiveError, hasCode, invalid, isNewerField } from "../base/errors.js";
 import { isIdempotencyKey, isPart } from "../base/hazards.js";
 import { decodeText } from "../base/text.js";
 import { dueIn } from "../files/renewal.js";
@@ -230,9 +230,21 @@ export class Client {
     return this.#list("/tasks", "tasks", "page_token", filter as Query);
   }
 
-  /** The durable functions that a bug has parked. `status.journal.parking` describes the bug. */
+  /**
+   * The durable functions that need attention. `status.journal.parking` says why: a bug, a step that keeps failing, or
+   * attempts that are used up. `retry()` or `cancel()` on a task's handle moves it on.
+   */
   listParked(filter: TaskFilter = {}): AsyncGenerator<Api.Task> {
     return this.listTasks({ ...filter, is_parked: true });
+  }
+
+  /**
+   * The 100 largest groups of failures, as in `hivectl task failures`. They include the cleanups and entity messages
+   * that have failed for good. `listTasks({ error_group: group.id })` gives the tasks of one.
+   */
+  async failureGroups(filter: TaskFilter = {}): Promise<Api.ErrorGroup[]> {
+    const query = { ...(filter as Query), with_error_groups: true, limit: 1 };
+    return (await this.request<Api.ListTasksResponse>("GET", "/tasks", { query })).error_groups;
   }
 
   // Versions of the workers' code
@@ -451,6 +463,11 @@ export class Client {
     const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#direct, timeoutMs);
     this.#creators.set(timeoutMs, creator);
     const created = await creator.create(spec);
+    if (app && created.holder_type) {
+      const message = `the unique key ${spec.unique?.key} is held by ${created.task_id}, a ${created.holder_type} task`;
+      const nextStep = `give ${spec.type} its own keys`;
+      throw new HiveError("already_exists", message, { field: "unique.key", nextStep });
+    }
     return new Handle(this, created.task_id as string, config.output, app);
   }
 
@@ -512,6 +529,7 @@ checkMethods("client", Client, {
   waitForTask: promises("taskId", WAIT_OPTIONS),
   listTasks: yields("filter"),
   listParked: yields("filter"),
+  failureGroups: promises("filter"),
   listWorkerVersions: promises(),
   drainWorkerVersion: changes("version", DRAIN_OPTIONS),
   moveRuns: changes(MOVE_RUNS_OPTIONS),

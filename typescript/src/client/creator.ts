@@ -7,6 +7,7 @@ import { Queue } from "../base/queue.js";
 
 const BATCH_MAX = 1000;
 const BATCH_CHARACTERS_MAX = 1 << 20;
+const WARNINGS_MAX = 1000; // that are remembered, so that each appears once
 
 interface Creation {
   text: string;
@@ -18,7 +19,7 @@ interface Creation {
 export class Creator {
   readonly #line = new Queue<Creation>();
   #isSending = false;
-  #lastWarning = "";
+  readonly #warnings = new Set<string>();
 
   constructor(
     readonly connection: Connection,
@@ -66,8 +67,9 @@ export class Creator {
   #settle(creation: Creation, item: Api.TaskResultItem): void {
     if (item.status) creation.reject(errorOf(item.status));
     else creation.resolve(item);
-    if (!item.warning || item.warning === this.#lastWarning) return;
-    this.#lastWarning = item.warning;
+    if (!item.warning || this.#warnings.has(item.warning)) return;
+    if (this.#warnings.size === WARNINGS_MAX) this.#warnings.clear();
+    this.#warnings.add(item.warning);
     this.connection.logger.warn(`${item.task_id}: ${item.warning}`);
   }
 }

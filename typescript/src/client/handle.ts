@@ -44,6 +44,18 @@ export interface AnswerOptions {
   message?: string;
 }
 
+/** The approval or signal that a durable function is waiting for. */
+export interface Question extends Api.JournalEntry {
+  /** Pass this to `approve`, so that a late answer cannot reach the next question. For a signal, it is the name. */
+  id: string;
+}
+
+function questionOf(entry: Api.JournalEntry): Question {
+  const { kind, name = "", count } = entry.key;
+  // Nodes before release 1.3.0 give no id.
+  return { ...entry, id: entry.id || (kind === "approval" ? `${name}#${count}` : name) };
+}
+
 /** What `move` changes. The rest stays. */
 export interface MoveOptions {
   queue?: string;
@@ -116,9 +128,17 @@ export class Handle<Result = unknown> extends Reader {
     await this.#client.request("POST", `${this.#path}/cancel`, { body, isRepeatable: true });
   }
 
-  /** Runs a failed or canceled task again, or the failed items of an array. A parked task is retried now. */
+  /**
+   * Runs a failed or canceled task again, or the failed items of an array. A parked task is retried now, and an entity
+   * continues with its state.
+   */
   async retry(): Promise<void> {
     await this.#client.request("POST", `${this.#path}/retry`, { body: {} });
+  }
+
+  /** Deletes a finished task. After that, the next message to an entity's key starts it with its initial state. */
+  async purge(): Promise<void> {
+    await this.#client.request("DELETE", this.#path, { isRepeatable: true });
   }
 
   /** Changes the queue, priority, start time or worker version of a task that waits. */
@@ -159,7 +179,7 @@ export class Handle<Result = unknown> extends Reader {
    * Waits until a durable function has an open approval or is suspended for a signal, and returns that entry. With
    * `name`, only one of that name counts. Throws `failed_precondition` if the task ends first.
    */
-  async waitUntilAsked(name?: string, { timeout, signal }: WaitOptions = {}): Promise<Api.JournalEntry> {
+  async waitUntilAsked(name?: string, { timeout, signal }: WaitOptions = {}): Promise<Question> {
     if (name !== undefined && (typeof name !== "string" || !name)) throw invalid("name", "must be a name or undefined");
     const timeoutMs = milliseconds(timeout, "timeout") ?? Number.POSITIVE_INFINITY;
     const what = name ?? "an approval or a signal";
@@ -173,7 +193,7 @@ export class Handle<Result = unknown> extends Reader {
         throw new HiveError("failed_precondition", reason_text ? `${text}: ${reason_text}` : text);
       }
       const [entry] = answer.journal?.entries ?? [];
-      if (entry) return entry;
+      if (entry) return questionOf(entry);
       if (performance.now() < endsAt) continue;
       const nextStep = "explain() says what it is doing";
       throw new HiveError("deadline_exceeded", `${this.id} has not asked for ${what} in ${timeoutMs} ms`, { nextStep });
@@ -199,7 +219,10 @@ export class Handle<Result = unknown> extends Reader {
     return ask(this[ADDRESS], name, value, options);
   }
 
-  /** Answers an approval of a durable function, which must be open. */
+  /**
+   * Answers an open approval of a durable function. Pass the `id` from {@link waitUntilAsked}. A bare name also works,
+   * but once it has been asked twice it gives a warning, and an app's workflow refuses it.
+   */
   async approve(name: string, options: AnswerOptions = {}): Promise<void> {
     await this.#client.request("POST", `${this.#path}/approve`, { body: { name, ...answerBody(options) } });
   }
@@ -365,6 +388,7 @@ checkMethods("handle", Handle, {
   get: promises(),
   cancel: changes(CANCEL_OPTIONS),
   retry: changes(ALL_ITEMS),
+  purge: changes(),
   move: changes(MOVE_OPTIONS),
   createToken: changes(TOKEN_OPTIONS),
   explain: promises(),

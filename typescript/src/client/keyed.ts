@@ -9,8 +9,20 @@ import { CONNECTION, Handle, SIGNAL_OPTIONS, type TaskClient } from "./handle.js
 import { ADDRESS, loggerOf, Reader } from "./reader.js";
 import { ask, ASK_OPTIONS, type AskOptions, messageOf, post } from "./requests.js";
 
-/** The options of the task that a keyed handle starts. The handle's key takes the place of the two others. */
-export type KeyedOptions = Omit<TaskOptions, "unique" | "idempotencyKey">;
+/** The options of the task that a keyed handle starts. The handle's key takes the place of an idempotency key. */
+export type KeyedOptions = Omit<TaskOptions, "unique" | "idempotencyKey"> & {
+  /** With `always`, the key has one run: after its end, messages are refused until that run is purged. */
+  unique?: { lasting: "active" | "always" };
+};
+
+function checkKeys({ unique, idempotencyKey }: TaskOptions): void {
+  const problem = "cannot be combined with keyed(), whose key names the task";
+  if (idempotencyKey !== undefined) throw invalid("idempotencyKey", problem);
+  if (unique === undefined) return;
+  const { lasting, ...others } = Object(unique);
+  if (["active", "always"].includes(lasting) && Object.keys(others).length === 0) return;
+  throw invalid("unique", problem, 'it can only be { lasting: "always" } or { lasting: "active" }');
+}
 
 /**
  * The task that holds a unique key. A signal or request starts one if there is none, and moves to a successor if the
@@ -23,19 +35,18 @@ export class KeyedHandle<Result = unknown> extends Reader {
   readonly #address: KeyedAddress;
   readonly #input: unknown;
 
-  constructor(client: TaskClient, task: TaskRef, key: string, input: unknown, options: TaskOptions = {}) {
+  constructor(client: TaskClient, task: TaskRef, key: string, input: unknown, options?: KeyedOptions) {
     super();
     if (typeof key !== "string" || !key || !key.isWellFormed() || Buffer.byteLength(key) > UNIQUE_KEY_BYTES_MAX) {
       throw invalid("key", `must be a string of 1 to ${UNIQUE_KEY_BYTES_MAX} bytes`);
     }
-    const all = optionsFor(task, options);
-    for (const name of ["unique", "idempotencyKey"] as const) {
-      if (all[name] !== undefined) throw invalid(name, "cannot be combined with keyed(), whose key names the task");
-    }
+    const all = optionsFor(task, options as TaskOptions);
+    checkKeys(all);
     this.key = key;
     this.#client = client;
     this.#config = task.config;
     const start = taskSpec(task.type, input, all);
+    start.unique &&= { ...start.unique, key };
     this.#address = { connection: client[CONNECTION](), app: task.app, uniqueKey: key, start };
     this.#input = task.config.input && roundTrip(input, "payload");
   }

@@ -50,6 +50,9 @@ export class Offer {
     if (isUnknown && error.field === "journal_level" && spec.journal_level) {
       return { ...withoutWorkflows(spec), journal_level: undefined };
     }
+    if (error.field.endsWith("is_guarded") && spec.workflows?.some(isGuarded)) {
+      return without(spec, spec.workflows.filter(isGuarded));
+    }
     if (!isUnknown && WORKFLOW_FIELDS.test(error.field) && (spec.version || spec.workflows)) {
       return withoutWorkflows(spec);
     }
@@ -57,24 +60,42 @@ export class Offer {
   }
 
   #noteAccepted(spec: Spec): void {
-    const { version, workflows } = this.whole;
-    this.isReduced = spec.version !== version || spec.workflows !== workflows;
+    const { version, workflows = [] } = this.whole;
+    const withheld = workflows.filter((workflow) => !spec.workflows?.includes(workflow));
+    this.isReduced = spec.version !== version || withheld.length > 0;
     if (this.isReduced && !this.#hasWarned) {
-      if (workflows) this.warn(`the worker takes no workflows ${NEEDS_UPGRADE}: ${typesOf(workflows).join(", ")}`);
-      if (version) this.warn(`the worker pins no runs to its version ${NEEDS_UPGRADE}: ${version}`);
+      const [ofApps, others] = [withheld.filter(isGuarded), withheld.filter((workflow) => !isGuarded(workflow))];
+      if (ofApps.length > 0) this.warn(lackOfEdition(spec, ofApps));
+      if (others.length > 0) this.warn(`the worker takes no workflows ${NEEDS_UPGRADE}: ${typesOf(others).join(", ")}`);
+      if (spec.version !== version) this.warn(`the worker pins no runs to its version ${NEEDS_UPGRADE}: ${version}`);
     }
     this.#hasWarned = this.isReduced;
   }
 }
 
-function typesOf(workflows: Spec["workflows"] = []): (string | undefined)[] {
+function isGuarded(workflow: Api.WorkflowType): boolean {
+  return workflow.is_guarded === true;
+}
+
+function typesOf(workflows: Api.WorkflowType[]): (string | undefined)[] {
   return workflows.map(({ type }) => type);
 }
 
-function withoutWorkflows(spec: Spec): Spec {
-  const dropped = new Set(typesOf(spec.workflows));
+function lackOfEdition({ name }: Spec, withheld: Api.WorkflowType[]): string {
+  const effect = `the worker takes no ${typesOf(withheld).join(", ")} tasks until all nodes run release 1.3.0 or later`;
+  return `the cluster does not support edition 2027 yet name=${name}: ${effect}`;
+}
+
+/** Throws if no type is left, because an empty list would stand for all types. */
+function without(spec: Spec, withheld: Api.WorkflowType[]): Spec {
+  const dropped = new Set(typesOf(withheld));
   const task_types = spec.task_types?.filter((type) => !dropped.has(type));
-  // An empty list would stand for all types.
-  if (!task_types?.length) throw new HiveError("unavailable", `it has only workflows, which wait ${NEEDS_UPGRADE}`);
-  return { ...spec, task_types, version: undefined, workflows: undefined };
+  const workflows = spec.workflows?.filter(({ type }) => !dropped.has(type));
+  if (task_types?.length) return { ...spec, task_types, workflows: workflows?.length ? workflows : undefined };
+  if (withheld.some(isGuarded)) throw new HiveError("unavailable", lackOfEdition(spec, withheld));
+  throw new HiveError("unavailable", `it has only workflows, which wait ${NEEDS_UPGRADE}`);
+}
+
+function withoutWorkflows(spec: Spec): Spec {
+  return { ...without(spec, spec.workflows ?? []), version: undefined };
 }

@@ -59,7 +59,7 @@ export interface WorkerOptions {
    * that version, until it is moved or restarts.
    */
   version?: string;
-  /** Gives the nodes, the credentials and the logger. Default: that of the tasks' app, or `getClient()` at the start. */
+  /** Gives the nodes, the credentials and the logger. Default: that of the tasks' app, or `getClient()`. */
   client?: Client;
   /** Takes tasks of these queues only. Default: of all. */
   queues?: readonly string[];
@@ -142,9 +142,12 @@ function checkVersion(version: string | undefined): string | undefined {
 }
 
 function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefined {
-  const types = tasks
-    .filter(isWorkflow)
-    .map(({ type, config }) => ({ type, is_structured: config.structured, keeps_limits: config.keepLimits }));
+  const types = tasks.filter(isWorkflow).map((task) => ({
+    type: task.type,
+    is_structured: task.config.structured,
+    keeps_limits: task.config.keepLimits,
+    is_guarded: hasEdition(task) || undefined,
+  }));
   return types.length > 0 ? types : undefined;
 }
 

@@ -1,0 +1,235 @@
+// What an app sends, what it refuses, and how it works with other senders and workers.
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { type Api, Client, type Handle, Hive, outbox, PlanBuilder, task, TaskError } from "hive-orchestration";
+import { expect, expectTypeOf, onTestFinished, test } from "vitest";
+import { z } from "zod";
+import { childEnv, freePorts, newApp, ownNode, sharedNode, work } from "./scene.js";
+
+const { client, server, warnings } = await sharedNode();
+const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+const specOf = async (handle: Promise<Handle>) => (await (await handle).get()).spec;
+
+/** A process until the end of the test, and the lines that it prints. */
+function launch(program: string, args: string[]) {
+  const env = childEnv({ HIVE_URL: server.url, PYTHONPATH: pathOf("../../python/src") });
+  const child = spawn(program, args, { env, stdio: ["pipe", "pipe", "inherit"] });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  const lines: string[] = [];
+  createInterface(child.stdout).on("line", (line) => lines.push(line));
+  return { child, lines };
+}
+
+test("an app's requests equal those with written-out options", () => {
+  const app = newApp({}, "shop");
+  const [short, long] = [app.plan("day"), new PlanBuilder("day", { strict: true })];
+  const checked = { key: "42", is_type_checked: true };
+  short.call(app.task<number>("ship"), 1, { unique: { key: "42", on_conflict: "replace" } });
+  long.call("shop.ship", 1, { maxAttempts: 10, unique: { key: "shop.ship:42", on_conflict: "replace" } });
+  short.call(app.workflow<number>("order"), 1, { unique: "42" });
+  long.call("shop.order", 1, { maxAttempts: 10, unique: checked });
+  short.call(app.task<number>("moved", { prefix: false }), 1, { unique: "42" });
+  long.call("moved", 1, { maxAttempts: 10, unique: checked });
+  short.map(app.task<number>("queued"), [1], { queue: "mail" });
+  long.map("shop.queued", [1], { queue: "mail" });
+  short.call(app.task<number>("once", { maxAttempts: 1 }), 1, { maxAttempts: undefined });
+  long.call("shop.once", 1, { maxAttempts: 1 });
+  expect(JSON.stringify(short.document().steps?.[0])).toContain("shop.ship:42");
+  expect(short.document()).toEqual(long.document());
+});
+
+test("every way to send a task applies the edition", async () => {
+  const ship = newApp({}, "ways").task<number>("ship");
+  const rows: string[] = [];
+  const query = async (_: unknown, values: string[]) => {
+    rows.push(values[1] as string);
+    return { rows: [] };
+  };
+  await outbox.submit({ query } as never, ship, 1, { unique: "0" });
+  const specs: Api.TaskSpec[] = [
+    JSON.parse(rows[0] as string),
+    await specOf(ship.submit(1, { unique: "1" })),
+    await specOf(client.submit(ship, 1, { unique: "2" })),
+  ];
+  expect(specs.map(({ unique }) => unique?.key)).toEqual(["ways.ship:0", "ways.ship:1", "ways.ship:2"]);
+  await client.setSchedule("ways", { cron: "@yearly" }, { task: ship, input: 1 });
+  specs.push(await specOf(client.triggerSchedule("ways").then(([run]) => run as Handle)));
+  specs.push(await specOf(ship.submitArray([1])));
+  expect(specs.map(({ type, retry }) => [type, retry?.max_attempts])).toEqual(Array(5).fill(["ways.ship", 10]));
+});
+
+test("the same name or key in two apps, two types or an array gives separate results", async () => {
+  const [billing, mail] = [newApp(), newApp()];
+  const functions = [billing.task("clean", () => 1), mail.task("clean", () => 2), mail.task("send", () => 3)];
+  const square = mail.task("square", (number: number) => number ** 2);
+  const handles: Handle[] = await Promise.all(functions.map((one) => one.submit(undefined, { unique: "42" })));
+  handles.push(await square.submitArray([2, 3, 4], { unique: "42" }));
+  await Promise.all([billing.start(), mail.start()]);
+  expect(await Promise.all(handles.map((handle) => handle.result()))).toEqual([1, 2, 3, [4, 9, 16]]);
+});
+
+test("a key that another type holds is an error in an app, and a warning elsewhere", async () => {
+  const app = newApp({}, "held");
+  const key = "held.ship:1";
+  const holder = await client.submit("email", 1, { unique: key });
+  const refusal = { code: "already_exists", message: expect.stringContaining("email") };
+  await expect(app.task("ship").submit(undefined, { unique: "1" })).rejects.toMatchObject(refusal);
+  const order = app.workflow("order");
+  for (const on_conflict of ["return", "replace"] as const)
+    await expect(order.submit(undefined, { unique: { key, on_conflict } })).rejects.toMatchObject(refusal);
+  expect((await client.submit("invoice", 1, { unique: key })).id).toBe(holder.id);
+  expect(warnings).toContainEqual(expect.stringContaining("email"));
+});
+
+test("the compiler and the app refuse a wrong name, edition or option", () => {
+  const app = newApp();
+  expect(() => new Hive("a.b", { edition: 2027 })).toThrow("name: must be 1 to 64 letters");
+  // @ts-expect-error
+  expect(() => new Hive("shop")).toThrow("edition: must be 2027, got undefined");
+  // @ts-expect-error
+  expect(() => new Hive("shop", { edition: 2030 })).toThrow("a later edition needs a newer package");
+  expect(() => newApp({ client, url: server.url })).toThrow("url: cannot be combined with client");
+  expect(() => app.task("")).toThrow("name: must be a string that names the task");
+  // @ts-expect-error
+  expect(() => app.task("a", { prefix: "old" })).toThrow("prefix: must be true or false");
+  // @ts-expect-error
+  expect(() => app.workflow("a", { structured: false })).toThrow("structured: is not an option here");
+  // @ts-expect-error
+  expect(() => app.task("a", () => {}, { maxAttempts: 1 })).toThrow("maxAttempts: is not an option here");
+});
+
+test.each([{ maxAttempts: 0 }, { backoff: 0 }, { backoffMax: "0s" }, { backoffMultiplier: 0 }] as const)(
+  "%o is refused in an app, where it would mean the default",
+  async (options) => {
+    const app = newApp();
+    const message = `${Object.keys(options)}: must be more than 0; omit it for the default`;
+    expect(() => app.task("zero", options)).toThrow(message);
+    await expect(client.submit(app.task("zero"), undefined, options)).rejects.toThrow(message);
+    expect((await specOf(task("zero", options).submit())).retry?.max_attempts).toBe(3);
+  },
+);
+
+test("the compiler and the app refuse a duration without a unit, and a time without a zone", async () => {
+  const app = newApp();
+  const slow = app.workflow<number>("slow");
+  const minutes: number = 10;
+  const handle = await slow.submit(1, { runTimeout: `${minutes}m`, delay: 0 });
+  const message = 'needs a unit; write "600s" or "600ms"';
+  // @ts-expect-error
+  expect(() => newApp({ drainTimeout: 600 })).toThrow(`drainTimeout: ${message}`);
+  // @ts-expect-error
+  expect(() => app.task("slow", { runTimeout: 600 })).toThrow(`runTimeout: ${message}`);
+  // @ts-expect-error
+  expect(() => app.plan("slow").call("other", 1, { delay: 600 })).toThrow(`delay: ${message}`);
+  // @ts-expect-error
+  await expect(slow.submit(1, { delay: 600 })).rejects.toThrow(`delay: ${message}`);
+  // @ts-expect-error
+  await expect(handle.cancel({ grace: 600 })).rejects.toThrow(`grace: ${message}`);
+  // @ts-expect-error
+  await expect(slow.keyed("slow", 1).request("get", 1, { timeout: 600 })).rejects.toThrow(`timeout: ${message}`);
+  // @ts-expect-error
+  await expect(slow.submit(1, { startAt: "2030-01-31T09:00" })).rejects.toThrow("startAt: must be a valid Date");
+  // @ts-expect-error
+  await expect(slow.handle(handle.id).approve("pay", { comment: "no" })).rejects.toThrow("comment: is not an option");
+});
+
+test("both sides check an input, and a transform applies once", async () => {
+  const app = newApp();
+  const total = app.task("total", { input: z.number().transform((net) => net + 20) }, (gross) => gross);
+  const year = app.task("year", { input: z.coerce.date() }, (day) => day.getUTCFullYear());
+  const unparsed = app.task("unparsed", ({ day }: { day: Date }) => typeof day);
+  await app.start();
+  expectTypeOf(total.run).returns.toEqualTypeOf<Promise<number>>();
+  expect([await total.run(100), await total.invoke(100), await year.run(new Date(0))]).toEqual([120, 120, 1970]);
+  // @ts-expect-error
+  await expect(total.submit("21")).rejects.toMatchObject({ field: "payload" });
+  expect((await (await client.submit(total.type, "21")).ended()).status).toMatchObject({ state: "failed", attempt: 1 });
+  // @ts-expect-error: the handler would not get the Date that it declares
+  expect(await unparsed.run({ day: new Date(0) })).toBe("string");
+});
+
+test("the edition belongs to the function, so a hook swallows only the error of a plain task", async () => {
+  const fail = () => Promise.reject(new TaskError("declined", { isRetryable: false }));
+  const around = (_: unknown, next: () => Promise<unknown>) => next().catch(() => "fine");
+  const [plain, ofApp] = [task("plain", fail), newApp().task("strict", fail)];
+  await Promise.all([newApp({ around, tasks: [plain] }).start(), work([ofApp], { around })]);
+  expect(await plain.run()).toBe("fine");
+  await expect(ofApp.run()).rejects.toThrow("declined");
+});
+
+test("one url serves an app's functions, plans and worker", async () => {
+  const node = await ownNode();
+  const app = newApp({ url: node.url, token: "" });
+  const double = app.task<number, number>("double");
+  app.add(double.implement((number) => 2 * number));
+  await app.start();
+  const plan = app.plan("twice");
+  const step = plan.map(double, [1, 2]);
+  expect(await (await plan.submit()).result({ step })).toEqual([2, 4]);
+  expect(await node.client.handle((await double.submit(21)).id).result()).toBe(42);
+  await app.stop();
+  app.client = client;
+  await app.start();
+  expect(await (await client.submit(double.type, 4)).result()).toBe(8);
+});
+
+test("an app says why its worker cannot run a function", async () => {
+  const app = newApp();
+  await expect(app.run()).rejects.toThrow("has no function with a handler; import the modules");
+  app.task("early", () => {});
+  await app.start();
+  await expect(app.start()).rejects.toThrow("is already running");
+  expect(() => app.task("late", () => {})).toThrow("late is defined while the worker is running");
+  await app.stop();
+  app.task("early", () => {});
+  await expect(app.start()).rejects.toThrow("repeats the type");
+});
+
+test("without a node, submits and messages end at the submit timeout", async () => {
+  const absent = new Client({ url: `http://127.0.0.1:${await freePorts(1)}`, timeout: "1h", logger: { warn() {} } });
+  const order = newApp({ client: absent, submitTimeout: "100ms" }).workflow("order");
+  const keyed = order.keyed("key");
+  const calls = [keyed.signal("go"), keyed.request("get"), order.handle("task-1").signal("go"), order.submit()];
+  await Promise.all(calls.map((call) => expect(call).rejects.toThrow("within the submitTimeout of 0.1 s")));
+});
+
+test("the default submit timeout applies only outside tasks", async () => {
+  const app = newApp();
+  const read = (): unknown => look.app?.submitTimeoutMs() ?? "none";
+  const look = app.task("look", read);
+  await app.start();
+  expect(await look.run()).toBe("none");
+  await expect.poll(read).toBe(5000);
+});
+
+test("an app's module runs as a worker, and starts nothing when it is imported or rehearsed", async () => {
+  const program = pathOf("programs/shop.js");
+  const order = newApp({}, "shop").workflow<{ item: string }, string>("order");
+  const [book, pen] = [await order.submit({ item: "a book" }), await order.submit({ item: "a pen" })];
+  expect(await once(launch(process.execPath, [program]).child, "exit")).toEqual([0, null]);
+  const { lines } = launch(process.execPath, [program, "work"]);
+  await Promise.all([book.waitUntilAsked(), pen.waitUntilAsked()]);
+  const env = childEnv({ HIVE_URL: server.url });
+  const args = [pathOf("../dist/command.js"), "rehearse", program];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env });
+  expect(stdout).toBe("Checked 2 runs: 0 would meet a bug, 0 would warn.\n");
+  await Promise.all([book.signal("address", "Oslo"), pen.cancel()]);
+  expect(await book.result()).toBe("a book goes to Oslo");
+  await expect.poll(() => lines.toSorted()).toEqual(["charge a book", "charge a pen", "refund a pen"]);
+});
+
+test("a Python app of the same name has the same types and keys", async () => {
+  const app = newApp({}, "mixed");
+  const double = app.task("double", ({ number }: { number: number }) => 2 * number);
+  const keys = ["42", "é".repeat(100)];
+  const { lines } = launch(process.env.PYTHON ?? "python3", [pathOf("programs/mixed_app.py"), ...keys]);
+  await expect.poll(() => lines).toHaveLength(1);
+  const handles = await Promise.all(keys.map((unique) => double.submit({ number: 0 }, { unique })));
+  expect(handles.map(({ id }) => id)).toEqual(JSON.parse(lines[0] as string));
+  await app.start();
+  expect(await Promise.all(handles.map((handle) => handle.result()))).toEqual([42, 42]);
+  expect(await app.task<{ number: number }, number>("negate").run({ number: 4 })).toBe(-4);
+});
