@@ -104,6 +104,7 @@ class Batch<Value> {
       const problem = `the batch ${this.name} has ended while the function was waiting for something else`;
       const loss = `its values are lost unless the function reads them later: ${count}`;
       this.ctx.log(`hive: ${problem}, so ${loss}; ${RACE_ADVICE}`, "stderr");
+      if (this.#wait) runtime.noteIgnored(this.#wait);
     });
   }
 

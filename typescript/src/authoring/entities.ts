@@ -1,7 +1,7 @@
 // `ctx.serve`, which records only what the context's other calls record.
 import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { hasCode, invalid, TaskStoppedError, TooLargeError } from "../base/errors.js";
+import { hasCode, invalid, TaskStoppedError } from "../base/errors.js";
 import { isRecord, parse, Raw } from "../base/json.js";
 import { type Schema, validate } from "../base/values.js";
 import {
@@ -13,8 +13,10 @@ import {
   type IncomingRequest,
   Restarting,
   type Runtime,
+  type Shield,
 } from "../durable/extension.js";
 import { failureOf, TaskError } from "../reports/failures.js";
+import { isDeliberate, isRefusal, keepSignal } from "./entity_failures.js";
 import { EntityRecords } from "./entity_records.js";
 import { EntityRestarts } from "./entity_restarts.js";
 import {
@@ -88,12 +90,6 @@ function routesOf(handlers: unknown): Map<string, Route> {
   return routes;
 }
 
-/** Whether an error concerns only the message at hand. Bugs, cancels and restarts concern the whole entity. */
-function isRefusal(error: unknown, runtime: Runtime): boolean {
-  if (error instanceof TaskStoppedError || error instanceof Restarting) return false;
-  return error instanceof TooLargeError || !runtime.isBug(error);
-}
-
 /** Call this before a suspension or a restart, when other branches have taken their signals. */
 function warnOfUnhandled(runtime: Runtime, routes: Map<string, Route>): void {
   const unhandled = [...countByName(runtime.untakenSignals())].filter(([name]) => !routes.has(name));
@@ -130,30 +126,34 @@ class Entity {
     this.text = passed.text;
   }
 
-  /** The message that has arrived first. Undefined once `idle` has passed, and the handlers' work has ended. */
-  async next(idle: Duration | undefined): Promise<IncomingRequest | undefined> {
+  /** The message that has arrived first. Or else why the wait is over, once the handlers' work has ended too. */
+  async next(idle: Duration | undefined, restarts: EntityRestarts): Promise<IncomingRequest | "idle" | "drain"> {
     const { ctx, work } = this;
-    let request = await this.#within(idle);
-    while (!request) {
+    const first = await this.#within(idle, restarts);
+    let request: typeof first | undefined = first;
+    while (typeof request !== "object") {
       work.review();
-      if (work.isEmpty) break;
+      if (work.isEmpty) return first;
       request = await (await ctx.first([...this.#waits(), ctx.start(work.nextResult())])).result();
       if (!request && work.awaited.length > 0) request = await this.#within(0); // branches make their next calls
     }
-    return request ?? undefined;
+    return request;
   }
 
   #waits() {
     return this.records.nextNames([...this.routes.keys()]).map((name) => this.ctx.start(this.ctx.request(name)));
   }
 
-  async #within(idle: Duration | undefined): Promise<IncomingRequest | undefined> {
+  async #within(idle: Duration | undefined, restarts?: EntityRestarts): Promise<IncomingRequest | "idle" | "drain"> {
     const { ctx } = this;
     const waits = this.#waits();
     const timer = idle === undefined ? undefined : ctx.start(ctx.sleep("idle", idle));
-    const winner = await ctx.first(timer ? [...waits, timer] : waits);
-    timer?.cancel();
-    return (await winner.result()) ?? undefined;
+    const drainName = restarts?.drainSleepName;
+    const drain = drainName ? ctx.start(ctx.sleep(drainName, 0)) : undefined;
+    const timers = [timer, drain].filter((one) => one !== undefined);
+    const winner = await ctx.first([...waits, ...timers]);
+    for (const one of timers) one.cancel();
+    return (await winner.result()) ?? (winner === drain ? "drain" : "idle");
   }
 
   async handle(request: IncomingRequest): Promise<void> {
@@ -162,7 +162,9 @@ class Entity {
     if (!records.text) await this.#begin();
     let reply: unknown;
     let text: string;
-    const branch = new Branch({ sparesDetached: true });
+    // The sender of a request learns of its failure, but that of a signal relies on the entity.
+    const persists = runtime.keepsMessages && !request.expectsReply;
+    const branch = new Branch({ sparesDetached: true, persists });
     try {
       const [state, result] = await runtime.runIn("ctx.serve", [this.work.branch, branch], () => this.#run(request));
       reply = request.expectsReply ? encodeReply(result) : undefined;
@@ -172,11 +174,13 @@ class Entity {
       ctx.publish("state", new Raw(text)); // throws if it is too large
     } catch (error) {
       if (!isRefusal(error, runtime)) throw error;
+      const mustKeep = persists && records.saved("state") === undefined && !isDeliberate(error, runtime);
+      if (mustKeep) keepSignal(records.title, error as Error, runtime);
       // The handler's other branches have only its copy of the state, but must not act on a rejected message.
       runtime.cancel(branch);
       const message = (error instanceof Error && error.message) || failureOf(error).message;
       if (!request.expectsReply) ctx.log(`hive: the signal ${request.name} has failed: ${message}`, "stderr");
-      await this.#settle(request, undefined);
+      await this.#settle(request, undefined, message);
       await request.reject(message);
       return await records.wait();
     }
@@ -197,13 +201,13 @@ class Entity {
   }
 
   /** Keeps the recorded state, or else the handler's result `text`, which is undefined after a rejection. */
-  async #settle({ expectsReply }: IncomingRequest, text: string | undefined): Promise<void> {
+  async #settle({ expectsReply }: IncomingRequest, text: string | undefined, rejection?: string): Promise<void> {
     const saved = this.records.saved("state");
     if (saved === undefined || saved === text) this.text = text ?? this.text;
     else if (saved !== null) this.text = await upgraded(this.payload, saved, this.#added);
     this.passed.update(this.text);
     if (this.text !== text) this.ctx.publish("state", new Raw(this.text));
-    this.records.record("state", this.text, { isRejection: expectsReply && !text, hasReply: expectsReply });
+    this.records.record("state", this.text, { rejection, hasReply: expectsReply });
   }
 
   /** The new state, and the handler's result. */
@@ -247,29 +251,39 @@ export async function serveEntity(
     throw error;
   }
   runtime.onSuspension(() => warnOfUnhandled(runtime, routes));
+  // A cancel must come between messages. After a handler's cleanup, the node would refuse to continue the entity.
+  const shield = runtime.keepsMessages ? runtime.newShield("ctx.serve") : undefined;
   try {
-    await serveMessages(new Entity(ctx, attempt, passed, routes), { idle, restartEvery });
+    await serveMessages(new Entity(ctx, attempt, passed, routes), { idle, restartEvery }, shield);
     return state;
+  } catch (error) {
+    if (error instanceof TaskStoppedError || error instanceof Restarting) shield?.abandon();
+    throw error;
   } finally {
     runtime.onSuspension(undefined);
     passed.checkIsOwn();
   }
 }
 
-async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOptions): Promise<void> {
+async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOptions, shield?: Shield): Promise<void> {
   const { ctx, runtime, payload, work, routes } = entity;
   const restarts = new EntityRestarts(runtime, work, [...routes.keys()], restartEvery ?? Number.POSITIVE_INFINITY);
   ctx.publish("state", new Raw(entity.text));
-  for (let request = await entity.next(idle); request; request = await entity.next(idle)) {
+  for (;;) {
+    const request = await entity.next(idle, restarts);
+    if (request === "idle") return;
+    if (request === "drain") break;
     restarts.noteMessage(request.name);
-    await entity.handle(request);
+    await (shield ? shield.run(() => entity.handle(request)) : entity.handle(request));
     work.review();
     const isImplied = ctx.shouldRestart && work.isEmpty;
     if (restarts.isRecorded || (!isImplied && restarts.isDue(ctx.shouldRestart, entity.records.isNew))) {
       await ctx.sleep(restarts.sleepName, 0);
       await work.finish(() => ctx.sleep(restarts.sleepName, 0));
-    } else if (!isImplied) continue;
-    warnOfUnhandled(runtime, routes);
-    return ctx.restart(await nextInput(payload, entity.text));
+      break;
+    }
+    if (isImplied) break;
   }
+  warnOfUnhandled(runtime, routes);
+  return ctx.restart(await nextInput(payload, entity.text));
 }

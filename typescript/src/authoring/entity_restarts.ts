@@ -51,6 +51,13 @@ export class EntityRestarts {
     return this.runtime.isUnasked(new Key("sleep", this.sleepName, 1));
   }
 
+  /** If the entity is idle and is to leave its version, the name of the sleep that records this. Otherwise empty. */
+  get drainSleepName(): string {
+    const name = `drain.restart:${this.#messages}`;
+    const isDue = this.runtime.isVersionDraining && !this.runtime.hasUnasked && !this.#hasBacklog();
+    return isDue || this.runtime.isUnasked(new Key("sleep", name, 1)) ? name : "";
+  }
+
   /** Whether to restart after the current message. `isNew`: no earlier attempt has finished it. */
   isDue(isLong: boolean, isNew: boolean): boolean {
     if (this.runtime.hasUnasked) return false;

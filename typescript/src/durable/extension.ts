@@ -3,8 +3,9 @@ import type { Raw } from "../base/json.js";
 import { isBug } from "./bugs.js";
 import type { Entry, Key, WireRun } from "./entries.js";
 import type { Journal } from "./journal.js";
-import { Branch, Call, Group } from "./machine/calls.js";
+import { Branch, Call, Group, type Wait } from "./machine/calls.js";
 import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
+import { failedNumber } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { Scope, scopeOf } from "./places.js";
 
@@ -15,6 +16,30 @@ export { misfitSignal, withdrawal } from "./outcomes.js";
 export { encodeReply, type IncomingRequest } from "./requests.js";
 export { Restarting } from "./restarts.js";
 export { Branch, type Call, Claim, countByName };
+
+/** Like `ctx.shield`, but it can be entered again. Code inside can cancel the calls of earlier visits. */
+export class Shield {
+  readonly #journal: Journal;
+  readonly #scope: Scope;
+
+  constructor(journal: Journal, outer: Scope) {
+    this.#journal = journal;
+    this.#scope = new Scope(outer.activity, outer, { isShield: true });
+  }
+
+  run(code: () => Promise<void>): Promise<void> {
+    const count = (change: 1 | -1) => this.#journal.tell((machine) => machine.countShield(change));
+    count(1);
+    return this.#scope.run(code).finally(() => count(-1));
+  }
+
+  /** Leaves the branches that still wait in it as a suspension does, or they would hold up the function's end. */
+  abandon(): void {
+    const isInside = (wait: Wait): boolean =>
+      wait instanceof Group ? wait.members.some(isInside) : wait.shield === this.#scope.shields.at(-1);
+    for (const root of [...this.#journal.machine.waits.roots].filter(isInside)) this.#journal.unwatch(root);
+  }
+}
 
 export class Runtime {
   readonly #journal: Journal;
@@ -143,6 +168,16 @@ export class Runtime {
     return new Scope(outer.activity, outer, { branches }).run(code);
   }
 
+  newShield(what: string): Shield {
+    return new Shield(this.#journal, this.#journal.scopeFor(what));
+  }
+
+  /** The call whose failure an error stands for. */
+  failedCall(error: unknown): Call | undefined {
+    const number = failedNumber(error, false);
+    return number ? this.calls.findLast((call) => call.number === number) : undefined;
+  }
+
   cancel(branch: Branch): void {
     this.#journal.cancel(branch);
   }
@@ -192,6 +227,11 @@ export class Runtime {
   /** Whether an error that the function does not catch calls for a fix of its code. */
   isBug(error: unknown): boolean {
     return isBug(error, this.#journal.link.task.config.retryIf);
+  }
+
+  /** Ends the attempt with a bug, whatever the function catches. */
+  refuse(message: string): never {
+    return this.#journal.refuse(message);
   }
 
   /** From now on, a bug parks the run even if it has recorded nothing. */

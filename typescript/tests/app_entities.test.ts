@@ -1,0 +1,215 @@
+// An app's entity loses no acknowledged message and no state.
+import { type Handle, type Hive, type Started, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
+import { describe, expect } from "vitest";
+import { shortOnlyIf, test } from "./run_length.js";
+import { bugOf, gate, newApp, reaches, sharedNode, work } from "./scene.js";
+
+const { client } = await sharedNode();
+
+type Account = { cents: number };
+type Book = (ctx: WorkflowContext, cents: number) => unknown;
+
+class Declined extends TaskError {
+  override name = "Declined";
+}
+
+const decline = () => Promise.reject(new Declined("declined", { isRetryable: false }));
+
+/** An account that calls `book` before each deposit. */
+function accountOf(app: Hive, book: Book, options: { idle?: "1h"; restartEvery?: number } = {}) {
+  const account = app.workflow("account", ({ state = { cents: 0 } }: { state?: Account }, ctx) => {
+    const deposit = async (own: Account, cents: number) => {
+      own.cents += cents;
+      await book(ctx, cents);
+    };
+    return ctx.serve(state, { deposit, balance: (own) => own.cents }, options);
+  });
+  return account.keyed(account.type, {});
+}
+
+function newBank() {
+  const bank = { isDown: true, book: () => (bank.isDown ? Promise.reject(new Error("503")) : undefined) };
+  return bank;
+}
+
+async function failuresOf(run: Handle): Promise<string[]> {
+  const groups = await client.failureGroups({ type: (await run.get()).spec.type });
+  return groups.map(({ reason, message }) => `${reason}: ${message}`);
+}
+
+test("outside an app, a signal that has failed is dropped and listed", async () => {
+  const account = workflow("plain", ({ state = {} }: { state?: object }, ctx) =>
+    ctx.serve(state, { deposit: () => ctx.step("book", newBank().book, { maxAttempts: 1 }) }),
+  );
+  await work([account]);
+  const run = await account.keyed("plain", {}).signal("deposit");
+  await expect(run.request("deposit")).rejects.toThrow("503");
+  const dropped = { count: 1, reason: "message_dropped", message: expect.stringMatching(/signal deposit.*503/) };
+  expect(await client.failureGroups({ type: "plain" })).toMatchObject([dropped]);
+});
+
+test("an app's run parks instead of losing a batch to a race", async () => {
+  const app = newApp();
+  const flow = app.workflow("edits", async (_, ctx) => {
+    await Promise.race([ctx.batch("edit", { maxWait: "1h", maxSize: 1 }), ctx.signal("stop")]);
+    await ctx.signal("edit");
+  });
+  const run = await flow.submit();
+  for (const name of ["stop", "edit"]) await run.signal(name);
+  await app.start();
+  expect(await bugOf(run)).toContain("the signal edit may be lost");
+});
+
+describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
+
+  async function start(book: Book, options?: { restartEvery: number }, app = newApp({ replayAlways })) {
+    const account = accountOf(app, book, options);
+    const run = await account.signal("deposit", 50);
+    await app.start();
+    return { app, account, run };
+  }
+
+  test("retries a signal's step beyond the task's attempts, but not a request's", async () => {
+    const bank = newBank();
+    const { account, run } = await start((ctx) => ctx.step("book", bank.book, { backoff: "1ms", backoffMax: "1ms" }));
+    const tries = async () => (await run.journal()).find(({ key }) => key.name === "book")?.tries;
+    await expect.poll(tries).toBeGreaterThan(10);
+    bank.isDown = false;
+    expect([await account.request("balance"), await failuresOf(run)]).toEqual([50, []]);
+    bank.isDown = true;
+    await expect(account.request("deposit", 1)).rejects.toThrow("503");
+  });
+
+  test.each<[string, Book]>([
+    ["handler", decline],
+    ["step", (ctx) => ctx.step("book", decline, { maxAttempts: 1 })],
+  ])("drops and lists a signal that its %s rejects", async (_, book) => {
+    const { account, run } = await start(book, { restartEvery: 1 });
+    expect(await account.request("balance")).toBe(0);
+    expect(await failuresOf(run)).toEqual([expect.stringMatching(/^message_dropped: .*deposit.*declined/)]);
+  });
+
+  test.each(["step", "child"])("keeps a signal for a retry when its %s has no attempt left", async (kind) => {
+    const [app, bank, once] = [newApp({ replayAlways }), newBank(), { maxAttempts: 1 }];
+    const child = app.task("book", once, bank.book);
+    const book: Book = (ctx) => (kind === "step" ? ctx.step("book", bank.book, once) : ctx.call(child));
+    const { account, run } = await start(book, undefined, app);
+    await expect(run.result()).rejects.toThrow("503");
+    await expect(account.signal("deposit", 1)).rejects.toMatchObject({ code: "failed_precondition" });
+    bank.isDown = false;
+    await run.retry();
+    expect(await account.request("balance")).toBe(50);
+  });
+
+  test("parks at a failure that it has undone, until its code decides about the signal", async () => {
+    let isFixed = false;
+    const { account, run } = await start((ctx) =>
+      ctx
+        .undo("release", () => {}, () => ctx.step("book", newBank().book, { maxAttempts: 1 }))
+        .catch((error) => (isFixed ? decline() : Promise.reject(error))),
+    );
+    expect(await bugOf(run)).toMatch(/the signal deposit cannot be handled, and is kept: .*503/);
+    isFixed = true;
+    await run.move({ delay: 0 });
+    expect(await account.request("balance")).toBe(0);
+  });
+
+  test("finishes its message after a cancel, and then waits to be continued or reset", async () => {
+    const [entered, released] = [gate(), gate()];
+    const book = () => {
+      entered.open();
+      return released.opened;
+    };
+    const { account, run } = await start((ctx) => ctx.undo("release", decline, () => ctx.step("book", book)));
+    await entered.opened;
+    await account.signal("deposit", 7);
+    await run.cancel();
+    released.open();
+    await reaches(run, "canceled");
+    await expect(account.signal("deposit", 1)).rejects.toMatchObject({ code: "failed_precondition" });
+    await run.retry();
+    expect(await account.request("balance")).toBe(57);
+    await run.cancel();
+    await reaches(run, "canceled");
+    await run.purge();
+    expect(await account.request("balance")).toBe(0);
+  });
+
+  test("continues a step that was failing when it was canceled at once", async () => {
+    const bank = newBank();
+    const { account, run } = await start((ctx) => ctx.step("book", bank.book, { backoff: "10ms", backoffMax: "50ms" }));
+    expect(await bugOf(run)).toContain("503");
+    await run.cancel({ now: true });
+    await reaches(run, "canceled");
+    bank.isDown = false;
+    await run.retry();
+    expect(await account.request("balance")).toBe(50);
+  });
+
+  test("keeps a handler's timer over a cancel, and lets the next handler cancel it", async () => {
+    const reminders = new WeakMap<object, Started>();
+    const { account, run } = await start((ctx) => {
+      reminders.get(ctx)?.cancel();
+      reminders.set(ctx, ctx.start(async () => ctx.sleep("remind", "30d")));
+    });
+    await account.request("balance");
+    await run.cancel();
+    await reaches(run, "canceled");
+    await run.retry();
+    await account.request("deposit", 1);
+    expect(await account.request("balance")).toBe(51);
+    const timers = (await run.journal()).filter(({ key }) => key.name === "remind");
+    expect(timers.map(({ outcome }) => outcome)).toEqual(["withdrawn", undefined]);
+  });
+
+  test("sends, asks and undoes in a handler, and lives on", async () => {
+    const app = newApp({ replayAlways });
+    const ledger = accountOf(app, (_, cents) => cents > 40 && decline());
+    await app.start();
+    const book: Book = (ctx, cents) =>
+      ctx.undo("return", { calls: () => ctx.send(ledger, "deposit", -1) }, async () => {
+        await ctx.send(ledger, "deposit", 1);
+        await ctx.ask(ledger, "deposit", cents);
+      });
+    const { account, run } = await start(book, { restartEvery: 4 });
+    await account.request("balance");
+    await run.cancel();
+    await reaches(run, "canceled");
+    await run.retry();
+    await account.request("deposit", 10);
+    for (const _ of [1, 2])
+      expect([await account.request("balance"), await ledger.request("balance")]).toEqual([10, 11]);
+  });
+
+  test.each([{}, { idle: "1h" } as const])("leaves a drained version when it is idle: %o", async (options) => {
+    const version = `old-${replayAlways}-${Object.keys(options)}`;
+    const old = newApp({ replayAlways, version });
+    const next = newApp({ replayAlways, version: "next" }, old.appName);
+    const account = accountOf(old, () => {}, options);
+    accountOf(next, () => {}, options);
+    await old.start();
+    const run = await account.signal("deposit", 50);
+    await account.request("balance");
+    await next.start();
+    await client.drainWorkerVersion(version);
+    await expect.poll(async () => (await run.get()).status.run?.version).toBe("next");
+    await old.stop();
+    expect(await account.request("balance")).toBe(50);
+  });
+
+  test("keeps its key and state when it moves into the app", async () => {
+    const type = `moved-${replayAlways}`;
+    const handlers = { add: (own: Account) => ++own.cents };
+    const before = workflow(type, ({ state = { cents: 0 } }: { state?: Account }, ctx) => ctx.serve(state, handlers));
+    const worker = await work([before]);
+    await before.keyed(type, {}).request("add");
+    await worker.drain();
+    const app = newApp({ replayAlways });
+    const after = app.workflow(type, { prefix: false }, ({ state = { cents: 0 } }: { state?: Account }, ctx) =>
+      ctx.serve(state, handlers),
+    );
+    await app.start();
+    expect(await after.keyed(type, {}).request("add")).toBe(2);
+  });
+});
