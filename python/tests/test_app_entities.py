@@ -235,9 +235,64 @@ def test_an_entity_moves_into_an_app_with_its_past(scene):
     ada.signal("wire", 50)
     assert ada.request("deposit", 100, timeout=SECONDS) == 100
     stop(old)
-    ada = account_of(scene, wire)
+    ada = account_of(scene, wire, restart_every=1)
     scene.work()
-    assert balance_of(ada) == 100
+    assert [balance_of(ada) for _ in range(3)] == [100] * 3
+    run = run_of(scene, ada.signal("deposit", 0))
+    run.cancel()
+    scene.ended(run)
+    with pytest.raises(FailedPreconditionError, match="retry"):  # since its restart, it has the rules of the edition
+        balance_of(ada)
+
+
+@only_plain
+def test_a_failed_child_keeps_its_signal_for_a_retry(scene):
+    child = scene.task(bank_of(scene), max_attempts=1)
+
+    def wire(ctx, state, cents):
+        state["cents"] += yield ctx.call(child, cents)
+
+    ada = account_of(scene, wire)
+    run = run_of(scene, ada.signal("wire", 50))
+    scene.work()
+    assert scene.ended(run).state == "failed"
+    scene.note("up")
+    scene.client.retry_task(run.task_id)
+    assert balance_of(ada) == 50
+
+
+@only_plain
+def test_a_cancel_lets_the_undo_block_of_a_handler_finish(scene):
+    def wire(ctx, state, cents):
+        with ctx.undo("refund", scene.note, "refunded"):
+            state["cents"] += yield ctx.step("wire", bank_of(scene), cents)
+
+    ada = account_of(scene, wire, restart_every=1)
+    run = run_of(scene, ada.signal("wire", 50))
+    scene.work()
+    scene.wait_note("down")
+    run.cancel()
+    scene.note("up")
+    assert scene.ended(run).state == "canceled"
+    scene.client.retry_task(run.task_id)
+    assert (balance_of(ada), scene.notes().count("refunded")) == (50, 0)
+
+
+def test_a_drain_waits_for_the_work_of_an_earlier_message(scene):
+    def notify(ctx, state, cents):
+        ctx.start(ctx.step, "mail", lambda: scene.note(bank_of(scene)("mailed")))
+        return (yield from deposit(ctx, state, cents))
+
+    ada = account_of(scene, notify)
+    run = run_of(scene, ada.signal("notify", 50))
+    scene.work(version="v1", replay_always=True)
+    scene.wait_note("down")
+    scene.client.drain_worker_version("v1")
+    eventually(lambda: ("drain.restart:1", "completed") in outcomes(run), "the entity has noticed the drain")
+    assert balance_of(ada) == 50
+    scene.note("up")
+    eventually(lambda: not scene.client.list_tasks(version="v1"), "the entity has restarted")
+    assert scene.notes().count("mailed") == 1
 
 
 def wallet_of(app, is_async):
