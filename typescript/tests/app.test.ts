@@ -1,27 +1,14 @@
 // What an app sends, what it refuses, and how it works with other senders and workers.
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { type Api, Client, type Handle, Hive, outbox, PlanBuilder, task, TaskError } from "hive-orchestration";
-import { expect, expectTypeOf, onTestFinished, test } from "vitest";
+import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
-import { childEnv, freePorts, newApp, ownNode, sharedNode, work } from "./scene.js";
+import { childEnv, freePorts, launch, newApp, ownNode, pathOf, sharedNode, work } from "./scene.js";
 
 const { client, server, warnings } = await sharedNode();
-const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const specOf = async (handle: Promise<Handle>) => (await (await handle).get()).spec;
-
-/** A process until the end of the test, and the lines that it prints. */
-function launch(program: string, args: string[]) {
-  const env = childEnv({ HIVE_URL: server.url, PYTHONPATH: pathOf("../../python/src") });
-  const child = spawn(program, args, { env, stdio: ["pipe", "pipe", "inherit"] });
-  onTestFinished(() => void child.kill("SIGKILL"));
-  const lines: string[] = [];
-  createInterface(child.stdout).on("line", (line) => lines.push(line));
-  return { child, lines };
-}
 
 test("an app's requests equal those with written-out options", () => {
   const app = newApp({}, "shop");
@@ -209,8 +196,8 @@ test("an app's module runs as a worker, and starts nothing when it is imported o
   const program = pathOf("programs/shop.js");
   const order = newApp({}, "shop").workflow<{ item: string }, string>("order");
   const [book, pen] = [await order.submit({ item: "a book" }), await order.submit({ item: "a pen" })];
-  expect(await once(launch(process.execPath, [program]).child, "exit")).toEqual([0, null]);
-  const { lines } = launch(process.execPath, [program, "work"]);
+  expect(await once(launch(server.url, process.execPath, [program]).child, "exit")).toEqual([0, null]);
+  const { lines } = launch(server.url, process.execPath, [program, "work"]);
   await Promise.all([book.waitUntilAsked(), pen.waitUntilAsked()]);
   const env = childEnv({ HIVE_URL: server.url });
   const args = [pathOf("../dist/command.js"), "rehearse", program];
@@ -225,7 +212,8 @@ test("a Python app of the same name has the same types and keys", async () => {
   const app = newApp({}, "mixed");
   const double = app.task("double", ({ number }: { number: number }) => 2 * number);
   const keys = ["42", "é".repeat(100)];
-  const { lines } = launch(process.env.PYTHON ?? "python3", [pathOf("programs/mixed_app.py"), ...keys]);
+  const python = process.env.PYTHON ?? "python3";
+  const { lines } = launch(server.url, python, [pathOf("programs/mixed_app.py"), ...keys]);
   await expect.poll(() => lines).toHaveLength(1);
   const handles = await Promise.all(keys.map((unique) => double.submit({ number: 0 }, { unique })));
   expect(handles.map(({ id }) => id)).toEqual(JSON.parse(lines[0] as string));

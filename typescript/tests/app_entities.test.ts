@@ -1,12 +1,13 @@
 // An app's entity loses no acknowledged message and no state.
 import { type Handle, type Hive, type Started, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
 import { describe, expect } from "vitest";
-import { shortOnlyIf, test } from "./run_length.js";
-import { bugOf, gate, newApp, reaches, sharedNode, work } from "./scene.js";
+import { longTest, shortOnlyIf, test } from "./run_length.js";
+import { bugOf, gate, launch, newApp, ownCluster, pathOf, reaches, sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();
 
 type Account = { cents: number };
+type Options = { idle?: "1h"; restartEvery?: number };
 type Book = (ctx: WorkflowContext, cents: number) => unknown;
 
 class Declined extends TaskError {
@@ -16,7 +17,7 @@ class Declined extends TaskError {
 const decline = () => Promise.reject(new Declined("declined", { isRetryable: false }));
 
 /** An account that calls `book` before each deposit. */
-function accountOf(app: Hive, book: Book, options: { idle?: "1h"; restartEvery?: number } = {}) {
+function accountOf(app: Hive, book: Book, options: Options = {}) {
   const account = app.workflow("account", ({ state = { cents: 0 } }: { state?: Account }, ctx) => {
     const deposit = async (own: Account, cents: number) => {
       own.cents += cents;
@@ -60,10 +61,34 @@ test("an app's run parks instead of losing a batch to a race", async () => {
   expect(await bugOf(run)).toContain("the signal edit may be lost");
 });
 
+longTest("a signal outlasts an outage, killed workers and a failover, under one step key", async () => {
+  const { leader, url } = await ownCluster();
+  const app = newApp({ url, token: "", logger: { warn() {} }, submitTimeout: "1m" }, "bank");
+  const wallet = app.workflow<object>("wallet").keyed("ada", {});
+  await wallet.signal("deposit", 50);
+  const keys: string[] = [];
+  for (const bank of ["down", "hang", "up"]) {
+    const { child, lines } = launch(url.join(), process.execPath, [pathOf("programs/wallet.js"), bank]);
+    await expect.poll(() => lines.length).toBeGreaterThan(0);
+    keys.push(...lines);
+    if (bank !== "up") child.kill("SIGKILL");
+    if (bank === "hang") await leader.kill();
+  }
+  expect([await wallet.request("balance"), new Set(keys).size]).toEqual([50, 1]);
+});
+
+test("a signal that makes the state too large is kept, and such a request is rejected", async () => {
+  const notes = newApp().workflow("notes", ({ state = [] }: { state?: string[] }, ctx) =>
+    ctx.serve(state, { add: (list) => list.push("x".repeat(1 << 20)) }, { idle: "1h" }),
+  );
+  expect(await notes.invoke({}, { requests: [["add"]] })).toEqual([]);
+  await expect(notes.invoke({}, { signals: { add: [1] } })).rejects.toThrow("cannot be handled, and is kept");
+});
+
 describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlways) => {
   const test = shortOnlyIf(replayAlways);
 
-  async function start(book: Book, options?: { restartEvery: number }, app = newApp({ replayAlways })) {
+  async function start(book: Book, options?: Options, app = newApp({ replayAlways })) {
     const account = accountOf(app, book, options);
     const run = await account.signal("deposit", 50);
     await app.start();
@@ -115,13 +140,26 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
     expect(await account.request("balance")).toBe(0);
   });
 
-  test("finishes its message after a cancel, and then waits to be continued or reset", async () => {
+  test("drops a signal that a child or a person rejects", async () => {
+    const app = newApp({ replayAlways });
+    const child = app.task("book", () => Promise.reject(new TaskError("declined", { isRetryable: false })));
+    const book: Book = (ctx, cents) => (cents > 1 ? ctx.approval("large") : ctx.call(child));
+    const { account, run } = await start(book, {}, app);
+    await account.signal("deposit", 1);
+    await run.approve((await run.waitUntilAsked("large")).id, { reject: true });
+    expect(await account.request("balance")).toBe(0);
+    expect(await app.rehearse()).toEqual({ checked: 1, runs: [] });
+  });
+
+  const choices: Options[] = [{}, { idle: "1h" }, { restartEvery: 1 }];
+
+  test.each(choices)("finishes its message after a cancel, and waits for an operator: %o", async (options) => {
     const [entered, released] = [gate(), gate()];
     const book = () => {
       entered.open();
       return released.opened;
     };
-    const { account, run } = await start((ctx) => ctx.undo("release", decline, () => ctx.step("book", book)));
+    const { account, run } = await start((ctx) => ctx.undo("release", decline, () => ctx.step("book", book)), options);
     await entered.opened;
     await account.signal("deposit", 7);
     await run.cancel();

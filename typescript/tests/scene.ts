@@ -1,7 +1,10 @@
 // What the tests share.
+import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
 import {
   type Api,
   Client,
@@ -71,6 +74,19 @@ export function newApp(options: Partial<HiveOptions> = {}, name = `app${++appCou
 export function childEnv(variables: Record<string, string>): NodeJS.ProcessEnv {
   const { DENO_NO_UPDATE_CHECK, DO_NOT_TRACK } = process.env;
   return { DENO_NO_UPDATE_CHECK, DO_NOT_TRACK, ...variables };
+}
+
+/** A path relative to tests/. */
+export const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+
+/** A process until the end of the test, and the lines that it prints. */
+export function launch(url: string, program: string, args: string[]) {
+  const env = childEnv({ HIVE_URL: url, PYTHONPATH: pathOf("../../python/src") });
+  const child = spawn(program, args, { env, stdio: ["pipe", "pipe", "inherit"] });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  const lines: string[] = [];
+  createInterface(child.stdout).on("line", (line) => lines.push(line));
+  return { child, lines };
 }
 
 export function temporaryFolder(): string {
