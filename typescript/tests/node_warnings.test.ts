@@ -1,6 +1,8 @@
 // The node's warnings and refusals about questions, keys and settings reach the caller.
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { type Handle, PlanBuilder, workflow } from "hive-orchestration";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { newApp, sharedNode, work } from "./scene.js";
 
 const { client, warnings } = await sharedNode();
@@ -72,4 +74,23 @@ test("a replaced limit, queue or schedule names the settings that it drops", asy
   await client.setSchedule("save", { cron: "@yearly" }, { task: "save", options: { queue: "slow" } });
   await client.setSchedule("save", { cron: "@yearly" }, { task: "save" });
   expect(warnings).toEqual([expect.stringContaining("queue")]);
+});
+
+test("a worker logs the warnings about children, and says which of them hold a child up", async () => {
+  const parent = workflow("parent", (_, ctx) =>
+    ctx.all([ctx.call("free", 1, { limits: ["nope"] }), ctx.call("stuck", 1, { resources: { gpus: 9 } })]),
+  );
+  await work([parent, workflow("stuck", () => {})]);
+  await parent.submit();
+  const expected = [/^a call has a warning .*call=free: .*nope/, /^a call may never start .*call=stuck: /];
+  await expect.poll(() => warnings).toEqual(expected.map((pattern) => expect.stringMatching(pattern)));
+});
+
+test("an app explains why an older node refuses a workflow's key", async () => {
+  const refusal = { code: "invalid_argument", field: "[0].unique.is_type_checked", detail: "unknown field" };
+  const older = createServer((_, response) => response.writeHead(400).end(JSON.stringify(refusal)));
+  await new Promise<void>((resolve) => older.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void older.close().closeAllConnections());
+  const app = newApp({ url: `http://127.0.0.1:${(older.address() as AddressInfo).port}`, token: "" });
+  await expect(app.workflow("order").submit(undefined, { unique: "1" })).rejects.toThrow("needs release 1.3.0");
 });

@@ -102,6 +102,13 @@ function planFields({ params, targets, noCache, title, unique, idempotencyKey }:
   };
 }
 
+/** Throws the error again. An older node names a field that the program has not written. */
+function explainTypeCheck(cause: unknown): never {
+  if (!hasCode(cause, "invalid_argument") || cause.field !== "unique.is_type_checked") throw cause;
+  const message = "unique: in an app, a key without a prefix needs release 1.3.0 or later on all nodes";
+  throw new HiveError("failed_precondition", message, { field: "unique", cause });
+}
+
 function documentWith(plan: PlanLike, choices: object): Api.PlanDocument {
   const given = Object.entries(choices).filter(([, value]) => value !== undefined);
   return { ...documentOf(plan), ...Object.fromEntries(given) };
@@ -462,7 +469,7 @@ export class Client {
     const timeoutMs = app?.submitTimeoutMs();
     const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#direct, timeoutMs);
     this.#creators.set(timeoutMs, creator);
-    const created = await creator.create(spec);
+    const created = await creator.create(spec).catch(explainTypeCheck);
     if (app && created.holder_type) {
       const message = `the unique key ${spec.unique?.key} is held by ${created.task_id}, a ${created.holder_type} task`;
       const nextStep = `give ${spec.type} its own keys`;

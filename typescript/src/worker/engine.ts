@@ -357,7 +357,9 @@ export class Engine implements Services {
     if (tasks) this.#accept(session, tasks);
     for (const { warning, journal, task_id } of items) {
       if (!warning || journal?.entry?.key?.count !== 1) continue;
-      this.connection.logger.warn(`a call may never start task=${task_id} call=${journal.entry.key.name}: ${warning}`);
+      // The node's other warnings, such as that of an unset limit, do not hold the call up.
+      const subject = warning.includes("no known worker") ? "a call may never start" : "a call has a warning";
+      this.connection.logger.warn(`${subject} task=${task_id} call=${journal.entry.key.name}: ${warning}`);
     }
     return items;
   }
