@@ -184,11 +184,11 @@ test("without a node, submits and messages end at the submit timeout", async () 
 });
 
 test("the default submit timeout applies only outside tasks", async () => {
-  const app = newApp();
+  const app = newApp({ submitTimeout: undefined });
   const read = (): unknown => look.app?.submitTimeoutMs() ?? "none";
   const look = app.task("look", read);
   await app.start();
-  expect(await look.run()).toBe("none");
+  expect(await (await client.submit(look.type)).result()).toBe("none");
   await expect.poll(read).toBe(5000);
 });
 

@@ -63,7 +63,7 @@ test("an app's run parks instead of losing a batch to a race", async () => {
 
 longTest("a signal outlasts an outage, killed workers and a failover, under one step key", async () => {
   const { leader, url } = await ownCluster();
-  const app = newApp({ url, token: "", logger: { warn() {} }, submitTimeout: "1m" }, "bank");
+  const app = newApp({ url, token: "", logger: { warn() {} } }, "bank");
   const wallet = app.workflow<object>("wallet").keyed("ada", {});
   await wallet.signal("deposit", 50);
   const keys: string[] = [];

@@ -65,7 +65,7 @@ let appCount = 0;
 
 /** An app with a name of its own. If the test starts its worker, that stops at the test's end. */
 export function newApp(options: Partial<HiveOptions> = {}, name = `app${++appCount}`): Hive {
-  const app = new Hive(name, { edition: 2027, slots: 4, grace: "1m", ...options });
+  const app = new Hive(name, { edition: 2027, slots: 4, grace: "1m", submitTimeout: "1m", ...options });
   onTestFinished(() => app.stop());
   return app;
 }

@@ -14,7 +14,7 @@ def negate(number: int) -> int:
     return -number
 
 
-@sender.task
+@sender.task(submit_timeout=60)
 def double(number: int) -> int:
     raise AssertionError(f"only TypeScript doubles {number}")
 
