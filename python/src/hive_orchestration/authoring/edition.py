@@ -84,8 +84,7 @@ def _unique_of(unique: Mapping[str, Any], key_prefix: str) -> Mapping[str, Any]:
     if not key or not key_prefix:
         return {"is_type_checked": True, **unique}
     whole = (key_prefix + key).encode(errors="surrogatepass")
-    is_hashed = len(whole) > _KEY_BYTES_MAX and "${{" not in key  # The node must be able to read a template.
-    return {**unique, "key": hashlib.sha256(whole).hexdigest() if is_hashed else key_prefix + key}
+    return {**unique, "key": hashlib.sha256(whole).hexdigest() if len(whole) > _KEY_BYTES_MAX else key_prefix + key}
 
 
 def _lacks_zone(time: object) -> bool:
