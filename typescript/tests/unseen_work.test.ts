@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { MessageChannel } from "node:worker_threads";
-import { type Context, workflow } from "hive-orchestration";
+import { type Context, Hive, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, onTestFinished, vi } from "vitest";
 import { flows } from "./flows.js";
@@ -68,6 +68,14 @@ test("an unreferenced timer that wins against a step gives one warning, and does
   });
   expect(await run.result()).toBe("done");
   expect((await run.logs()).match(/a timer outside steps has fired/g)).toHaveLength(1);
+});
+
+test("in an app, such a timer is a bug", async () => {
+  const flow = new Hive("shop", { edition: 2027 }).workflow("timed", (_, ctx) => {
+    const fired = once(AbortSignal.timeout(1), "abort");
+    return Promise.race([ctx.step("pay", () => fired.then(() => 1)), fired]);
+  });
+  await expect(flow.invoke()).rejects.toThrow("a timer outside steps has fired");
 });
 
 test("a function is not suspended while a branch awaits an unknown resource", async () => {

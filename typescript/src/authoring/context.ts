@@ -182,6 +182,9 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
    * A TaskError, a failed step or a failed child rejects that request, and restores the state. Now and then, the
    * function is restarted with `{ ...input, state }`, so pass `{ ...initial, ...input.state }`. That object is kept
    * current, so it must not be shared with other runs.
+   *
+   * In an app, the steps of a signal's handler are retried without limit, and only a TaskError drops the signal. A
+   * cancel takes effect between messages.
    */
   serve<State extends object, Values>(
     state: State,

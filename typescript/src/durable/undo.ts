@@ -113,19 +113,19 @@ export class Undos {
     const { waits } = this.journal.machine;
     this.journal.tell((machine) => machine.cancel(branch, outer.shields));
     for (;;) {
+      await this.#waitFor([], { isAll: true }); // the block's branches make their next calls
       const inner = [...this.#open].filter((other) => other.outer.branches.includes(branch));
       for (const other of inner) {
         const isReached = reaches(outer.shields, other.outer.shields.at(-1) ?? 0);
         if (isReached) other.abort(withdrawal(`the block of the undo ${other.name}`));
       }
-      await Promise.all(inner.map(({ ended }) => ended));
-      await this.#waitFor([], { isAll: true }); // the block's branches make their next calls
       const unfinished = branch.calls.filter((call) => !call.number && !call.spec.isDetached);
       const work = unfinished.filter((call) => call.isOwnWork || call.isWithdrawn);
       const awaited = unfinished.filter((call) => waits.isWatched(call));
-      if (work.length > 0) await this.#waitFor(work, { isAll: true });
+      if (inner.length > 0) await Promise.all(inner.map(({ ended }) => ended));
+      else if (work.length > 0) await this.#waitFor(work, { isAll: true });
       else if (awaited.length > 0) await this.#waitFor(awaited, { isAll: false }); // the others may lose a race
-      else if (inner.length === 0) return;
+      else return;
     }
   }
 

@@ -82,6 +82,20 @@ describe("ctx.undo", () => {
     expect(logs).toEqual([expect.stringContaining("because SyntaxError counts as a bug")]);
   });
 
+  test("waits for a block that a branch enters while it is being stopped", async () => {
+    const undone: string[] = [];
+    const run = invoke((ctx) => {
+      const inner = () => ctx.undo("inner", () => undone.push("inner"), () => ctx.signal("never"));
+      const branch = async () => {
+        await ctx.sleep("nap", "1d").catch(nameOf);
+        await inner();
+      };
+      return ctx.undo("outer", () => undone.push("outer"), () => Promise.all([branch(), ctx.step("pay", decline)]));
+    });
+    await expect(run).rejects.toThrow("declined");
+    expect(undone).toEqual(["inner", "outer"]);
+  });
+
   test("reaches an inner block that awaits something from outside", async () => {
     const undone: string[] = [];
     const run = invoke((ctx) => {
@@ -281,14 +295,6 @@ test.each<[string, Code]>([
   ["may swap their results", payInOutsideOrder],
 ])("a mistake is refused: %s", async (message, code) => {
   await expect(invoke(code)).rejects.toThrow(message);
-});
-
-test("an unreferenced timer that fires during a call is a bug", async () => {
-  const run = invoke((ctx) => {
-    const fired = once(AbortSignal.timeout(1), "abort");
-    return Promise.race([ctx.step("pay", () => fired.then(() => 1)), fired]);
-  });
-  await expect(run).rejects.toThrow("a timer outside steps has fired");
 });
 
 test("an app's task cannot use the journal", async () => {
