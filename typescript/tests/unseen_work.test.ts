@@ -216,6 +216,17 @@ test("in a replay, a result does not overtake the outside work that it followed"
   expect(await run.result()).toEqual(["Ann", "Bob"]);
 });
 
+test("in a replay, a result does not overtake a request on a shared connection", async () => {
+  const socket = (await sharedConnection()).on("data", () => {});
+  const run = await startAlone("pooled", (ctx) => {
+    const pay = (who: string) => () => ctx.step("pay", () => who);
+    return Promise.all([askOften(socket).then(pay("Ann")), ctx.signal("go").then(pay("Bob"))]);
+  });
+  await reaches(run, "suspended");
+  await run.signal("go");
+  expect(await run.result()).toEqual(["Ann", "Bob"]);
+});
+
 test("a cancel that comes while a replayed result is held back keeps the order, and reaches the cleanup", async () => {
   const [held, canceled] = [gate(), gate()];
   const run = await startAlone("held", async (ctx) => {

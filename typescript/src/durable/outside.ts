@@ -47,6 +47,8 @@ export class OutsideWork {
   readonly #unorderedNames = new Set<string>();
   /** The timers that were pending when the divergence showed. */
   #rivals: Set<Job> | undefined;
+  /** The decisions that were put off when they were last asked for. */
+  readonly #putOff = new Set<Decision>();
 
   constructor(
     private readonly link: Link,
@@ -57,6 +59,14 @@ export class OutsideWork {
 
   objection(decision: Decision): Objection | undefined {
     if (decision === "proceed") return this.#checkTimers();
+    const objection = this.#objectionOfWork(decision);
+    // Node.js emits `close` only after the turn in which a handle has ended, so ended work gets one more look.
+    const hasJustEnded = !objection?.ms && this.#putOff.delete(decision);
+    if (objection?.ms) this.#putOff.add(decision);
+    return hasJustEnded ? { ...objection, ms: LOOK_MS } : objection;
+  }
+
+  #objectionOfWork(decision: Decision): Objection | undefined {
     if (decision === "deliver") return this.#waitsForOrder() ? { ms: LOOK_MS } : undefined;
     if (decision === "judge") this.#rivals ??= new Set(this.#timers());
     const isBrief = this.link.policy.allowsDeadlines && DELAYING.includes(decision);
@@ -122,7 +132,8 @@ export class OutsideWork {
   /** The work may not lead to the missing call, so the wait is short. Timers are left to the check for lost races. */
   #waitsForOrder(): boolean {
     const { activity, policy } = this.link;
-    if (activity.outsideWaits.pending().every((job) => job.dueAt)) return false;
+    const hasUnknown = policy.awaitsUnknownWork && activity.outsideWaits.unknown().length > 0;
+    if (!hasUnknown && activity.outsideWaits.pending().every((job) => job.dueAt)) return false;
     return this.#order.wait(policy.allowsDeadlines ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined;
   }
 
