@@ -3,8 +3,7 @@ import { invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 
 export type Kind = "step" | "sleep" | "approval" | "signal" | "call" | "timeout" | "ask";
-export type Entry = Api.JournalEntry & { undo?: object; receiver_task_id?: string };
-export type { WireRecord, WireRun } from "./wire.js";
+export type Entry = Api.JournalEntry;
 
 /** Identifies an entry. `ordinal`, the protocol's `count`, numbers the entries of this kind and name from 1. */
 export class Key {
@@ -28,7 +27,7 @@ export class Key {
   }
 
   toJSON(): Api.JournalKey {
-    return { kind: this.kind as Api.JournalKeyKind, name: this.name, count: this.ordinal };
+    return { kind: this.kind, name: this.name, count: this.ordinal };
   }
 }
 

@@ -1,7 +1,7 @@
 // All that entities and batches may use of the runtime, beside the context's public calls.
 import type { Raw } from "../base/json.js";
 import { isBug } from "./bugs.js";
-import type { Entry, Key, WireRun } from "./entries.js";
+import type { Entry, Key } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { Branch, Call, Group, type Wait } from "./machine/calls.js";
 import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
@@ -216,12 +216,12 @@ export class Runtime {
 
   /** Whether an entity must lose no message. A journal that began outside an app keeps its rules. */
   get keepsMessages(): boolean {
-    return Boolean((this.#journal.link.assignment as WireRun).is_guarded);
+    return Boolean(this.#journal.link.assignment.is_guarded);
   }
 
   /** Whether the run is pinned to a version that waits for its last runs to leave. */
   get isVersionDraining(): boolean {
-    return Boolean((this.#journal.link.assignment as WireRun).is_version_draining);
+    return Boolean(this.#journal.link.assignment.is_version_draining);
   }
 
   /** Whether an error that the function does not catch calls for a fix of its code. */

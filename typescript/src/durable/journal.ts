@@ -6,7 +6,7 @@ import type { Answer } from "../reports/advice.js";
 import { finalFailure } from "../reports/failures.js";
 import type { Body } from "../reports/reporter.js";
 import { STEP_FINGERPRINT } from "./digests.js";
-import { checkName, type WireRecord } from "./entries.js";
+import { checkName } from "./entries.js";
 import { FunctionEnd } from "./function_end.js";
 import type { Link } from "./link.js";
 import { type Branch, Call, type CallSpec, type Wait } from "./machine/calls.js";
@@ -257,7 +257,7 @@ export class Journal {
     const { link } = this;
     const { record, note, call } = send;
     const onAnswer = (answer: Answer) => this.#answered(send, answer);
-    const renewal = link.renewFiles(record.call ?? record.send?.value ?? (record as WireRecord).deliver);
+    const renewal = link.renewFiles(record.call ?? record.send?.value ?? record.deliver);
     if (!renewal) {
       link.ask({ record, journal: note }, onAnswer);
       return;

@@ -320,8 +320,7 @@ export class Attempt implements Link {
   ask(body: Body, onAnswer: (answer: Answer) => void): void {
     this.reporter.put("record", body, (answer) => {
       this.#attemptsLeft = answer.journal?.attempts_left || this.#attemptsLeft;
-      const { warning } = answer as { warning?: string };
-      if (warning) this.log(warning);
+      if (answer.warning) this.log(answer.warning);
       onAnswer(answer);
     });
   }

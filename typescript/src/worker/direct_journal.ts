@@ -1,6 +1,6 @@
 // The node's side of a journal, in memory.
 import { HiveError } from "../base/errors.js";
-import { type Entry, Key, type WireRecord } from "../durable/entries.js";
+import { type Entry, Key } from "../durable/entries.js";
 import type { StepEnd } from "../durable/machine/calls.js";
 import type { Delivery } from "../durable/messages.js";
 import type * as Api from "../generated/api.js";
@@ -107,7 +107,7 @@ export class MemoryJournal {
   }
 
   /** Returns undefined if the entry stays open. */
-  #apply(key: Key, { step, wait, call, send, reply, withdraw, deliver }: WireRecord): Outcome | undefined {
+  #apply(key: Key, { step, wait, call, send, reply, withdraw, deliver }: Api.JournalRecord): Outcome | undefined {
     const { host } = this;
     if (withdraw) {
       this.#children.get(key.id)?.child.stop();

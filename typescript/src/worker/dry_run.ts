@@ -5,7 +5,7 @@ import { parse, type Raw } from "../base/json.js";
 import { hasEdition, type TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
 import { isBug } from "../durable/bugs.js";
-import { type Entry, Key, type WireRun } from "../durable/entries.js";
+import { type Entry, Key } from "../durable/entries.js";
 import { misfitSignal } from "../durable/outcomes.js";
 import { tolerateJournalErrors } from "../durable/rejections.js";
 import { JOURNAL_LEVEL, type Mode } from "../durable/rules.js";
@@ -73,7 +73,7 @@ export function servicesOf(task: TaskRef, mode: Mode, connection: () => Connecti
 /** Fills in what a node would add to an assignment. */
 export function assignmentOf(task: TaskRef, given: Given): Api.TaskAssignment {
   const { step_key_prefix, is_structured } = given.journal;
-  const { is_guarded = is_structured && hasEdition(task) } = given.journal as WireRun;
+  const { is_guarded = is_structured && hasEdition(task) } = given.journal;
   const journal = { ...given.journal, now_at: undefined }; // so that every retry is due
   const blank = { task_id: "", attempt: 1, inputs: [], inputs_omitted: 0, item_index: 0, item_count: 0 };
   const run = { journal, journal_level: JOURNAL_LEVEL, step_key_prefix, is_structured, is_guarded };

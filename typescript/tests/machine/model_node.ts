@@ -1,5 +1,5 @@
 // Just enough of a node to answer the workflow machine.
-import { type Entry, Key, type WireRecord } from "../../src/durable/entries.js";
+import { type Entry, Key } from "../../src/durable/entries.js";
 import type { Page } from "../../src/durable/machine/ledger.js";
 import type * as Api from "../../src/generated/api.js";
 import type { Answer } from "../../src/reports/advice.js";
@@ -35,7 +35,7 @@ export class ModelNode {
     return { journal: { entry, ...(record.is_quiet ? {} : news), ...this.#summary() } as Api.JournalAnswer };
   }
 
-  #apply(key: Key, record: WireRecord, retries: boolean): Entry | undefined {
+  #apply(key: Key, record: Api.JournalRecord, retries: boolean): Entry | undefined {
     const { digest, position, is_marker, is_inserted, is_shielded, step, undo, wait } = record;
     const kept = { digest, position, is_marker, is_inserted, is_shielded, undo, prompt: wait?.prompt };
     const opened = { key: record.key, number: 0, ...kept } as Entry;

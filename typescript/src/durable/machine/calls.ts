@@ -1,11 +1,12 @@
 // A function's journal calls, and groups of them. The driver makes and reads these objects; the machine changes them.
-import { type Entry, Key, type Kind, type WireRecord } from "../entries.js";
+import type * as Api from "../../generated/api.js";
+import { type Entry, Key, type Kind } from "../entries.js";
 
 /** The number of a result that has no entry: that of an empty group or a dropped call. */
 export const AT_ONCE = -1;
 
 type BodyField = "step" | "wait" | "call" | "open" | "withdraw" | "send" | "reply" | "deliver";
-export type RecordBody = Pick<WireRecord, BodyField>;
+export type RecordBody = Pick<Api.JournalRecord, BodyField>;
 export type StepEnd = NonNullable<RecordBody["step"]>;
 
 /** The body of a step whose function the driver runs. */

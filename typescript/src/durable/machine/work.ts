@@ -2,8 +2,8 @@
 //
 // A job is queued, and then sends one record. The job of a step may first open its entry, then runs, and then sends its
 // outcome. It is queued again if the entry stays open for another try.
+import type * as Api from "../../generated/api.js";
 import { finalFailure } from "../../reports/failures.js";
-import type { WireRecord } from "../entries.js";
 import { type Call, MARK, type Origin, type RecordBody, RUN, type StepEnd } from "./calls.js";
 import type { Changes } from "./changes.js";
 import type { Ledger } from "./ledger.js";
@@ -298,7 +298,7 @@ export class Work {
 
   #send(job: Job, body: RecordBody): void {
     const { call, origin } = job;
-    const record: WireRecord = { key: call.key.toJSON(), seen_number: origin.seenNumber, ...body };
+    const record: Api.JournalRecord = { key: call.key.toJSON(), seen_number: origin.seenNumber, ...body };
     if (call.isShielded) record.is_shielded = true;
     if (call.undoAfter !== undefined && (job.runsCode || body.call || body.deliver)) {
       record.undo = { after_number: call.undoAfter };
