@@ -310,3 +310,17 @@ def test_a_failed_child_that_nobody_has_awaited_gives_a_warning(scene):
 
     scene.work()
     assert "has returned without awaiting it" in scene.finding(function.submit(), is_bug=False)
+
+
+@only_async
+def test_a_batch_or_a_canceled_task_that_has_lost_a_race_parks_nothing(scene):
+    @scene.workflow(edition=True)
+    async def function(ctx):
+        for _ in range(2):
+            listener = asyncio.create_task(in_coroutine(ctx.signal("stop")))
+            await ctx.first(ctx.batch("edit", max_wait=1), listener, ctx.step("tick", int))
+            listener.cancel()
+        return await ctx.signal("edit", timeout=0, default="none")
+
+    scene.work()
+    assert function.submit().result(SECONDS) == "none"

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, suppress
 
 import pytest
@@ -260,3 +261,18 @@ async def entered_twice(ctx):
 def test_local_misuse_is_a_bug(function, message):
     with pytest.raises(TaskError, match=message):
         asyncio.run(workflow(function)())
+
+
+@only_plain
+def test_a_thread_undoes_its_own_block_before_the_function_does(scene):
+    def book(ctx):
+        with ctx.undo("release", scene.note, "release"):
+            decline(ctx.uuid())
+
+    def block(ctx):
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(book, ctx).result()
+
+    order = order_of(scene, block)
+    scene.work(replay_always=True)
+    assert (scene.ended(order.submit()).state, scene.notes()) == ("failed", ["charge", "release", "refund"])
