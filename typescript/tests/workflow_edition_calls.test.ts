@@ -280,6 +280,7 @@ test.each<[string, Code]>([
   ["args: must be an array", (ctx) => ctx.step("pay", String, { args: 1 as never })],
   ["plan: has no result", (ctx) => ctx.call({ steps: [] })],
   ["gives only its counts", (ctx) => ctx.call({ task: echo, items: [1] })],
+  ["is reserved for ctx.serve", (ctx) => ctx.publish("state", {})],
   ["payload: is unfit", (ctx) => ctx.call(picky)],
   ["ctx.uuid() is used without await", (ctx) => `order-${ctx.uuid()}`],
   ["target: must be a task's id", (ctx) => ctx.send(7 as never, "go")],

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { checkMethods, EDITION, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../base/arguments.js";
 import { type Duration, milliseconds, requireUnit, type WithUnits } from "../base/duration.js";
 import { HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../base/errors.js";
-import { stringify } from "../base/json.js";
+import { Raw, stringify } from "../base/json.js";
 import * as options from "../base/options.js";
 import type { Target } from "../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
@@ -288,6 +288,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   /**
    * Sets a value that clients can read without a worker, also after the task's end. Null removes the name. A task can
    * have 32 names, with 1 MiB of JSON in all. This makes no journal entry, and must be called outside steps.
+   * An app reserves the name `state` for `serve`.
    */
   publish(name: string, value: unknown): void {
     const { journal, policy, stepTry } = this.#source;
@@ -297,6 +298,10 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
       throw new HiveError("failed_precondition", message, { nextStep: "publish its result after it, or use ctx.emit" });
     }
     checkName(name);
+    // The node knows an entity by this name. Only ctx.serve can pass a Raw.
+    if (name === "state" && policy.refusesTraps && !(value instanceof Raw)) {
+      throw invalid("name", '"state" is reserved for ctx.serve', 'publish under another name, such as "status"');
+    }
     const text = stringify(value, "value");
     journal.races.noteAction();
     journal.tell((machine) => machine.publish(name, text));
