@@ -164,6 +164,7 @@ def plan_without_result():
         (lambda ctx: ctx.undo("undo", int, backoff=0), "backoff"),
         (lambda ctx: ctx.call("child", max_attempts=0), "max_attempts"),
         (lambda ctx: ctx.sleep("nap", datetime.fromisoformat("2030-01-01")), "duration"),
+        (lambda ctx: ctx.publish("state", {}), "name"),
         (lambda ctx: ctx.call("item", items=[1]), "child"),
         (lambda ctx: ctx.call(plan_without_result()), "child"),
     ],

@@ -130,7 +130,8 @@ class DurableCalls:
 
     def publish(self, name: str, value: Any) -> None:
         """Shows clients a copy of ``value``, from when the function next waits, starts work or ends. None removes the
-        name. A task has at most 32 names, with 1 MiB in all. It is not awaited, and raises inside a step."""
+        name. A task has at most 32 names, with 1 MiB in all. It is not awaited, and raises inside a step.
+        In an app, the name ``"state"`` is reserved for :meth:`serve`."""
         self._front().publish(name, value)
 
     def emit(self, value: Any) -> None:

@@ -269,6 +269,9 @@ class Front:
                 next_step="publish the step's result after it has returned, or use ctx.emit",
             )
         check_name(name)
+        if name == "state" and journal.policy.refuses_traps and type(value) is not values.Encoded:
+            problem = '"state" is reserved for ctx.serve, because it marks a run as an entity'
+            raise InvalidArgumentError(problem, field="name", next_step='publish under another name, such as "status"')
         text = values.json_of(value)
         with journal as machine:
             machine.publish(name, text)
