@@ -6,7 +6,7 @@ import threading
 from datetime import datetime
 
 import pytest
-from durable_scene import editions, only_async, only_plain, scene  # noqa: F401
+from durable_scene import editions, only_async, only_plain, scene, stop  # noqa: F401
 from waiting_for import SECONDS
 
 from hive_orchestration import (
@@ -164,6 +164,8 @@ def plan_without_result():
         (lambda ctx: ctx.undo("undo", int, backoff=0), "backoff"),
         (lambda ctx: ctx.call("child", max_attempts=0), "max_attempts"),
         (lambda ctx: ctx.sleep("nap", datetime.fromisoformat("2030-01-01")), "duration"),
+        (lambda ctx: ctx.send("t1", "prices", {7: 1}), "value"),
+        (lambda ctx: ctx.call("child", {7: 1}), "payload"),
         (lambda ctx: ctx.publish("state", {}), "name"),
         (lambda ctx: ctx.call("item", items=[1]), "child"),
         (lambda ctx: ctx.call(plan_without_result()), "child"),
@@ -290,12 +292,47 @@ def test_a_coroutine_that_has_lost_a_race_and_still_listens_parks_the_run(scene)
 
 
 @only_async
-def test_a_signal_that_a_loser_has_taken_gives_a_warning(scene):
-    handle = subscription(scene, in_coroutine, edition=False)
+@editions
+def test_a_signal_that_a_loser_has_taken_is_a_finding(scene, edition):
+    handle = subscription(scene, in_coroutine, edition=edition)
     handle.signal("stop")
     scene.work()
-    scene.wait_suspended(handle)
-    assert "has taken the signal 'stop'" in scene.log(handle)
+    handle.signal("stop")
+    assert "has taken the signal 'stop'" in scene.finding(handle, is_bug=edition)
+
+
+@only_async
+def test_a_loser_that_the_function_races_again_has_lost_nothing(scene):
+    @scene.workflow(edition=True)
+    async def function(ctx):
+        listener = asyncio.create_task(in_coroutine(ctx.signal("edit")))
+        await ctx.first(listener, ctx.signal("month"))
+        await ctx.step("bill", int)
+        await asyncio.wait([listener])
+        return await ctx.signal("edit")
+
+    handle = function.submit()
+    for value, name in enumerate(["month", "edit", "edit"]):
+        handle.signal(name, value)
+    scene.work()
+    assert handle.result(SECONDS) == 2
+
+
+@only_plain
+def test_a_past_timeout_parks_a_run_that_has_moved_into_an_app(scene):
+    def function(ctx):
+        ctx.signal("coupon", timeout=0)
+        ctx.signal("go")
+
+    handle = scene.workflow(function).submit()
+    worker = scene.work()
+    scene.wait_open(handle, "go")
+    stop(worker)
+    moved = scene.workflow(function, edition=True)
+    assert [run.outcome for run in Worker(tasks=[moved], url=scene.server.url).rehearse()] == ["bug"]
+    scene.work()
+    handle.signal("go")
+    assert "pass default=" in scene.wait_parked(handle)
 
 
 @only_plain

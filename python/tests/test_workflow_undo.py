@@ -276,3 +276,20 @@ def test_a_thread_undoes_its_own_block_before_the_function_does(scene):
     order = order_of(scene, block)
     scene.work(replay_always=True)
     assert (scene.ended(order.submit()).state, scene.notes()) == ("failed", ["charge", "release", "refund"])
+
+
+@pytest.mark.parametrize("scene", ["plain-processes"], indirect=True)
+@pytest.mark.parametrize(("trouble", "end"), [("timeout", "canceled"), ("crash", "canceled"), ("crash", "completed")])
+def test_a_run_without_attempts_waits_for_an_operator(scene, trouble, end):
+    def ship():
+        if "repaired" not in scene.notes():
+            current_context().canceled.wait(SECONDS) if trouble == "timeout" else os._exit(9)
+
+    order = order_of(scene, lambda ctx: ctx.step("ship", ship, max_attempts=5))
+    scene.work()
+    handle = order.with_options(max_attempts=1, run_timeout=3 if trouble == "timeout" else SECONDS).submit()
+    scene.wait_parked(handle)
+    assert scene.client.get_task(handle.task_id).parking["cause"] == "attempts"
+    scene.note("repaired")
+    handle.cancel() if end == "canceled" else scene.client.retry_task(handle.task_id)
+    assert (scene.ended(handle).state, scene.notes()[2:]) == (end, ["refund"] * (end == "canceled"))

@@ -36,6 +36,7 @@ from ..messages.entries import (
 from ..messages.exchange import encode, milliseconds
 from ..messages.specs import _names, _put_payload, _time_text
 from ..reports.failures import sendable
+from ..values.dict_keys import check_keys
 from . import groups, values
 from .caller import Caller
 from .changed_arguments import Argument, ChangedArguments
@@ -223,9 +224,10 @@ class Front:
         waits: bool,
     ) -> Any:
         """See :meth:`Context.signal`."""
-        if default is NO_DEFAULT and not self.journal.policy.signal_timeout_raises:
-            default = None
-        call, outcome = Call(TIMEOUT, name, is_endless=timeout is None), self._reader(result_type, default)
+        call, policy = Call(TIMEOUT, name, is_endless=timeout is None), self.journal.policy
+        outcome = self._reader(result_type, None if default is NO_DEFAULT else default)
+        if default is NO_DEFAULT and policy.signal_timeout_raises:
+            outcome = functools.partial(values.required_signal, outcome, is_bug=policy.signal_timeout_is_bug)
         return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)
 
     def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None, waits: bool) -> Any:
@@ -244,6 +246,7 @@ class Front:
         if rejection is not None:
             body.update(is_rejected=True, message=sendable(rejection[:_MESSAGE_MAX]))
         # A replay encodes it too, because the function may have caught the error of a bad value.
+        self._check_keys(value if expects_reply else None, f"the reply to {request.name}")
         text = values.reply_json(value) if expects_reply and value is not None else b""
         if request in self._answered:
             journal.note(USAGE, f"the function answers {described(request)} twice; call reply or reject only once")
@@ -300,6 +303,8 @@ class Front:
         kwargs, expects_result = checked_options(target, kwargs) if journal.policy.refuses_traps else (kwargs, False)
         child = child_of(target, args, kwargs, has_modules=has_modules)
         outcome = functools.partial(values.call_outcome, child.codec)
+        if isinstance(target, str):
+            self._check_keys(child.arguments, f"the child {target}", "payload")
         if expects_result and target is None:
             outcome = functools.partial(definition_outcome, outcome)
         arguments, records_digest, _ = self._identify(CALL, child.name, *child.arguments)
@@ -323,6 +328,7 @@ class Front:
         body: dict[str, Any] = {}
         if signal is not None:
             check_name(signal)
+            self._check_keys(value, f"the message {signal}")
             body = _snapshot({"signal": signal, "value": value}, journal)
         name = derived_name(child.key.name, ".id" if signal is None else f".signal:{signal}")
         outcome = functools.partial(values.send_outcome, signal is None)
@@ -411,6 +417,9 @@ class Front:
             causes.append("the task was canceled, and the function may wait for a branch that the cancel has ended")
         return next(filter(None, causes), "")
 
+    def _check_keys(self, value: Any, subject: str, field: str = "value") -> None:
+        check_keys(value, field, subject, is_error=self.journal.policy.refuses_traps)
+
     def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
         """A step without an effect needs no body, and only one record."""
         check_name(name)
@@ -434,6 +443,7 @@ class Front:
     ) -> Any:
         journal, driver = self.journal, self.caller.driver()
         check_name(name)
+        self._check_keys(value, f"the message {name}")
         is_own = receiver.address.get("task_id") == journal.context.task_id  # a rerun has another id
         arguments = self.caller.fingerprint((None if is_own else receiver.address, value), {})
         call = Call(kind, name if kind == ASK else derived_name("send:", name), arguments)

@@ -17,7 +17,7 @@ from .branches import Branches
 from .handles import Handle, Member, Read
 from .journal import Journal
 from .machine.calls import Call, CancelReached, Group, Wait
-from .machine.findings import CONDITION, LOST_SIGNAL, STRAY, USAGE, described
+from .machine.findings import CONDITION, LOST_SIGNAL, USAGE, described
 from .machine.protocol import Phase
 from .machine.waits import Agenda
 from .outcomes import Suspended
@@ -33,8 +33,8 @@ else:
 
 _COMPARED_MAX = 100  # so that very many branches take linear time
 _LOSER = (
-    "a task that has lost a race {} the signal {!r}, which a new wait then misses; cancel that task after the race, or"
-    " pass the wait itself to ctx.first"
+    "a task that has lost a race {} the signal {!r}, which a new wait then misses; cancel that task after the race,"
+    " read its result(), or pass the wait itself to ctx.first"
 )
 _is_done = asyncio.Future.done
 
@@ -99,20 +99,21 @@ class Listeners:
                 for name in names & _awaited_signals(other):
                     self.journal.note(LOST_SIGNAL, _LOSER.format("still waits for", name))
         for name in names & self._unread.keys():
-            if self._unread.pop(name) is not new.listener:
-                self.journal.note(STRAY, _LOSER.format("has taken", name))
+            if self._unread.pop(name).done():  # otherwise it is acting on the signal
+                self.journal.note(LOST_SIGNAL, _LOSER.format("has taken", name))
 
     def _note_loser(self, pending: Pending) -> None:
-        """The function may still read the task's result. An ``await`` of an ended task does not show."""
+        """The function may still read the task, or race it again. An ``await`` of an ended task does not show."""
         task, entry = pending.listener, pending.wait.entry if isinstance(pending.wait, Call) else None
         if task is None or entry is None or entry.key.kind != SIGNAL:
             return
         self._unread[entry.key.name] = task
-        override(task, result=functools.partial(self._read_loser, task))
+        for method in ("result", "add_done_callback"):
+            override(task, **{method: functools.partial(self._read_loser, task, method)})
 
-    def _read_loser(self, task: asyncio.Task[Any]) -> Any:
+    def _read_loser(self, task: asyncio.Task[Any], method: str, *args: Any, **options: Any) -> Any:
         self._unread = {name: other for name, other in self._unread.items() if other is not task}
-        return type(task).result(task)
+        return getattr(type(task), method)(task, *args, **options)
 
     def unshielded(self) -> list[Pending]:
         """The futures that are awaited outside all shields."""

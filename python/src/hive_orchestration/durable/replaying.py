@@ -49,6 +49,6 @@ def assignment_of(journal: Any, *, is_structured: bool = False) -> dict[str, Any
     ``is_structured`` applies to a bare list of entries, which does not say how its run began."""
     page = page_of(journal)
     if "step_key_prefix" not in page and any(one.get("digest") or one.get("is_marker") for one in page["entries"]):
-        page = {"step_key_prefix": "replay/0", "is_structured": is_structured, **page}
-    run = {name: page[name] for name in ("step_key_prefix", "is_structured") if name in page}
+        page = {"step_key_prefix": "replay/0", "is_structured": is_structured, "is_guarded": True, **page}
+    run = {name: page[name] for name in ("step_key_prefix", "is_structured", "is_guarded") if name in page}
     return {**run, "journal": page}

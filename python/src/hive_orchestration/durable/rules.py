@@ -34,6 +34,7 @@ class Rules(NamedTuple):
             parks=options.on_bug == "park",
             limits=has_limits,
             kept_limits=has_limits and options.keep_limits,
+            unguarded=not assignment.get("is_guarded"),
             old_journal=not prefix,
             level_21=level < JOURNAL_LEVEL,
             old_node=level < WORKFLOW_LEVEL,

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from types import MemberDescriptorType
 from typing import Any, Callable, NamedTuple, TypeVar, get_args, get_origin
 
-from ..context.durable_calls import NO_DEFAULT
 from ..errors import InvalidArgumentError, SignalTimeoutError, TaskCanceledError, TaskFailedError, cache_remedy
 from ..messages.answers import JSON_TYPE, Task, decoded
 from ..messages.entries import CANCELED, COMPLETED, FAILED, SIGNAL, WITHDRAWN, Entry, Key
@@ -231,11 +230,17 @@ def signal_reader(result_type: Any, default: Any, note_misfit: Callable[[Key], N
 
 
 def signal_outcome(codec: Codec | None, default: Any, entry: Entry) -> Any:
-    """A signal's value, or ``default`` if the entry is its timeout. Without one, raises SignalTimeoutError."""
-    if entry.key.kind != SIGNAL and default is NO_DEFAULT:
-        advice = "catch this error, or pass default="
-        raise standing_for(entry, SignalTimeoutError(f"no signal {entry.key.name!r} came in time", next_step=advice))
+    """A signal's value, or ``default`` if the entry is its timeout."""
     return rebuilt(entry, codec) if entry.key.kind == SIGNAL else default
+
+
+def required_signal(outcome: Outcome, entry: Entry, *, is_bug: bool) -> Any:
+    """A signal's value. Raises SignalTimeoutError if the entry is its timeout."""
+    if entry.key.kind == SIGNAL:
+        return outcome(entry)
+    advice = "catch this error, or pass default="
+    failure = SignalTimeoutError(f"no signal {entry.key.name!r} came in time", next_step=advice)
+    raise failure if is_bug else standing_for(entry, failure)
 
 
 def _checked_signal_outcome(

@@ -22,7 +22,7 @@ WORKFLOW_LEVEL = 21
 
 _NAME = re.compile(r"[^#\x00-\x1f\x7f\ud800-\udfff]+")
 _NAME_BYTES_MAX = 128
-_FIRST_PAGE_FIELDS = ("step_key_prefix", "is_structured", "stream_bytes")
+_FIRST_PAGE_FIELDS = ("step_key_prefix", "is_structured", "is_guarded", "stream_bytes")
 
 
 class Key(NamedTuple):

@@ -93,6 +93,8 @@ class Policy(NamedTuple):
     """A value that would not mean what it says is an error, such as a time without a zone."""
     signal_timeout_raises: bool = False
     """A wait for a signal raises at its timeout, unless it has a default."""
+    signal_timeout_is_bug: bool = False
+    """That error is no expected failure, because the run began with code that may have gone on after the timeout."""
     keeps_lost_signals: bool = False
     """A wait for a signal that is passed to ``create_task`` still takes one only while it is awaited."""
     copies_arguments: bool = False
@@ -195,6 +197,7 @@ _ROWS: dict[str, dict[str, Any]] = {
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
     "replay_always": {"lingers": False, "replays_always": True},
+    "unguarded": {"signal_timeout_is_bug": True},
     "old_journal": {"has_digests": False, "follows_changed_arguments": False},
     "level_21": {"has_undo": False},
     "old_node": {"has_level": False, "has_undo": False, "opens_steps": False, "parks": False},
