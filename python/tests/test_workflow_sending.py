@@ -183,13 +183,14 @@ def test_a_local_id_without_await_is_a_bug():
         asyncio.run(function())
 
 
-def test_local_messages_need_a_target_and_eager_mode(capsys):
+def test_local_messages_need_a_target_and_eager_mode():
     entity = Hive("shop", edition=2027).workflow(stock)
 
     @workflow
     def order(ctx):
         ctx.send(entity.keyed("books"), "add", 5)
-        ctx.send(entity.keyed("books"), "add", 100, delay="1h")
+        with pytest.raises(HiveError, match="has a delay"):
+            ctx.send(entity.keyed("books"), "add", 100, delay="1h")
         return ctx.ask(entity.keyed("books"), "add", -1)
 
     with pytest.raises(InvalidArgumentError, match=r"function\.keyed"):
@@ -198,4 +199,3 @@ def test_local_messages_need_a_target_and_eager_mode(capsys):
         order()
     with testing.eager():
         assert order.submit().result() == 4
-    assert "has a delay" in capsys.readouterr().err

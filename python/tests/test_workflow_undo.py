@@ -7,6 +7,7 @@ from contextlib import AsyncExitStack, ExitStack, suppress
 
 import pytest
 from durable_scene import editions, in_all_modes, only_async, only_plain, scene  # noqa: F401
+from file_rig import Rig
 from waiting_for import SECONDS
 
 from hive_orchestration import FailedPreconditionError, TaskError, TaskStoppedError, current_context, testing, workflow
@@ -293,3 +294,13 @@ def test_a_run_without_attempts_waits_for_an_operator(scene, trouble, end):
     scene.note("repaired")
     handle.cancel() if end == "canceled" else scene.client.retry_task(handle.task_id)
     assert (scene.ended(handle).state, scene.notes()[2:]) == (end, ["refund"] * (end == "canceled"))
+
+
+@only_plain
+def test_an_undo_that_fails_after_a_cancel_is_listed_as_a_failure(scene, tmp_path):
+    order = order_of(scene, lambda ctx: ctx.signal("address"), decline, max_attempts=1)
+    scene.work()
+    scene.wait_suspended(handle := order.submit())
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"
+    assert handle.task_id in Rig([scene.server], tmp_path).ctl("task", "failures")

@@ -173,7 +173,8 @@ class Front:
         self.journal.require_level("ctx.send()", "1.3.0")
         timing = {} if delay is None else {"delay_ms": _milliseconds(delay, "delay")}
         if timing.get("delay_ms") and self.journal.policy.is_local:
-            self.journal.warn_once(f"the signal {name!r} has a delay, so it does not arrive without a node")
+            problem = f"the signal {name!r} has a delay, which needs a node"
+            raise FailedPreconditionError(problem, next_step="test this with the fixture hive_server")
         return self._deliver(STEP, Receiver(target), name, value, timing=timing, outcome=sent_outcome, waits=waits)
 
     def ask(

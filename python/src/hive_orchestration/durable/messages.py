@@ -50,8 +50,6 @@ class Receiver:
         """Stands in for the node, and returns the fields of the closed entry. Call it in a context of its own."""
         if not providers.is_eager():  # a unit test must not reach a real node by accident
             return _failed("Undeliverable", "a message needs a node, or testing.eager()")
-        if record.get("delay_ms"):  # an entity that reminds itself would never come to rest
-            return {"outcome": COMPLETED}
         create_check.set(None)
         handle = Handle(self._target, get_client()) if isinstance(self._target, str) else self._target
         try:
