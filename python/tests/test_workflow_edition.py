@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 
 import pytest
@@ -362,3 +363,25 @@ def test_a_batch_or_a_canceled_task_that_has_lost_a_race_parks_nothing(scene):
 
     scene.work()
     assert function.submit().result(SECONDS) == "none"
+
+
+def test_a_step_whose_arguments_do_not_fit_is_a_bug():
+    def function(ctx):
+        ctx.step("put", lambda key: key, "a", timeout="5s")
+
+    with pytest.raises(TaskError, match="pass step_timeout"):
+        call_directly(function)
+
+
+@only_plain
+def test_a_rehearsal_does_not_blame_the_code_for_a_slow_thread(scene):
+    @scene.workflow
+    def function(ctx):
+        with ThreadPoolExecutor(1) as pool:
+            if scene.count("pass") == 1:
+                pool.submit(ctx.step, "row", int)
+            pool.submit(ctx.signal, "go").result()
+
+    scene.work()
+    scene.wait_suspended(function.submit())
+    assert Worker(tasks=[function], url=scene.server.url).rehearse() == []

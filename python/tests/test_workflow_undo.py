@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, suppress
 
@@ -11,6 +12,7 @@ from file_rig import Rig
 from waiting_for import SECONDS
 
 from hive_orchestration import FailedPreconditionError, TaskError, TaskStoppedError, current_context, testing, workflow
+from hive_orchestration.durable import steps
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -244,6 +246,17 @@ async def plain_block(ctx):
         pass
 
 
+async def late_binding(ctx):
+    async with AsyncExitStack() as stack:
+        for seat in "AB":
+            await stack.enter_async_context(ctx.undo("release", lambda: seat))  # noqa: B023 - the mistake under test
+
+
+async def steps_in_undo(ctx):
+    async with ctx.undo("refund", lambda: ctx.step("mail", int)):
+        decline()
+
+
 async def entered_twice(ctx):
     block = ctx.undo("refund", int)
     async with block, block:
@@ -257,6 +270,8 @@ async def entered_twice(ctx):
         (no_block, "has no block"),
         (plain_block, "async with"),
         (entered_twice, "twice"),
+        (late_binding, "as an argument"),
+        (steps_in_undo, "nest one"),
     ],
 )
 def test_local_misuse_is_a_bug(function, message):
@@ -304,3 +319,21 @@ def test_an_undo_that_fails_after_a_cancel_is_listed_as_a_failure(scene, tmp_pat
     handle.cancel()
     assert scene.ended(handle).state == "canceled"
     assert handle.task_id in Rig([scene.server], tmp_path).ctl("task", "failures")
+
+
+def test_an_undo_waits_for_a_thread_that_ignores_its_stop(scene, monkeypatch):
+    monkeypatch.setattr(steps, "_ABANDON_SECONDS", 0)
+    refunded = threading.Event()
+
+    def post():
+        scene.note("posting")
+        current_context().canceled.wait(SECONDS)
+        scene.note("overtaken" if refunded.wait(0.3) else "posted")
+
+    def block(ctx):
+        ctx.start(ctx.step, "post", post if scene.mode == "plain" else lambda: asyncio.to_thread(post))
+        return ctx.step("ship", lambda: decline(scene.wait_note("posting")), max_attempts=1)
+
+    order = order_of(scene, block, refunded.set)
+    scene.work()
+    assert (scene.ended(order.submit()).state, scene.notes()[-1], refunded.is_set()) == ("failed", "posted", True)

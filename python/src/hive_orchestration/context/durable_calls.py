@@ -206,7 +206,8 @@ class DurableCalls:
         ``ctx.step``, ``ctx.sleep``, ``ctx.signal``, ``ctx.request``, ``ctx.approval``, ``ctx.send`` or ``ctx.ask``,
         followed by its arguments.
 
-        A handle has ``result()`` and ``cancel()``. A child's handle also has ``id()`` and ``signal(name, value)``."""
+        Wait with ``handle.result()``, or in ``async def`` with ``await handle``. A handle has ``cancel()``, and a
+        child's also has ``id()`` and ``signal(name, value)``."""
         front = self._front()
         if getattr(child, "__self__", None) is not self:
             return front.call(child, args, kwargs, waits=False)

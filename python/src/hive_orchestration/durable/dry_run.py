@@ -46,6 +46,8 @@ class DryRun:
     """If it has not finished: the entries that it would start or wait for."""
     unasked: tuple[str, ...] = ()
     """The first recorded entries that it has not asked for, without markers."""
+    is_threaded: bool = False
+    """If so, a thread may still have been about to ask for those."""
 
 
 class _SilentContext(Context):
@@ -114,7 +116,15 @@ def dry_run(
         findings.append(Finding(f"{type(failure).__name__}: {text_of(failure)}", is_bug=True, kind=EXCEPTION))
     following = tuple(dict.fromkeys(str(Key.of(key)) for key in body.get("awaited", ())))
     is_finished = kind in (OWN_END.kind, "restarted", "canceled")
-    return DryRun(tuple(findings), is_finished, result, failure, following, tuple(journal.machine.changes.passed_by()))
+    return DryRun(
+        tuple(findings),
+        is_finished,
+        result,
+        failure,
+        following,
+        tuple(journal.machine.changes.passed_by()),
+        journal.machine.matcher.is_threaded,
+    )
 
 
 def _attempt(

@@ -8,6 +8,7 @@ import json
 import uuid
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
+from types import FunctionType
 from typing import Any, Callable, NoReturn
 
 from ..authoring.signatures import Signature
@@ -157,8 +158,13 @@ class Front:
         context = self.journal.context
         if getattr(function, "__self__", None) is context and function.__name__ in ("send", "ask", "call"):
             return Undo(self.undos, name, functools.partial(function, *args, **kwargs))
-        self._options.take(name, function, dict(kwargs))  # a mistake must show before the block has its effects
-        return Undo(self.undos, name, functools.partial(self.step, name, function, args, kwargs, waits=True))
+        keywords = dict(kwargs)
+        self._options.take(name, function, keywords)  # a mistake must show before the block has its effects
+        is_bare = isinstance(function, FunctionType) and not (
+            args or keywords or function.__defaults__ or function.__kwdefaults__
+        )
+        step = functools.partial(self.step, name, function, args, kwargs, waits=True)
+        return Undo(self.undos, name, step, function if is_bare else None)
 
     def now(self, name: str) -> Any:
         """See :meth:`Context.now`. The node's clock also ends sleeps, so the two agree."""

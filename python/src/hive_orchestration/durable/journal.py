@@ -118,7 +118,9 @@ class Journal:
         step: Any = in_step.get()
         with self.lock:
             if getattr(step, "journal", None) is self:
-                self.note(USAGE, f"the step {str(step.key)!r} calls the {what}, but a step cannot use the journal")
+                problem = f"the step {str(step.key)!r} calls the {what}, but a step cannot use the journal"
+                advice = "; nest one undo block for each step, or use ctx.undo(name, ctx.call, workflow)"
+                self.note(USAGE, problem if step.call.undo_after is None else problem + advice)
             if not self.policy.allows_calls:
                 problem = f"the task calls the {what}, but only a workflow can use the journal"
                 self.note(USAGE, f"{problem}; declare it with @app.workflow")

@@ -32,6 +32,7 @@ class Scope:
         context: object,
         *,
         persists: bool = False,
+        is_undoable: bool = False,
         undo_after: int | None = None,
         expects: Callable[[BaseException], bool] = lambda _: False,
     ) -> None:
@@ -40,6 +41,8 @@ class Scope:
         self.context = context
         self.outer: Scope | None = scope_here(context)
         self.persists: bool = persists or (self.outer is not None and self.outer.persists)
+        self.is_undoable: bool = is_undoable or (self.outer is not None and self.outer.is_undoable)
+        """It is an undo block, or lies in one."""
         self.expects = expects
         self._undo_after = undo_after
         self.tasks: dict[asyncio.Task[Any], None] = {}

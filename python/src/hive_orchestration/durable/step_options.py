@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import threading
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Callable, NamedTuple
 
@@ -31,6 +31,8 @@ class Options(NamedTuple):
 
     retry: Mapping[str, int]
     persists: bool
+    is_undoable: bool
+    """An undo must not overtake its effect, so a canceled try lasts until its threads have ended."""
     timeout_seconds: float
     raises: Classes
     result_type: Any
@@ -59,7 +61,9 @@ class StepOptions:
             retry = {**self._inherited_retry(persists=persists), **retry}
         timeout = self._take_timeout(name, function, kwargs) if "step_timeout" in kwargs else 0.0
         raises = self._take_raises(name, function, kwargs) if "raises" in kwargs else ()
-        return Options(retry, persists, timeout, raises, kwargs.pop("result_type", None))
+        return Options(
+            retry, persists, scope is not None and scope.is_undoable, timeout, raises, kwargs.pop("result_type", None)
+        )
 
     def _take_retry(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> dict[str, int]:
         journal = self._journal
@@ -109,6 +113,17 @@ class StepOptions:
             problem = f"{option} {effect} the step {name!r}, because it goes to the function"
             journal.warn(f"{problem}; {purpose}, use @workflow or an undecorated function without **kwargs")
         return None
+
+
+def misfit_of(function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> str:
+    """Why the function cannot take these arguments; empty if it can, or if that is unknown."""
+    with suppress(TypeError, ValueError):  # many built-in functions have no signature
+        signature = signature_of(function, follow_wrapped=False)
+        try:
+            signature.bind(*args, **kwargs)
+        except TypeError as failure:
+            return str(failure)
+    return ""
 
 
 def _declares(function: Callable[..., Any], name: str) -> bool:

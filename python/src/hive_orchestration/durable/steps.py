@@ -37,13 +37,14 @@ from .machine.calls import Call
 from .machine.findings import MODIFIED, MUTATED, STRAY, USAGE
 from .places import in_step, step_jobs
 from .renames import remark_on
-from .step_options import Options
+from .step_options import Options, misfit_of
 from .streaming import TryOutput
 from .turns import Turns
 from .typed_errors import error_fields
 from .values import encoded
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or its handle's cancel
+_JOB_POLL_SECONDS = 0.02
 _STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
 
 
@@ -157,7 +158,7 @@ class Step:
 
     def stop(self, *, is_withdrawal: bool) -> None:
         """See :class:`Try`."""
-        if is_withdrawal:
+        if is_withdrawal and not self._step.options.is_undoable:
             self._set_alarm(_ABANDON_SECONDS, self._abandon)
         self._ask_to_stop(_Stop.WITHDRAWN if is_withdrawal else _Stop.CANCELED)
 
@@ -389,6 +390,8 @@ class Step:
         journal, context = self.journal, self.journal.context
         if not self._reasons and is_outer_timeout(failure):
             journal.refuse_timeout()
+        if type(failure) is TypeError and journal.policy.refuses_traps:
+            self._check_signature()
         if self._reasons or journal.machine.ending is not None:
             return _STOPPED
         if isinstance(failure, KeyboardInterrupt) and not journal.policy.has_node:
@@ -407,6 +410,12 @@ class Step:
             if remark:
                 context.log(f"hive: {remark}", "stderr")
         return {"outcome": FAILED, **report, **self._retry_fields()}
+
+    def _check_signature(self) -> None:
+        """No retry can help a call that does not fit its function."""
+        if why := misfit_of(self._step.function, self._step.args, self._step.kwargs):
+            advice = "; for a time limit, pass step_timeout" if "timeout" in self._step.kwargs else ""
+            self.journal.note(USAGE, f"the step {self.key} cannot call its function: {why}{advice}")
 
     def _retry_fields(self) -> Mapping[str, Any]:
         fields = {"retry": self._step.options.retry, "is_persistent": self._step.options.persists}
@@ -517,6 +526,14 @@ class LoopStep(Step):
             if inspect.isawaitable(value):
                 value = await await_in_scope(self._interruptible(value))
         except BaseException as failure:
+            with suppress(asyncio.CancelledError):  # the loop is closing
+                while (
+                    jobs
+                    and self._reasons
+                    and self._step.options.is_undoable
+                    and not (self._has_ended or self.journal.is_stopped)
+                ):
+                    await asyncio.sleep(_JOB_POLL_SECONDS)
             warning = f"the step {self.key} was stopped, but its thread job runs on, and may still have its effect"
             self._end(self._failed(failure), blocks=False, warning=warning if jobs and self._reasons else "")
         else:

@@ -5,8 +5,9 @@ Entering a block records nothing. A replay meets the same results in the same or
 
 from __future__ import annotations
 
-from typing import Any, Callable
+from typing import Any, Callable, NamedTuple
 
+from ..base.interpreter import held_by
 from ..base.running_loop import running_loop
 from .bugs import is_bug, text_of
 from .extension import Runtime, Script, run_script
@@ -17,6 +18,22 @@ from .outcomes import Suspended
 from .places import Scope, branch_here, in_scope
 
 
+class _Block(NamedTuple):
+    name: str
+    after_number: int
+    """The last result before it."""
+    closure: Any
+    """The undo's function, if it has no arguments or defaults to tell it from others of the same code."""
+    held: list[Any]
+    """The values of that function's variables when the block was entered."""
+
+    def has_become(self, later: _Block) -> bool:
+        """Whether a loop has rebound the closure's variables, so that it would repeat the later undo."""
+        if self.closure is None or later.closure is None or self.closure.__code__ is not later.closure.__code__:
+            return False
+        return list(map(id, self.held)) != list(map(id, held_by(self.closure))) == list(map(id, later.held))
+
+
 class Undos:
     """The undo blocks of one attempt."""
 
@@ -25,31 +42,37 @@ class Undos:
         self.has_begun = False
         """An undo has begun, so a retry would build on effects that are gone."""
         self._runtime = runtime
-        self._open: dict[Scope, tuple[str, int]] = {}  # with its name, and the last result before it
+        self._open: dict[Scope, _Block] = {}
 
     def refuse_restart(self) -> None:
         """Ends the attempt if any branch is inside a block."""
-        for name, _ in list(self._open.values()):
+        for name, *_ in list(self._open.values()):
             problem = f"ctx.restart was called inside ctx.undo({name!r}), which could then never run"
             self.journal.note(USAGE, f"{problem}; restart after the block")
 
-    def enter(self, name: str) -> Scope:
+    def enter(self, name: str, closure: Any) -> Scope:
         """The calling code enters a block."""
         if not self.journal.policy.owns_work and self._runtime.main_task not in (None, branch_here()):
             self.journal.note(
                 USAGE, f"ctx.undo({name!r}) in a branch needs a workflow, whose end waits for its branches"
             )
         self.journal.check_call(f"undo {name!r}")
-        scope = Scope(self.journal.context)
+        scope = Scope(self.journal.context, is_undoable=True)
         with self.journal as machine:
-            self._open[scope] = name, machine.progress.seen_number
+            block = _Block(name, machine.progress.seen_number, closure, list(held_by(closure)))
+            if closure is not None and any(earlier.has_become(block) for earlier in list(self._open.values())):
+                problem = (
+                    f"the functions of ctx.undo({name!r}) share a loop's variable, so all would undo its last value"
+                )
+                machine.note(USAGE, f"{problem}; pass it as an argument, as in ctx.undo(name, function, item)")
+            self._open[scope] = block
         in_scope.set(scope)
         return scope
 
     def leave(self, scope: Scope, failure: BaseException | None, compensate: Callable[[], Any]) -> Script:
         """The calling code leaves a block, by ``failure`` if there is one."""
         journal, runtime = self.journal, self._runtime
-        name, after_number = self._open[scope]
+        name, after_number, *_ = self._open[scope]
         in_scope.set(scope.outer)
         try:
             if failure is None or not self._is_due(name, scope, failure):
@@ -86,7 +109,8 @@ class Undo:
 
     _scope: Scope | None = None
 
-    def __init__(self, undos: Undos, name: str, compensate: Callable[[], Any]) -> None:
+    def __init__(self, undos: Undos, name: str, compensate: Callable[[], Any], closure: Any = None) -> None:
+        self._closure = closure
         self._undos = undos
         self._name = name
         self._compensate = compensate
@@ -114,7 +138,7 @@ class Undo:
     def _enter(self) -> None:
         if self._scope is not None:
             self._refuse("is entered twice; call it once for each block")
-        self._scope = self._undos.enter(self._name)
+        self._scope = self._undos.enter(self._name, self._closure)
 
     def _needs_leaving(self) -> bool:
         """After the attempt, the garbage collector may close the function in any thread and context."""

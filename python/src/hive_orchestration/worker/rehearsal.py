@@ -181,7 +181,7 @@ def _findings_of(run: DryRun) -> tuple[Finding, ...]:
         kind, names = type(run.failure).__name__, ", ".join(run.unasked)
         message = f"the code has changed: it ends with {kind}, but has not asked for {names}"
         return (*run.findings, Finding(message, is_bug=True, kind=UNASKED))
-    if run.findings or run.is_finished or not run.unasked:
+    if run.findings or run.is_finished or run.is_threaded or not run.unasked:
         return run.findings
     message = (
         f"the code has changed: it waits, but has not asked for {', '.join(run.unasked)}; unless it does so before any"
