@@ -284,6 +284,23 @@ test.each([
   expect((await handle.logs()).match(/ctx.stepKey[^;]*/g)).toEqual(warnings);
 });
 
+test.each([
+  ["at their start", false, false],
+  ["after an await, where a queue could do the same", true, true],
+])("concurrent steps that read their own keys twice %s: a warning is %s", async (_, awaits, isWarned) => {
+  const paying = task("paying", (_, ctx) => {
+    const pay = async () => {
+      if (awaits) await Promise.resolve();
+      return [ctx.stepKey, ctx.stepKey];
+    };
+    return ctx.all([ctx.step("a", pay), ctx.step("b", pay)]);
+  });
+  await work([paying]);
+  const handle = await paying.submit();
+  await handle.result();
+  expect((await handle.logs()).includes("has read it before")).toBe(isWarned);
+});
+
 test("a step that uses the journal fails its task for good", async () => {
   const nested = task("nested", (_, ctx) => ctx.step("outer", () => ctx.sleep("inner", 1)));
   await work([nested]);

@@ -3,7 +3,17 @@ import { spawn } from "node:child_process";
 import { on, once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { Client, type Handle, Hive, TaskError, task, workflow, type WorkflowContext } from "hive-orchestration";
+import {
+  type Api,
+  Client,
+  type Context,
+  type Handle,
+  Hive,
+  TaskError,
+  task,
+  workflow,
+  type WorkflowContext,
+} from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished } from "vitest";
 import { hang, nameOf, outcomes } from "./flows.js";
@@ -105,6 +115,25 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     expect([keys.length, new Set(keys).size]).toEqual([13, 1]);
     await expect(run.retry()).rejects.toThrow("undo");
     await expect(run.rerun({ from: "refund" })).rejects.toThrow("undo");
+  });
+
+  longTest("a run that has used up its run timeouts waits, and undoes at a cancel", async () => {
+    const code: Code = (ctx) => ctx.undo("refund", () => {}, () => ctx.step("charge", hang(ctx)));
+    const run = await flow.submit(codes.push(code) - 1, { runTimeout: "3s", maxAttempts: 1 });
+    await bugOf(run);
+    expect((await run.get()).status.journal?.parking?.cause).toBe("attempts");
+    await run.cancel();
+    expect([await stateOf(run), await outcomes(run)]).toEqual(["canceled", ["charge canceled", "refund completed"]]);
+  });
+
+  test("an undo that fails for good after a cancel is listed among the failures", async () => {
+    const run = await start((ctx) => ctx.undo("refund", decline, () => ctx.signal("never")));
+    await run.waitUntilAsked("never");
+    await run.cancel();
+    await run.ended();
+    const query = { type: flow.type, with_error_groups: true };
+    const { error_groups } = await client.request<Api.ListTasksResponse>("GET", "/tasks", { query });
+    expect(error_groups.map(({ reason }) => reason)).toContain("cleanup_failed");
   });
 
   test("an undo that sends from its step parks, and goes on as { calls }", async () => {
@@ -232,12 +261,30 @@ test("outside an app, a changed prompt and too many attempts give warnings", asy
     await ctx.approval("payout", { prompt });
     return ctx.step("pay", () => ++tries > 4 || Promise.reject(new Error("down")), { maxAttempts: 5000, backoff: 1 });
   });
-  await work([payout]);
+  const worker = await work([payout]);
   const run = await payout.submit();
   await reaches(run, "suspended");
   prompt = "Pay 9000?";
+  expect((await worker.rehearse()).runs).toMatchObject([{ outcome: "warning" }]);
+  expect((await replay(payout, await run.journal())).next).toEqual(["payout"]);
   await run.approve("payout");
   expect([await run.result(), await run.logs()]).toEqual([true, expect.stringMatching(/now asks.*at most 1000/s)]);
+});
+
+test("a run that had passed a signal's timeout parks when its function moves into an app", async () => {
+  const code = (_: unknown, ctx: Context) => ctx.signal("early", { timeout: "1ms" }).then(() => ctx.signal("go"));
+  const before = workflow("moving", code);
+  const worker = await work([before]);
+  const run = await before.submit(null);
+  await run.waitUntilAsked("go");
+  await worker.stop();
+  const app = new Hive("moved", { edition: 2027, grace: "1m" });
+  app.workflow("moving", { prefix: false }, code);
+  expect((await app.rehearse()).runs).toMatchObject([{ outcome: "bug" }]);
+  onTestFinished(() => app.stop());
+  await app.start();
+  await run.signal("go");
+  expect(await bugOf(run)).toContain("no signal 'early' came in time");
 });
 
 test("a plain task undoes its block at a cancel", async () => {

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { checkMethods, EDITION, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../base/arguments.js";
 import { type Duration, milliseconds, requireUnit, type WithUnits } from "../base/duration.js";
-import { HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../base/errors.js";
+import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../base/errors.js";
 import { Raw, stringify } from "../base/json.js";
 import * as options from "../base/options.js";
 import type { Target } from "../base/target.js";
@@ -23,15 +23,7 @@ import type { Journal } from "./journal.js";
 import { type Call, type CallSpec, Group, MARK, type RecordBody } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
 import { askFor, type MessageTarget, sendMessage } from "./messages.js";
-import {
-  type Approval,
-  approvalOutcome,
-  consentOutcome,
-  firstOf,
-  signalOutcome,
-  stepOutcome,
-  throwFor,
-} from "./outcomes.js";
+import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, throwFor } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { type Activity, currentScope, type StepTry } from "./places.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
@@ -249,13 +241,13 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     how: { schema?: Schema<unknown, Value>; timeout?: Time },
   ): Promise<Value | TimedOut>;
   signal(name: string, how: SignalOptions = {}): Promise<unknown> {
-    const { signalTimeoutRaises } = this.#source.policy;
+    const { signalTimeoutRaises, predatesEdition } = this.#source.policy;
     const { schema, timeout, default: fallback } = how;
     const throws = signalTimeoutRaises && !("default" in how);
     const outcome = (entry: Entry) => {
-      if (entry.key.kind !== "signal") return throws ? throwFor(entry, new SignalTimeoutError(name)) : fallback;
+      if (entry.key.kind !== "signal") return throws ? this.#giveUp(entry, new SignalTimeoutError(name)) : fallback;
       const value = signalOutcome(entry, schema);
-      return signalTimeoutRaises ? (value ?? null) : value; // an empty signal must not look like a timeout
+      return predatesEdition ? value : (value ?? null); // an empty signal must not look like a timeout
     };
     return Pending.of(this.#journal, this.#waitForSignal(name, timeout), outcome);
   }
@@ -336,7 +328,11 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const duration_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
     const call = this.#wait("approval", name, wait, prompt ?? "");
-    return Pending.of(this.#journal, call, allowRejection ? approvalOutcome : consentOutcome);
+    return Pending.of(this.#journal, call, (entry) => {
+      const answer = approvalOutcome(entry);
+      if (answer.approved || allowRejection) return answer;
+      return this.#giveUp(entry, new ApprovalRejectedError(String(call.key), answer));
+    });
   }
 
   /** Runs a child plan or definition. */
@@ -438,7 +434,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
       const isThenable = member !== promise && !(promise instanceof Pending);
       const outcome = () => {
         if (!isThenable) return won(index, () => promise);
-        if (journal.callCount === callsBefore || journal.link.policy.refusesTraps) return won(index, () => member);
+        if (journal.callCount === callsBefore || !journal.link.policy.predatesEdition) return won(index, () => member);
         // A lazy thenable starts again here. Stored journals have the calls of both starts, so that must stay.
         return this.#warnOfRepeat(won(index, () => promise));
       };
@@ -491,6 +487,12 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
     return Pending.of(this.#journal, this.#journal.call(spec), outcome);
+  }
+
+  /** In a run whose function has since moved into an app, the error counts as a bug: it parks, and undoes nothing. */
+  #giveUp(entry: Entry, error: Error): never {
+    if (this.#source.policy.predatesEdition) throw error;
+    return throwFor(entry, error);
   }
 
   #forOldNode<Plan>(plan: Plan): Plan {

@@ -1,7 +1,6 @@
 // The values and errors that a function gets for its entries.
 import {
   type Approval,
-  ApprovalRejectedError,
   hasCode,
   StepFailed,
   TaskCanceledError,
@@ -112,10 +111,4 @@ export function approvalOutcome(entry: Entry): Approval {
     timedOut ? { message: entry.message } : entry.value
   ) as Partial<Approval>;
   return { approved: approved === true, timedOut, message: message ?? "", data, by: by ?? "", at: at ?? "" };
-}
-
-/** The same, but throws unless the answer is a yes. */
-export function consentOutcome(entry: Entry): Approval {
-  const answer = approvalOutcome(entry);
-  return answer.approved ? answer : throwFor(entry, new ApprovalRejectedError(String(Key.of(entry)), answer));
 }

@@ -38,6 +38,7 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
     limits: hasLimits && !keepLimits,
     kept_limits: hasLimits && keepLimits,
     replay_always: mode === "replay_always",
+    unguarded: !assignment.is_guarded,
     old_journal: !assignment.step_key_prefix,
     level_21: (assignment.journal_level ?? 0) < JOURNAL_LEVEL,
     old_node: (assignment.journal_level ?? 0) < WORKFLOW_LEVEL,

@@ -84,11 +84,13 @@ export class DryRun extends Attempt {
   readonly #findings: Finding[] = [];
   #hasDiverged = false;
   #lastNumber: number;
+  readonly #isSaved: boolean;
 
   /** `given` needs the spec and the whole journal. */
   constructor(task: TaskRef, given: Given, { connection, around }: Surroundings = {}) {
     const services = servicesOf(task, "dry", () => required(connection), around);
     super("", assignmentOf(task, given), task, services);
+    this.#isSaved = !connection;
     const { entries, last_number = 0 } = given.journal;
     this.#lastNumber = entries.reduce((last, { number }) => Math.max(last, number || 0), last_number);
   }
@@ -154,8 +156,9 @@ export class DryRun extends Attempt {
     this.warn(`an error in an unawaited branch is not handled: ${failureOf(error).message}`);
   }
 
-  override noteFinding(finding: Finding): void {
-    this.#findings.push(finding);
+  /** `replay` throws for any finding, and released tests may hold journals with other prompts. */
+  override noteFinding(finding: Finding & { kind: string }): void {
+    if (finding.isBug || finding.kind !== "prompt" || !this.#isSaved) this.#findings.push(finding);
   }
 
   /** The end of a completed run also cancels its children, so only a cancel that the function has met counts. */

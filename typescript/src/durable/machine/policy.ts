@@ -46,6 +46,8 @@ const PLAIN = {
   refusesTraps: false,
   /** `ctx.signal` throws at its timeout, unless it has a default. */
   signalTimeoutRaises: false,
+  /** The journal began outside an app, so its code may have gone on where an app's calls throw. */
+  predatesEdition: false,
 
   /** The function's declared options also hold for a task that was created without them. */
   heedsDeclared: false,
@@ -116,6 +118,7 @@ const ROWS = {
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },
   replay_always: { avoidsReplays: false, lingers: false, replaysAlways: true },
+  unguarded: { predatesEdition: true },
   old_journal: { hasDigests: false },
   level_21: { hasUndo: false },
   old_node: { hasLevel: false, hasUndo: false, opensSteps: false, parks: false },
