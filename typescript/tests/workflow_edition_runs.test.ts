@@ -296,6 +296,26 @@ test("a plain task undoes its block at a cancel", async () => {
   expect([await stateOf(run), await outcomes(run)]).toEqual(["canceled", ["wait canceled", "refund completed"]]);
 });
 
+longTest("an undo waits for a step that ignores its cancel, also after others are abandoned", async () => {
+  const events: string[] = [];
+  const abandoned = gate();
+  const order = workflow("deaf", async (_, ctx) => {
+    const other = ctx.start(ctx.step("other", () => abandoned.opened));
+    const charge = async () => {
+      await abandoned.opened;
+      events.push("charge");
+    };
+    const block = () => Promise.all([ctx.step("charge", charge), ctx.step("reserve", decline)]);
+    const undone = ctx.undo("refund", () => events.push("refund"), block).catch(nameOf);
+    await ctx.sleep("later", "200ms");
+    other.cancel();
+    await other.result().catch(abandoned.open);
+    await undone;
+  });
+  await order.invoke();
+  expect(events).toEqual(["charge", "refund"]);
+});
+
 /** Starts the worker in programs/transfers.js, and resolves with its first two effects. */
 async function firstEffects(...args: string[]) {
   const program = fileURLToPath(new URL("programs/transfers.js", import.meta.url));

@@ -71,10 +71,12 @@ export function prepareStep(journal: Journal, name: string, code: StepFunction, 
   if (raises?.size) requireLevel(link.policy, "the step option raises");
   const { run, fingerprint } = withArguments(code, args);
   return (): Promise<unknown> => {
-    const isPersistent = link.activity.scope.branches.some(({ traits }) => traits.persists);
+    const { branches } = link.activity.scope;
+    const isUndoable = branches.some(({ traits }) => traits.isUndoable);
+    const isPersistent = branches.some(({ traits }) => traits.persists);
     const retry = stepRetry(link, own, isPersistent);
     const call = journal.call({ kind: "step", name, body: RUN, fingerprint, isSingle: retry?.max_attempts === 1 });
-    journal.steps.add(call, { run, retry, raises, timeoutMs, isPersistent });
+    journal.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable });
     return Pending.of(journal, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
   };
 }

@@ -38,6 +38,8 @@ export interface Body {
   retry: Api.RetryPolicy | undefined;
   /** It is retried without limit, unless `retry` has one. */
   isPersistent: boolean;
+  /** It is in the block of an undo, so only its timeout can abandon it. */
+  isUndoable: boolean;
   /** Of each try. 0: none. */
   timeoutMs: number;
   /** The classes whose errors are recorded with their fields, by name. */
@@ -231,7 +233,9 @@ export class Steps {
     const one = this.#running.get(call);
     if (!one) return; // it has never begun
     if (isWithdrawal) {
-      one.interruptFirmly(withdrawal(`the step ${call.key}`));
+      const reason = withdrawal(`the step ${call.key}`);
+      if (this.#bodies.get(call)?.body.isUndoable) one.interrupt(reason);
+      else one.interruptFirmly(reason);
       return;
     }
     this.#stopReason ??= new TaskStoppedError("the task was canceled, or has timed out");

@@ -24,7 +24,7 @@ export interface UndoCalls {
 
 /** A block, from its entry to the end of its undo. */
 class Block {
-  readonly branch = new Branch({ sparesDetached: true });
+  readonly branch = new Branch({ sparesDetached: true, isUndoable: true });
   /** Leaves the block with this error, whatever its code is waiting for. */
   abort: (error: Error) => void = () => {};
   noteEnd = () => {};

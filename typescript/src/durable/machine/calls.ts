@@ -181,6 +181,8 @@ export function reaches(shields: readonly number[], shield: number): boolean {
 export interface BranchTraits {
   /** The branch's cancel leaves its detached children running. */
   readonly sparesDetached?: boolean;
+  /** An undo may follow, which must not overtake the effects of its steps. */
+  readonly isUndoable?: boolean;
   /** Its steps are retried without limit, unless they have one of their own. */
   readonly persists?: boolean;
   /** Its calls undo a block, which the function had entered after it received this number. */
