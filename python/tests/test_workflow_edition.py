@@ -385,3 +385,25 @@ def test_a_rehearsal_does_not_blame_the_code_for_a_slow_thread(scene):
     scene.work()
     scene.wait_suspended(function.submit())
     assert Worker(tasks=[function], url=scene.server.url).rehearse() == []
+
+
+@pytest.mark.parametrize(("races", "advice"), [(False, "return its .approved"), (True, "test its result()")])
+def test_a_missing_approval_never_counts_as_true(scene, races, advice):
+    @scene.workflow(edition=True)
+    def function(ctx):
+        if races:
+            return bool((yield ctx.first(ctx.start(ctx.approval, "pay"), ctx.start(ctx.sleep, "limit", 0))))
+        return (yield ctx.approval("pay", timeout=0))
+
+    scene.work()
+    assert advice in scene.wait_parked(function.submit())
+
+
+@only_plain
+def test_a_forgotten_child_gives_a_warning(scene):
+    @scene.workflow
+    def function(ctx):
+        ctx.start("unserved")
+
+    scene.work()
+    assert "pass detach=True" in scene.finding(function.submit(), is_bug=False)

@@ -11,7 +11,16 @@ from durable_scene import editions, in_all_modes, only_async, only_plain, scene 
 from file_rig import Rig
 from waiting_for import SECONDS
 
-from hive_orchestration import FailedPreconditionError, TaskError, TaskStoppedError, current_context, testing, workflow
+from hive_orchestration import (
+    Context,
+    FailedPreconditionError,
+    InvalidArgumentError,
+    TaskError,
+    TaskStoppedError,
+    current_context,
+    testing,
+    workflow,
+)
 from hive_orchestration.durable import steps
 
 # ruff: noqa: F811 - the fixture is imported
@@ -337,3 +346,21 @@ def test_an_undo_waits_for_a_thread_that_ignores_its_stop(scene, monkeypatch):
     order = order_of(scene, block, refunded.set)
     scene.work()
     assert (scene.ended(order.submit()).state, scene.notes()[-1], refunded.is_set()) == ("failed", "posted", True)
+
+
+@only_plain
+def test_a_block_that_swallows_the_cancel_still_undoes(scene):
+    def block(ctx):
+        with suppress(Exception):
+            ctx.signal("tip")
+
+    order = order_of(scene, block)
+    scene.work()
+    scene.wait_suspended(handle := order.submit())
+    handle.cancel()
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund"])
+
+
+def test_a_local_undo_checks_its_arguments_before_the_block():
+    with pytest.raises(InvalidArgumentError, match="order_id"):
+        Context().undo("refund", lambda order_id: order_id)

@@ -57,7 +57,7 @@ from .pending import Pending
 from .renames import checked_outcome
 from .requests import Request
 from .shields import Shield
-from .step_options import StepOptions
+from .step_options import StepOptions, misfit_of
 from .steps import Body, Step, step_here
 from .typed_errors import typed_outcome
 from .undo import Undo, Undos
@@ -160,6 +160,8 @@ class Front:
             return Undo(self.undos, name, functools.partial(function, *args, **kwargs))
         keywords = dict(kwargs)
         self._options.take(name, function, keywords)  # a mistake must show before the block has its effects
+        if why := misfit_of(function, args, keywords):
+            raise InvalidArgumentError(f"the undo {name!r} could not call its function: {why}", field="function")
         is_bare = isinstance(function, FunctionType) and not (
             args or keywords or function.__defaults__ or function.__kwdefaults__
         )

@@ -6,9 +6,10 @@ from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
 
 from ..errors import InvalidArgumentError
-from ..messages.entries import CALL, CANCELED
+from ..messages.entries import APPROVAL, CALL, CANCELED
 from .journal import Journal
 from .machine.calls import Call, CancelReached, Group, Wait
+from .machine.findings import CONDITION
 from .shields import shields_here
 from .values import note_earliest
 
@@ -32,6 +33,14 @@ class Handle:
     journal: Journal
     wait: Wait
     read: Read
+    _has_raced_approval = False
+
+    def __bool__(self) -> bool:
+        if self._has_raced_approval:
+            problem = "the winner of ctx.first is used as a condition, so it is true even without an approval"
+            self.journal.note(CONDITION, f"{problem}; test its result()")
+            self.journal.raise_if_over()
+        return True
 
     def id(self) -> Any:
         """The id of the child. This is recorded as a step, which an ``async def`` awaits."""
@@ -83,5 +92,7 @@ def winner_of(members: Sequence[Member], race: Group) -> Handle:
     if isinstance(winner, Call) and winner.entry is not None and winner.entry.outcome == CANCELED:
         raise CancelReached
     handle = next(member.handle for member in members if member.wait is winner)
+    if handle.journal.policy.refuses_traps and any(call.key.kind == APPROVAL for call in race.calls()):
+        handle._has_raced_approval = True  # type: ignore[misc]  # every subclass has a __dict__
     handle.resolve()
     return handle

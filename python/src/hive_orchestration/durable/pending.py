@@ -182,7 +182,7 @@ class Pending(Handle, _Future):
                 message = f"{what} is used as a condition without await, so it is always true"
                 journal.note(CONDITION, f"{message}; await it, or compare the handle with None")
                 journal.raise_if_over()
-        return True
+        return super().__bool__()
 
     def __str__(self) -> str:
         if self._needs_await:

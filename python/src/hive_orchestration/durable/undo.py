@@ -5,10 +5,13 @@ Entering a block records nothing. A replay meets the same results in the same or
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any, Callable, NamedTuple
 
 from ..base.interpreter import held_by
 from ..base.running_loop import running_loop
+from ..context import TaskStoppedError
+from ..messages.entries import CANCELED
 from .bugs import is_bug, text_of
 from .extension import Runtime, Script, run_script
 from .journal import Journal
@@ -74,6 +77,8 @@ class Undos:
         journal, runtime = self.journal, self._runtime
         name, after_number, *_ = self._open[scope]
         in_scope.set(scope.outer)
+        cancel = self._swallowed_cancel(scope) if failure is None else None
+        failure = failure if cancel is None else cancel
         try:
             if failure is None or not self._is_due(name, scope, failure):
                 return
@@ -88,8 +93,17 @@ class Undos:
                 finally:
                     in_scope.set(scope.outer)
                 yield call
+            if cancel is not None:
+                raise cancel
         finally:
             del self._open[scope]
+
+    def _swallowed_cancel(self, scope: Scope) -> BaseException | None:
+        """The run ends as canceled even if the block has caught that, so the block must not count as done."""
+        is_canceled = self.journal.policy.cancel_is_final and self.journal.machine.progress.has_met_cancel
+        if not (is_canceled and any(call.entry and call.entry.outcome == CANCELED for call in scope.calls)):
+            return None
+        return TaskStoppedError() if running_loop() is None else asyncio.CancelledError()
 
     def _is_due(self, name: str, scope: Scope, failure: BaseException) -> bool:
         journal = self.journal

@@ -21,6 +21,7 @@ from ..durable.creates import FunctionCode
 from ..durable.link import Link, NodeLink, Services
 from ..durable.machine.policy import Policy
 from ..durable.machine.protocol import OWN_END, Fate
+from ..durable.outcomes import Approval
 from ..durable.rules import Rules
 from ..durable.stalls import stalls
 from ..durable.values import failed_number, members_of, misfit_signal, nearest_failed_number
@@ -497,6 +498,8 @@ class Run(Context):
             return self._bad_result(
                 "the function returned a coroutine: declare it as async def, or await what it calls"
             )
+        if type(value) is Approval and self.policy().refuses_traps and self.function.signature.result_codec is None:
+            return self._bad_result("an Approval would arrive as a dict, which is always true: return its .approved")
         try:
             if value is None:
                 self.function.signature.check_no_result()

@@ -12,7 +12,7 @@ from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
 from .calls import Call, CancelReached, Wait
 from .changes import Changes
 from .closing import Closing
-from .findings import STRAY, THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
+from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
 from .ledger import Ledger
 from .matching import Matcher
 from .policy import Policy
@@ -565,8 +565,12 @@ class Machine:
         calls, self._loose = [call for call in self._loose if not call.number], []
         for call in filter(self.waits.is_unawaited, calls if closing.returns_uncanceled else ()):
             entry = self.ledger.closed.get(call.key)
-            if call.key.kind == CALL and not call.is_detached and entry is not None and entry.outcome == FAILED:
-                self.note(STRAY, f"{described(call.key)} has failed, but the function has returned without awaiting it")
+            is_lost = entry.outcome == FAILED if entry else not call.shield
+            if call.key.kind == CALL and not call.is_detached and is_lost:
+                problem = f"{described(call.key)} {'has failed' if entry else 'is canceled'}"
+                advice = "the function has returned without awaiting it; await it, or pass detach=True"
+                self.actions.append(Warn(f"{problem}: {advice}"))
+                break
         duties = closing.take_over(calls, self.waits.is_unawaited, self.ledger.closed)
         if duties.members:
             self.waits.watch(duties, closing.agenda)
