@@ -67,6 +67,7 @@ describe("ctx.undo", () => {
     ["a signal's timeout", (ctx) => ctx.signal("paid", { timeout: "1d" }), "no signal 'paid' came in time", 1],
     ["a rejection", (ctx) => ctx.approval("no"), "the approval no was rejected", 1],
     ["an approval's timeout", (ctx) => ctx.approval("late", { timeout: "1d" }), "has no answer in time", 1],
+    ["a step without await", (ctx) => void ctx.step("ship", decline), "the step ship failed", 1],
     ["a failed inner undo", (ctx) => ctx.undo("inner", decline, decline), "the step inner failed", 1],
   ])("after %s", async (_, block, message, count) => {
     let undos = 0;
@@ -94,6 +95,22 @@ describe("ctx.undo", () => {
     });
     await expect(run).rejects.toThrow("declined");
     expect(undone).toEqual(["inner", "outer"]);
+  });
+
+  test("runs if the block swallows the cancel of its branch", async () => {
+    let undos = 0;
+    const run = invoke((ctx) =>
+      Promise.all([ctx.undo("refund", () => ++undos, () => ctx.signal("tip").catch(nameOf)), ctx.step("pay", decline)]),
+    );
+    await expect(run).rejects.toThrow("declined");
+    expect(undos).toBe(1);
+  });
+
+  test("ignores its value, except for a response that has failed", async () => {
+    const statuses = [200, 503];
+    const run = invoke((ctx) => ctx.undo("refund", () => new Response("", { status: statuses.pop() }), decline));
+    await expect(run).rejects.toThrow(/^declined$/);
+    expect(statuses).toEqual([]);
   });
 
   test("reaches an inner block that awaits something from outside", async () => {

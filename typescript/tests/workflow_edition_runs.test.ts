@@ -79,6 +79,17 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     expect([await stateOf(run), events]).toEqual(["failed", ["child", "parent"]]);
   });
 
+  test.each<[string, Code]>([
+    ["swallows", (ctx) => Promise.allSettled([ctx.signal("tip")])],
+    ["wraps", (ctx) => Promise.any([ctx.signal("tip")])],
+  ])("a block that %s the cancel is undone", async (_, block) => {
+    const run = await start((ctx) => ctx.undo("refund", () => {}, () => block(ctx)));
+    await run.waitUntilAsked("tip");
+    await run.cancel();
+    const { state, lost_work } = (await run.ended()).status;
+    expect([state, lost_work, (await outcomes(run)).at(-1)]).toEqual(["canceled", undefined, "refund completed"]);
+  });
+
   test("a cancel does not reach an undo that is running", async () => {
     const [begun, canceled] = [gate(), gate()];
     const run = await start((ctx) => {
@@ -313,6 +324,18 @@ longTest("an undo waits for a step that ignores its cancel, also after others ar
     await undone;
   });
   await order.invoke();
+  expect(events).toEqual(["charge", "refund"]);
+});
+
+longTest("an undo waits for a try that was abandoned after its timeout", async () => {
+  const events: string[] = [];
+  const waiting = gate();
+  const charge = () => waiting.opened.then(() => events.push("charge"));
+  const order = workflow("slow", (_, ctx) =>
+    ctx.undo("refund", () => events.push("refund"), () => ctx.step("charge", charge, { timeout: 1, maxAttempts: 1 })),
+  );
+  const onLog = (text: string) => text.includes("the undo waits for") && setImmediate(waiting.open);
+  await expect(order.invoke(undefined, { onLog })).rejects.toThrow("StepTimeout");
   expect(events).toEqual(["charge", "refund"]);
 });
 

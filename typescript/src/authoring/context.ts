@@ -184,7 +184,7 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
    * current, so it must not be shared with other runs.
    *
    * In an app, the steps of a signal's handler are retried without limit, and only a TaskError drops the signal. A
-   * cancel takes effect between messages.
+   * cancel takes effect between messages. A rejection does not take back the handler's steps and messages; `undo` does.
    */
   serve<State extends object, Values>(
     state: State,

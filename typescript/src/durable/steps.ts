@@ -21,6 +21,9 @@ import { type ErrorClass, errorFields } from "./typed_errors.js";
 const ABANDON_MS = 5000;
 const KEY_ADVICE = "a queued callback can get a wrong key, so read the key once, at the start of the step's function";
 
+/** The running bodies of the steps in undo blocks, with their step keys. One can outlive its try, and its attempt. */
+const undoableBodies = new Map<Promise<unknown>, string>();
+
 /** How a body has ended. Undefined if it was abandoned. */
 type Outcome = { value: unknown } | Thrown | undefined;
 
@@ -188,7 +191,7 @@ export class Steps {
     const onTimeout = () => one.interruptFirmly(new StepTimeout(`the try has exceeded its timeout of ${timeoutMs} ms`));
     const clearTimer = timeoutMs > 0 ? startTimer(timeoutMs, onTimeout) : undefined;
     this.#running.set(call, one);
-    const outcome = await context.runInAsyncScope(() => one.run(run));
+    const outcome = await context.runInAsyncScope(() => one.run(body.isUndoable ? () => follow(one, run) : run));
     clearTimer?.();
     const { hasNoticed, reason } = one; // a cancel during the wait below comes too late
     if (one.output) await one.output.drain();
@@ -243,6 +246,16 @@ export class Steps {
     one.isStopped = true;
     one.interrupt(this.#stopReason);
     this.link.interrupt();
+  }
+
+  /** Waits for the abandoned bodies of these calls that still run in this process. */
+  async outlast(calls: readonly Call[]): Promise<void> {
+    const keys = new Map(calls.filter((call) => call.runsCode).map(({ key }) => [this.#stepKeyOf(key), key]));
+    for (const [running, stepKey] of undoableBodies) {
+      if (!keys.has(stepKey)) continue;
+      this.link.log(`the undo waits for an abandoned try of the step ${keys.get(stepKey)}, which is still running`);
+      await Promise.allSettled([running]);
+    }
   }
 
   /** The attempt is over. That also reaches whatever earlier steps have left running. */
@@ -300,6 +313,12 @@ export class Steps {
   #report(call: Call, end: StepEnd): void {
     this.journal.tell((machine) => machine.stepEnded(call, end, performance.now()));
   }
+}
+
+async function follow({ stepKey }: Step, run: () => unknown): Promise<unknown> {
+  const running = Promise.resolve(run());
+  undoableBodies.set(running, stepKey);
+  return running.finally(() => undoableBodies.delete(running));
 }
 
 function completed(result: unknown): StepEnd {

@@ -1,12 +1,12 @@
 // Runs the blocks of `ctx.undo`, and their undos. An undo depends only on the error that leaves its block, and on the
 // results that the function has received, so every replay decides in the same way.
-import { invalid } from "../base/errors.js";
+import { invalid, TaskStoppedError } from "../base/errors.js";
 import { failureOf } from "../reports/failures.js";
 import { isBug } from "./bugs.js";
 import { checkName } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { Branch, type Call, Group, reaches } from "./machine/calls.js";
-import { withdrawal } from "./outcomes.js";
+import { stepFailure, withdrawal } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { Scope } from "./places.js";
 import { Restarting } from "./restarts.js";
@@ -62,12 +62,12 @@ export class Undos {
     checkName(name);
     if (typeof code !== "function") throw invalid("block", "must be a function", USAGE);
     const block = new Block(name, outer);
-    if (typeof undo === "function") return this.#run(block, code, prepareStep(journal, name, undo, how));
+    if (typeof undo === "function") return this.#run(block, code, this.#prepare(block, undo, how));
     if (typeof undo?.calls !== "function") throw invalid("undo", "must be a function, or { calls }", USAGE);
     const [option] = Object.keys(how);
     if (option) throw invalid(option, "is an option of a step", "pass it to the call inside calls");
     // The same entry as that of a plain undo, so that a parked run can go on after its code has changed to this form.
-    const begin = prepareStep(journal, name, () => {}, {});
+    const begin = this.#prepare(block, () => {}, {});
     return this.#run(block, code, () => begin().then(() => undo.calls()));
   }
 
@@ -79,12 +79,26 @@ export class Undos {
     }
   }
 
+  /** Nobody can read an undo's value, so it need not be JSON. But `fetch` reports most failures only in its value. */
+  #prepare({ name, branch }: Block, undo: StepFunction, how: GivenStepOptions): () => Promise<unknown> {
+    const body = async (...args: unknown[]) => {
+      await this.journal.steps.outlast(branch.calls);
+      const value: unknown = await Reflect.apply(undo, undefined, args);
+      if (value instanceof Response && !value.ok) throw new Error(`the undo has returned HTTP status ${value.status}`);
+    };
+    return prepareStep(this.journal, name, body, how);
+  }
+
   async #run(block: Block, code: () => unknown, undo: () => unknown): Promise<unknown> {
     const { machine, link } = this.journal;
     const traits = { undoAfter: machine.progress.seenNumber, persists: link.policy.undoPersists };
+    const isCleanup = machine.progress.hasMetCancel;
     this.#open.add(block);
     try {
-      return await block.run(code);
+      const value = await block.run(code);
+      await this.#joinSteps(block);
+      this.#throwIfCanceled(block, isCleanup);
+      return value;
     } catch (error) {
       if (!this.#callsForUndo(block, error)) throw error;
       this.hasBegun = true;
@@ -95,6 +109,23 @@ export class Undos {
       this.#open.delete(block);
       block.noteEnd();
     }
+  }
+
+  /** Like a workflow's end, a block's end awaits the steps that nobody has awaited, and throws their first failure. */
+  async #joinSteps({ branch }: Block): Promise<void> {
+    const { waits } = this.journal.machine;
+    const steps = branch.calls.filter((call) => call.runsCode && !call.isWithdrawn && !waits.wasWatched(call));
+    if (steps.length > 0) await this.#waitFor(steps, { isAll: true });
+    for (const { entry } of steps) if (entry?.outcome === "failed") throw stepFailure(entry);
+  }
+
+  /** Any `catch` also catches a cancel, so a block that returns after one has not finished its work. */
+  #throwIfCanceled({ name, outer }: Block, isCleanup: boolean): void {
+    const { progress, closing } = this.journal.machine;
+    const shield = outer.shields.at(-1) ?? 0;
+    if (shield === 0 && progress.hasMetCancel && !isCleanup) throw new TaskStoppedError("the task was canceled");
+    const isCutShort = (shield === 0 && closing?.leftovers) || outer.branches.some((branch) => branch.refuses(shield));
+    if (isCutShort) throw withdrawal(`the block of the undo ${name}`);
   }
 
   #callsForUndo({ name }: Block, error: unknown): boolean {

@@ -456,9 +456,11 @@ export class Attempt implements Link {
     return this.#machine?.closing?.leftovers?.hasBranches || isFinalFailure(error, this.task.config.retryIf);
   }
 
-  /** Whether a durable function has let its cancel pass. */
+  /** Whether a durable function has let its cancel pass. `Promise.any` wraps it. */
   #isCancel(error: unknown): boolean {
-    return error instanceof TaskStoppedError && (this.#machine?.ledger.canceledNumber ?? 0) > 0;
+    const isWrapped = error instanceof AggregateError && this.policy.refusesTraps && !isBug(error, undefined);
+    const parts: unknown[] = isWrapped ? error.errors : [error];
+    return parts.some((part) => part instanceof TaskStoppedError) && (this.#machine?.ledger.canceledNumber ?? 0) > 0;
   }
 
   async #invoke(context: Context): Promise<unknown> {

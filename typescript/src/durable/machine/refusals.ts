@@ -21,9 +21,10 @@ interface Parts {
   found(finding: Finding): void;
 }
 
-function warningOf(call: Call, cause: DropCause): string {
+function warningOf(call: Call, cause: DropCause, policy: Policy): string {
   if (cause === "restart") return `the wait for ${call.title} was canceled by the function; ${SIGNAL_ADVICE}`;
-  return `${call.title} does not start, because ${WHY[cause]}; cleanup needs ctx.shield`;
+  const means = policy.refusesTraps ? "ctx.undo or ctx.shield" : "ctx.shield";
+  return `${call.title} does not start, because ${WHY[cause]}; cleanup needs ${means}`;
 }
 
 /** A refused call is dropped, which gives the function an error, or else skipped, so that its result never comes. */
@@ -59,7 +60,9 @@ export class Refusals {
   #drop(call: Call, cause: DropCause, branch?: Branch): void {
     const { machine } = this;
     const count = this.#count(branch ?? cause);
-    if (count === 1 && !machine.isReplaying) machine.actions.push({ type: "warn", message: warningOf(call, cause) });
+    if (count === 1 && !machine.isReplaying) {
+      machine.actions.push({ type: "warn", message: warningOf(call, cause, machine.policy) });
+    }
     if (count <= REFUSALS_MAX || cause === "end") {
       call.drop(cause); // the unwinding limits each branch by itself
     } else if (cause === "cancel") {
