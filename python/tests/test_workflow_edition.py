@@ -407,3 +407,18 @@ def test_a_forgotten_child_gives_a_warning(scene):
 
     scene.work()
     assert "pass detach=True" in scene.finding(function.submit(), is_bug=False)
+
+
+def test_a_return_awaits_a_forgotten_child_and_takes_its_failure(scene):
+    @scene.task(max_attempts=1)
+    def child(divisor):
+        return scene.note(1 // divisor)
+
+    @scene.workflow(edition=True)
+    def function(ctx, divisor):
+        yield ctx.step("first", int)
+        ctx.start(child, divisor)
+
+    scene.work()
+    assert [scene.ended(function.submit(divisor)).state for divisor in (1, 0)] == ["completed", "failed"]
+    assert scene.notes() == ["1"]

@@ -1,6 +1,7 @@
 """``ctx.undo``."""
 
 import asyncio
+import functools
 import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -330,7 +331,8 @@ def test_an_undo_that_fails_after_a_cancel_is_listed_as_a_failure(scene, tmp_pat
     assert handle.task_id in Rig([scene.server], tmp_path).ctl("task", "failures")
 
 
-def test_an_undo_waits_for_a_thread_that_ignores_its_stop(scene, monkeypatch):
+@pytest.mark.parametrize("timeout", [None, 0.2])
+def test_an_undo_waits_for_a_thread_that_ignores_its_stop(scene, monkeypatch, timeout):
     monkeypatch.setattr(steps, "_ABANDON_SECONDS", 0)
     refunded = threading.Event()
 
@@ -340,7 +342,10 @@ def test_an_undo_waits_for_a_thread_that_ignores_its_stop(scene, monkeypatch):
         scene.note("overtaken" if refunded.wait(0.3) else "posted")
 
     def block(ctx):
-        ctx.start(ctx.step, "post", post if scene.mode == "plain" else lambda: asyncio.to_thread(post))
+        body = post if scene.mode == "plain" else functools.partial(asyncio.to_thread, post)
+        if timeout:
+            return ctx.step("post", body, step_timeout=timeout, max_attempts=1)
+        ctx.start(ctx.step, "post", body)
         return ctx.step("ship", lambda: decline(scene.wait_note("posting")), max_attempts=1)
 
     order = order_of(scene, block, refunded.set)
@@ -364,3 +369,22 @@ def test_a_block_that_swallows_the_cancel_still_undoes(scene):
 def test_a_local_undo_checks_its_arguments_before_the_block():
     with pytest.raises(InvalidArgumentError, match="order_id"):
         Context().undo("refund", lambda order_id: order_id)
+
+
+def test_a_cleanup_that_the_cancel_refuses_is_listed_as_a_failure(scene, tmp_path):
+    @scene.workflow(edition=True)
+    def function(ctx):
+        try:
+            yield ctx.signal("go")
+        finally:
+            with ctx.shield() if scene.notes() else ExitStack():
+                yield ctx.step("unlock", scene.note, "unlocked")
+
+    scene.work()
+    scene.wait_suspended(handle := function.submit())
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"
+    assert handle.task_id in Rig([scene.server], tmp_path).ctl("task", "failures")
+    scene.note("fixed")
+    scene.client.retry_task(handle.task_id)
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["fixed", "unlocked"])

@@ -176,13 +176,15 @@ class DurableCalls:
 
         A TaskError, an error in ``no_retry_on``, a failed step or child, or a value or new state that does not fit its
         annotation rejects that message and restores the state. Objects inside the state are rebuilt from JSON after
-        each message, so keep no references to them.
+        each message, so keep no references to them. A rejection does not take back the handler's steps and messages;
+        use :meth:`undo` for those.
 
         The function needs a parameter ``state``, with which this restarts it: when :attr:`should_restart` is true, and
         sooner if that saves replays or the stream has 16 MiB. For handlers that are slow to replay, ``restart_every``
         also restarts it after so many messages, once it has handled those that were waiting when it woke.
 
-        Returns the state after ``idle`` seconds without a message, and otherwise never."""
+        Returns the state after ``idle`` seconds without a message, and otherwise never. The next message then starts a
+        new run with the initial state, so save the returned one."""
         return self._front().serve(state, handlers, idle=idle, restart_every=restart_every)
 
     def approval(self, name: str, *, prompt: str = "", by: Iterable[str] = (), timeout: Duration | None = None) -> Any:

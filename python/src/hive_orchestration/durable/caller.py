@@ -47,6 +47,8 @@ class Caller:
         self.journal = journal
         self.main = main
         self.drivers: dict[asyncio.AbstractEventLoop, LoopDriver] = {}
+        self.skipped_cleanup = ""
+        """Names the first call in an exception handler that the task's cancel has refused, if that is an error."""
         self._machine = journal.machine
         self._thread = thread or threading.get_ident()
         self._watches_loops = not is_direct
@@ -92,6 +94,7 @@ class Caller:
         if machine.shield_count:
             shield = shield_here(machine)
             if driver is not None and shield is None and driver.branches.held_cancels.take():
+                self._note_refusal(call, sys.exc_info()[1])
                 raise asyncio.CancelledError
         thread = threading.get_ident()
         if machine.ending is not None and driver is None and thread == self._thread and sys.exc_info()[1] is None:
@@ -101,7 +104,8 @@ class Caller:
                 if machine.ending or journal.restart or in_step.get() or not machine.policy.allows_calls:
                     self._check_call(named(call.key))
                 needs_body = machine.call(call, shield.id if shield else 0, 0 if thread == self._thread else thread)
-        except CancelReached:
+        except CancelReached as refusal:
+            self._note_refusal(call, refusal.__context__)
             if Phase.CLOSING <= machine.phase < Phase.ENDED and journal.policy.owns_work:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
@@ -133,7 +137,7 @@ class Caller:
                 self._machine.submit(call, body, thread.agenda if kind == STEP else None, is_loose=False)
             return thread.result_of(call, read, call if runs_here else None)
         with journal.lock:
-            if kind == STEP and journal.policy.owns_work:
+            if journal.policy.owns_work and call.is_own_work:
                 self._reads[call] = read
             self._machine.submit(call, body, None if driver is None else driver.agenda)
         if driver is None:
@@ -259,6 +263,11 @@ class Caller:
                 "asyncio.as_completed or work outside steps decides the order of branches, so a replay may swap the"
                 f" results of the {named(call.key)}; give the calls distinct names or arguments",
             )
+
+    def _note_refusal(self, call: Call, handled: BaseException | None) -> None:
+        if handled is not None and self.journal.policy.refuses_traps and not self.skipped_cleanup:
+            problem = f"the {named(call.key)} has not run, because the task was canceled"
+            self.skipped_cleanup = f"{problem}; cleanup needs ctx.undo or ctx.shield"
 
     def _note_late_call(self, key: Key) -> None:
         """Unwinds a branch that keeps swallowing the cancel of the function's end."""

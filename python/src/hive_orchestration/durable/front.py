@@ -427,7 +427,11 @@ class Front:
         return next(filter(None, causes), "")
 
     def _check_keys(self, value: Any, subject: str, field: str = "value") -> None:
-        check_keys(value, field, subject, is_error=self.journal.policy.refuses_traps)
+        try:
+            check_keys(value, field, subject, is_error=self.journal.policy.refuses_traps)
+        except InvalidArgumentError as failure:  # the receiver's annotation is unknown here
+            failure._reword(next_step="use strings as keys")
+            raise
 
     def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
         """A step without an effect needs no body, and only one record."""

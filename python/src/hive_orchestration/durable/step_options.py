@@ -32,7 +32,7 @@ class Options(NamedTuple):
     retry: Mapping[str, int]
     persists: bool
     is_undoable: bool
-    """An undo must not overtake its effect, so a canceled try lasts until its threads have ended."""
+    """An undo must not overtake its effect, so a stopped try lasts until its threads have ended."""
     timeout_seconds: float
     raises: Classes
     result_type: Any

@@ -158,7 +158,7 @@ class Step:
 
     def stop(self, *, is_withdrawal: bool) -> None:
         """See :class:`Try`."""
-        if is_withdrawal and not self._step.options.is_undoable:
+        if is_withdrawal:
             self._set_alarm(_ABANDON_SECONDS, self._abandon)
         self._ask_to_stop(_Stop.WITHDRAWN if is_withdrawal else _Stop.CANCELED)
 
@@ -258,6 +258,10 @@ class Step:
                 self._ask_to_stop(_Stop.TIMED_OUT)
 
     def _abandon(self) -> None:
+        if self._step.options.is_undoable:
+            problem = f"the step {self.key} has not stopped, and the run waits for it, so that no undo overtakes it"
+            self.journal.warn_once(f"{problem}; give its blocking calls timeouts of their own")
+            return
         with self.journal.lock:
             self._ask_to_stop(_Stop.ABANDONED)
         cause = "cancel" if self.call.is_withdrawn else "timeout"
@@ -527,12 +531,7 @@ class LoopStep(Step):
                 value = await await_in_scope(self._interruptible(value))
         except BaseException as failure:
             with suppress(asyncio.CancelledError):  # the loop is closing
-                while (
-                    jobs
-                    and self._reasons
-                    and self._step.options.is_undoable
-                    and not (self._has_ended or self.journal.is_stopped)
-                ):
+                while jobs and self._reasons and self._step.options.is_undoable and not self.journal.is_stopped:
                     await asyncio.sleep(_JOB_POLL_SECONDS)
             warning = f"the step {self.key} was stopped, but its thread job runs on, and may still have its effect"
             self._end(self._failed(failure), blocks=False, warning=warning if jobs and self._reasons else "")

@@ -470,6 +470,9 @@ class Run(Context):
         kind, body, *_ = journal.machine.ending or OWN_END
         if kind == "parked" and self.stop_reason:  # the node must learn that a running step may have been cut off
             kind = "stopped"
+        skipped = "" if self._durable is None else self._durable.caller.skipped_cleanup
+        if skipped and kind == OWN_END.kind and _has_ended_by_cancel(journal, failure):
+            failure = TaskError(skipped, is_retryable=False)  # the node then lists the canceled run as a failed cleanup
         number, rejected = 0, None
         if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
             report = self.failed(failure)

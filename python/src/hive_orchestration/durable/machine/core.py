@@ -563,7 +563,8 @@ class Machine:
     def _take_over_loose_calls(self, closing: Closing) -> None:
         self.match_deferred()
         calls, self._loose = [call for call in self._loose if not call.number], []
-        for call in filter(self.waits.is_unawaited, calls if closing.returns_uncanceled else ()):
+        drops_children = closing.returns_uncanceled and not self.policy.awaits_children
+        for call in filter(self.waits.is_unawaited, calls if drops_children else ()):
             entry = self.ledger.closed.get(call.key)
             is_lost = entry.outcome == FAILED if entry else not call.shield
             if call.key.kind == CALL and not call.is_detached and is_lost:

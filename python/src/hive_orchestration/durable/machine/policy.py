@@ -56,6 +56,8 @@ class Policy(NamedTuple):
     over their errors."""
     owns_children: bool = False
     """Such an end also cancels and awaits the children, which would outlast the run's limits."""
+    awaits_children: bool = False
+    """A return awaits the children that nobody has awaited, as it does such steps."""
     restart_cleans_up: bool = False
     """Calls go on during a restart, but only shielded waits take signals."""
     closes_for_restart: bool = False
@@ -144,6 +146,7 @@ _ROWS: dict[str, dict[str, Any]] = {
     "edition": {
         "bugs": {LOST_SIGNAL, ORDER, PROMPT, RACE, SHIELD, UNWOUND, WITHDRAWAL},
         "allows_calls": False,
+        "awaits_children": True,
         "copies_arguments": True,
         "drops_stopped_values": True,
         "joins_raise": True,
