@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 import scripted_model
-from hive_orchestration import Context, StepFailed, current_context, workflow
+from hive_orchestration import Context, Hive, StepFailed, current_context
 from hive_orchestration.pydantic_ai import HiveDurability
 from pydantic_ai import Agent, AgentRunError, ModelMessagesTypeAdapter, Tool, capture_run_messages
 from pydantic_ai.messages import ModelRequest, ModelResponse, TextPart
@@ -14,6 +14,8 @@ from pydantic_ai.messages import ModelRequest, ModelResponse, TextPart
 HISTORY_BYTES_MAX = 500_000  # an entity's state has at most 1 MiB
 TURN_BYTES_MAX = 100_000
 SHORT_ANSWER_LENGTH = 4000
+
+app = Hive("support", edition=2027)
 
 
 async def refund(order: int) -> str:
@@ -28,7 +30,7 @@ agent = Agent(
     name="support",
     instructions="You help the customers of a tea shop. Be brief.",
     tools=[Tool(refund, requires_approval=True)],
-    capabilities=[HiveDurability(approval_timeout=86400)],
+    capabilities=[HiveDurability(approval_timeout="1d")],
 )
 
 
@@ -80,7 +82,7 @@ def shortened(turn: Turn) -> Turn:
     return Turn(turn.question, text, ModelMessagesTypeAdapter.dump_python(messages, mode="json", exclude=clock))
 
 
-@workflow("chat")
+@app.workflow
 async def chat(ctx: Context, state: Conversation) -> None:
     # With a restart after each message, a long conversation does not replay its earlier turns.
     await ctx.serve(state, {"say": say}, restart_every=1)

@@ -21,7 +21,7 @@ routes = web.RouteTableDef()
 
 def conversation_of(request: web.Request) -> KeyedHandle:
     # A real application checks here that the conversation belongs to the user.
-    return get_client().keyed(f"chat:{request.match_info['id']}", "chat", {"state": {"turns": []}})
+    return get_client().keyed(f"chat:{request.match_info['id']}", "support.chat", {"state": {"turns": []}})
 
 
 async def field_of(request: web.Request, name: str, kind: type) -> Any:

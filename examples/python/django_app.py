@@ -26,7 +26,7 @@ from django.db import IntegrityError, close_old_connections, transaction
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.urls import path
 from django.views.decorators.http import require_POST
-from hive_orchestration import task
+from hive_orchestration import Hive
 
 settings.configure(
     ALLOWED_HOSTS=["localhost", "127.0.0.1"],
@@ -37,9 +37,10 @@ settings.configure(
     USE_TZ=True,
 )
 django.setup()
+app = Hive("accounts", edition=2027)
 
 
-@task(max_attempts=10, retry_on=OSError)  # Retry when the mail server is down, but not when the user is gone.
+@app.task(retry_on=OSError)  # Retry when the mail server is down, but not when the user is gone.
 def send_welcome(user_id: int) -> None:
     """Takes the id and not the model, so that a retry reads the current row."""
     try:

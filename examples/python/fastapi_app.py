@@ -14,10 +14,11 @@ from datetime import date
 from decimal import Decimal
 
 from fastapi import FastAPI, HTTPException, Response
-from hive_orchestration import DeadlineExceededError, InvalidArgumentError, NotFoundError, TaskFailedError, task
+from hive_orchestration import DeadlineExceededError, Hive, InvalidArgumentError, NotFoundError, TaskFailedError
 from pydantic import BaseModel, Field
 
 app = FastAPI()
+hive = Hive("sales", edition=2027)
 
 
 class Order(BaseModel):
@@ -30,7 +31,7 @@ class Export(BaseModel):
     total: Decimal
 
 
-@task(max_attempts=5, backoff=2, run_timeout=600)
+@hive.task(run_timeout="10m")
 def export(order: Order) -> Export:
     """Runs on a worker, which rebuilds the Order from its annotation."""
     return Export(file=f"{order.customer}/{order.month:%Y-%m}.csv", total=Decimal("19.90"))
@@ -39,7 +40,7 @@ def export(order: Order) -> Export:
 @app.post("/exports", status_code=202)
 async def start_export(order: Order) -> dict[str, str]:
     # `unique` makes a double click return the export in progress. `fair_key` makes customers take turns.
-    job = export.with_options(unique=f"export:{order.customer}:{order.month}", fair_key=order.customer)
+    job = export.with_options(unique=f"{order.customer}:{order.month}", fair_key=order.customer)
     handle = await job.submit_async(order)
     return {"task_id": handle.task_id}
 

@@ -3,20 +3,22 @@
 With a node running, start a worker in this folder, and place an order:
 
     python -m hive_orchestration worker order_workflow
-    hivectl task create --type order --payload '{"item": "tea", "cents": 1250}'
+    hivectl task create --type shop.order --payload '{"item": "tea", "cents": 1250}'
     hivectl task wait TASK_ID --asks release
-    hivectl task approve TASK_ID
+    hivectl task explain TASK_ID    # prints the id of the question
+    hivectl task approve TASK_ID QUESTION_ID
 
 Cancel the task instead of approving it to see the refund. Before you deploy a change, check it against the open orders:
 
     python -m hive_orchestration rehearse order_workflow
 """
 
-import asyncio
 import sqlite3
 from contextlib import closing
 
-from hive_orchestration import Context, StepFailed, TaskError, TaskFailedError, current_context, task, workflow
+from hive_orchestration import Context, Hive, TaskError, current_context
+
+app = Hive("shop", edition=2027)
 
 
 def execute(statement: str, *values: object) -> None:
@@ -32,28 +34,22 @@ def charge(order_id: str, cents: int) -> None:
 
 
 def refund_if_charged(order_id: str) -> None:
+    """The undo also runs if the charge has failed, so it returns only what it finds under the order's id."""
     statement = "INSERT OR IGNORE INTO payment SELECT ?, order_id, -cents FROM payment WHERE order_id = ? AND cents > 0"
     execute(statement, current_context().step_key, order_id)
 
 
-@task(total_timeout=86400)
+@app.task(total_timeout="1d")
 def ship(item: str) -> str:
     return f"shipped {item}"
 
 
-async def wait_for_release(ctx: Context, item: str) -> None:
-    if not await ctx.approval("release", prompt=f"Ship {item}?", timeout=86400):
-        raise TaskError("the order was not approved", is_retryable=False)
-
-
-@workflow(total_timeout=7 * 86400)
+@app.workflow
 async def order(ctx: Context, item: str, cents: int) -> str:
-    try:
-        await ctx.step("charge", charge, ctx.task_id, cents, step_timeout=30)
-        await wait_for_release(ctx, item)
+    order_id = await ctx.uuid()
+    async with ctx.undo("refund", refund_if_charged, order_id):
+        await ctx.step("charge", charge, order_id, cents, step_timeout="30s")
+        if not await ctx.approval("release", prompt=f"Ship {item}?", timeout="1d"):
+            raise TaskError("the order was not approved", is_retryable=False)
         receipt: str = await ctx.call(ship, item)
-    except (StepFailed, TaskError, TaskFailedError, asyncio.CancelledError):
-        with ctx.shield():
-            await ctx.step("refund", refund_if_charged, ctx.task_id)
-        raise
     return receipt

@@ -84,12 +84,11 @@ def test_django_sends_a_mail_only_for_a_committed_sign_up(start, port, tmp_path)
 def test_the_order_workflow_ships_or_refunds(start, tmp_path):
     start("-m", "hive_orchestration", "worker", "order_workflow")
     client = get_client()
-    orders = [client.create_task("order", {"item": "tea", "cents": cents}) for cents in (1, 2, 3)]
-    for order in orders:
-        client.wait_until_asked(order, "release", SECONDS)
+    orders = [client.create_task("shop.order", {"item": "tea", "cents": cents}) for cents in (1, 2, 3)]
+    questions = [client.wait_until_asked(order, "release", SECONDS) for order in orders]
     assert start("-m", "hive_orchestration", "rehearse", "order_workflow").wait(SECONDS) == 0
-    client.approve_task(orders[0])
-    client.approve_task(orders[1], reject=True)
+    client.approve_task(orders[0], questions[0].id)
+    client.approve_task(orders[1], questions[1].id, reject=True)
     client.cancel_task(orders[2])
     assert [get_task(order, wait=SECONDS).state for order in orders] == ["completed", "failed", "canceled"]
     with contextlib.closing(sqlite3.connect(tmp_path / "payments.db")) as database:

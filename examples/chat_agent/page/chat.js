@@ -4,7 +4,7 @@ addEventListener("hashchange", () => location.reload());
 const base = `/conversations/${location.hash.slice(1)}`;
 
 const ENDINGS = {
-  canceled: "This conversation was canceled. Your next message starts a new one.",
+  canceled: "This conversation was canceled. An operator can continue it.",
   failed: "This conversation has failed.",
 };
 

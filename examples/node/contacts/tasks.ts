@@ -1,11 +1,13 @@
-import { TaskError, task } from "hive-orchestration";
+import { Hive, TaskError } from "hive-orchestration";
 import { pool } from "./database.js";
 
 const BATCH_SIZE = 100;
 const ADDRESS = /^[^\s@]{1,64}@[^\s@]{1,255}$/;
 
+export const app = new Hive("contacts", { edition: 2027, slots: 4, outbox: pool });
+
 /** Adds the addresses of an upload to the contacts, and returns their number. Running it twice is harmless. */
-export const importContacts = task("import-contacts", async (uploadId: string, ctx) => {
+export const importContacts = app.task("import-contacts", async (uploadId: string, ctx) => {
   const { rows } = await pool.query<{ content: string }>("SELECT content FROM uploads WHERE id = $1", [uploadId]);
   if (!rows[0]) throw new TaskError("The upload has been deleted.", { isRetryable: false });
   // With one order for all imports, two of them cannot deadlock.
@@ -23,6 +25,6 @@ export const importContacts = task("import-contacts", async (uploadId: string, c
 });
 
 /** Deletes the uploads that are older than a week, and returns their number. setup.ts schedules it. */
-export const deleteOldUploads = task("delete-old-uploads", async () => {
+export const deleteOldUploads = app.task("delete-old-uploads", async () => {
   return (await pool.query("DELETE FROM uploads WHERE created_at < now() - interval '7 days'")).rowCount;
 });

@@ -194,8 +194,11 @@ def test_a_rejected_refund_is_not_paid_and_bad_requests_are_refused(chat, page):
         expect(page.get_by_role("status")).to_contain_text("was canceled")
         expect(page.get_by_role("button", name="Send")).to_be_enabled()
         page.reload()
+    assert status_of("messages", data={"text": "refused", "key": "refused"}) == 409
+    with contextlib.closing(Client(chat.cluster.url)) as client:
+        client.retry_task(task.id)
     say(page, "again")
-    expect(page.locator("#history .question")).to_have_text(["again"])
+    expect(page.locator("#history .question")).to_have_text(["refund 7", "one", "two", "refund 8", "again"])
 
 
 @pytest.fixture
@@ -233,7 +236,7 @@ def test_the_model_remembers_each_message_of_a_failed_turn_once(monkeypatch, exa
     if failing == "tool":
         monkeypatch.setattr(example, "print", decline, raising=False)
     conversation = example.chat.keyed(f"chat:{failing}", state=example.Conversation())
-    with Worker(tasks=[example.chat]):
+    with example.app:
         conversation.signal("say", "refund 7")
         asked = next(item.value for item in conversation.stream(timeout=SECONDS) if item.value["type"] == "approval")
         get_client().approve_task(conversation.published_state().task_id, asked["name"])
