@@ -10,7 +10,7 @@ import pytest
 from programs import hivectl
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import InvalidArgumentError, Worker, task, workflow
+from hive_orchestration import Hive, InvalidArgumentError, Worker, task, workflow
 from hive_orchestration.worker.schedules import keeper, reconciler
 
 OLD, NEW = "0 3 29 2 *", "0 4 29 2 *"
@@ -86,6 +86,33 @@ def test_an_update_keeps_the_pause_and_applies_all_options(client):
     schedule = client.get_schedule("clean")
     assert (schedule.cron, schedule.time_zone, schedule.is_paused) == ([NEW], "Europe/Berlin", True)
     assert (schedule.spec["task"]["priority"], schedule.spec["jitter_ms"]) == (7, 60_000)
+
+
+def app_with(**options):
+    app = Hive("shop", edition=2027, grace=SECONDS)
+    app.task("clean", prefix=False, **options)(declare().function)
+    return app
+
+
+@pytest.mark.parametrize(("old_app", "name"), [("", "clean"), ("shop", "shop.clean")])
+def test_a_function_that_moves_into_an_app_keeps_its_one_schedule(client, old_app, name):
+    with Worker(tasks=[declare(cron=OLD)], app=old_app) as old:
+        checked(old)
+        client.pause_schedule(name)
+        with app_with(cron=NEW) as new:
+            checked(new)
+            checked(old)
+            assert [(one.name, one.cron, one.is_paused) for one in client.list_schedules()] == [(name, [NEW], True)]
+        eventually(lambda: client.get_schedule(name).cron == [OLD], "the rollback takes effect")
+    run_once(app_with(cron=NEW))
+    run_once(app_with(cron=NEW, queue="slow"))
+    assert [(one.name, one.spec["task"]["queue"]) for one in client.list_schedules()] == [(name, "slow")]
+
+
+def test_an_app_leaves_the_schedule_of_another_queue_alone(client):
+    run_once(worker_with(cron=OLD, queue="mail"))
+    run_once(app_with(cron=NEW))
+    assert {one.name: one.cron for one in client.list_schedules()} == {"clean": [OLD], "shop.clean": [NEW]}
 
 
 def test_a_workflow_declares_a_schedule_too(client):

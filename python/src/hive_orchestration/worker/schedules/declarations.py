@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import json
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -81,6 +81,17 @@ class Declaration:
 
     mark: Mark
     spec: Mapping[str, Any]
+    earlier_name: str = ""
+    """In a ``Hive``: the schedule's name if the function has run outside an app before."""
+
+    def continuing(self, earlier: Mark | None) -> Declaration:
+        """This declaration under the name of the ``earlier`` schedule, if that creates the same tasks."""
+        own = self.mark
+        if earlier is None or earlier.task_type != own.task_type:
+            return self
+        if earlier.app != own.app and (earlier.app or earlier.queue != own.queue):  # it is another application's
+            return self
+        return Declaration(replace(own, name=earlier.name), {**self.spec, "name": earlier.name})
 
     def marked_spec(self, history: Sequence[str]) -> dict[str, Any]:
         """The ScheduleSpec to store."""
@@ -88,9 +99,10 @@ class Declaration:
         return {**self.spec, "task": {**task, "annotations": {**task.get("annotations", {}), _ANNOTATION: mark}}}
 
 
-def declarations_of(functions: Iterable[Function], app: str) -> list[Declaration]:
+def declarations_of(functions: Collection[Function], app: str) -> list[Declaration]:
     """Raises InvalidArgumentError, which names the function, for a schedule that could never be stored or run."""
     found: dict[str, Declaration] = {}
+    has_edition = any(function.durable.has_edition for function in functions)
     for function in functions:
         if function.schedule is None:
             continue
@@ -102,7 +114,9 @@ def declarations_of(functions: Iterable[Function], app: str) -> list[Declaration
                 field="schedule.name",
                 next_step="rename one of them",
             )
-        found[mark.name] = declaration
+        may_have_moved = has_edition and not function._has_prefix
+        earlier_name = (function.schedule.name or function._name) if may_have_moved else ""
+        found[mark.name] = replace(declaration, earlier_name=earlier_name)
     return list(found.values())
 
 

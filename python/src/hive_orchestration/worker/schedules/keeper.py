@@ -90,6 +90,7 @@ class ScheduleKeeper:
         if not self._declarations and not self._reconciler.may("ListSchedules"):
             return False  # a worker that declares nothing needs no submitter token
         self._reconciler.begin_round()
+        self._declarations = [self._reconciler.as_stored(one) for one in self._declarations]
         for declaration in self._declarations:
             if self._is_ending():
                 return False

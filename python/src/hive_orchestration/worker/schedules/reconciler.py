@@ -52,6 +52,15 @@ class Reconciler:
         """Forgets which workers run."""
         self._running = None
 
+    def as_stored(self, declaration: Declaration) -> Declaration:
+        """A function that has moved into an app keeps its schedule, because a second one would double its runs."""
+        if not declaration.earlier_name:
+            return declaration
+        with suppress(PermissionDeniedError):  # a schedule outside the token's scope is another application's
+            if self._read(declaration.mark.name) is None and (earlier := self._read(declaration.earlier_name)):
+                return declaration.continuing(Mark.of(earlier.spec))
+        return declaration
+
     def reconcile(self, declaration: Declaration) -> None:
         """Creates or updates one schedule, or logs why not. Call it again later, in case another write came first."""
         name = declaration.mark.name
@@ -108,7 +117,7 @@ class Reconciler:
     def _replace(self, declaration: Declaration, stored: Schedule, other: Mark) -> None:
         own = declaration.mark
         history = other.history_with(own.digest, is_newest=own.name not in self._settled)
-        is_same_code = (own.app, own.origin) == (other.app, other.origin)
+        is_same_code = own.origin == other.origin and other.app in (own.app, "")
         is_newer = is_same_code and other.digest in history[: history.index(own.digest)]
         advice = "if that is another application, give each its own name with --app or Worker(app=...)"
         worker = "" if is_newer else self._worker_with(other)
