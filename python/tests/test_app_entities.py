@@ -1,6 +1,8 @@
 """An entity of an app loses no acknowledged message and no state."""
 
 import asyncio
+from dataclasses import dataclass
+from typing import Literal
 
 import pytest
 from cluster import Cluster
@@ -8,7 +10,15 @@ from durable_scene import as_async, as_plain, only_async, only_plain, outcomes, 
 from test_commands import command
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Client, FailedPreconditionError, Hive, RequestRejectedError, StepFailed, TaskError
+from hive_orchestration import (
+    Client,
+    FailedPreconditionError,
+    Hive,
+    RequestRejectedError,
+    StepFailed,
+    TaskError,
+    TaskFailedError,
+)
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -31,7 +41,7 @@ def bank_of(scene):
 
     def bank(cents):
         if "up" not in scene.notes():
-            raise ConnectionError(scene.note("down"))
+            raise TaskError(scene.note("down"))
         return cents
 
     return bank
@@ -81,7 +91,7 @@ def test_a_rejected_signal_is_listed_among_the_failures(scene, has_edition):
         yield ctx.step("wire", decline)
 
     ada = account_of(scene, wire, has_edition=has_edition, restart_every=1)
-    ada.signal("deposit", "no number")
+    ada.signal("wire", 1)
     run = ada.signal("wire", 50).task_id
     scene.work(replay_always=True)
     assert balance_of(ada) == 0
@@ -90,9 +100,59 @@ def test_a_rejected_signal_is_listed_among_the_failures(scene, has_edition):
     assert "declined" in group.message
 
 
-def test_a_step_without_further_tries_keeps_its_signal_for_a_retry(scene):
+def test_a_request_that_fails_after_it_has_sent_a_message_is_listed(scene):
     def wire(ctx, state, cents):
-        state["cents"] += yield ctx.step("wire", bank_of(scene), cents, max_attempts=1)
+        yield ctx.send(scene.functions["account"].keyed("bob"), "deposit", cents)
+        yield ctx.step("mail", decline)
+
+    ada = account_of(scene, wire)
+    scene.work()
+    with pytest.raises(RequestRejectedError, match="declined"):
+        ada.request("wire", 5, timeout=SECONDS)
+    (group,) = scene.client.list_failure_groups()
+    assert "request wire (the state is restored, but send:deposit was delivered" in group.message
+
+
+def test_a_value_that_the_annotation_refuses_waits_for_newer_code(scene):
+    def wire(ctx, state, cents: int):
+        return (yield from deposit(ctx, state, cents))
+
+    ada = account_of(scene, wire)
+    old = scene.work()
+    with pytest.raises(RequestRejectedError, match="annotation"):
+        ada.request("wire", "1", timeout=SECONDS)
+    assert "is kept: the value does not fit" in scene.wait_parked(run_of(scene, ada.signal("wire", "50")))
+    stop(old)
+
+    def wire(ctx, state, cents: Literal["50"]):
+        return (yield from deposit(ctx, state, cents))
+
+    account_of(scene, wire)
+    scene.work()
+    assert balance_of(ada) == 50
+
+
+@dataclass
+class Balance:
+    cents: int = 0
+
+
+def test_a_state_that_its_annotation_refuses_is_a_bug(hive_eager):
+    @Hive("bank", edition=2027).workflow(max_attempts=1)
+    def account(ctx, state: Balance):
+        ctx.serve(state, {"set": lambda _, own, cents: setattr(own, "cents", cents)})
+
+    ada = account.keyed("ada", Balance())
+    with pytest.raises(RequestRejectedError, match="the state would be invalid"):
+        ada.request("set", 0.5)
+    with pytest.raises(TaskFailedError, match="is kept: the state would be invalid"):
+        account.handle(ada.signal("set", 0.5).task_id).result()
+
+
+@pytest.mark.parametrize("raises", [[], [TaskError]])
+def test_a_step_without_further_tries_keeps_its_signal_for_a_retry(scene, raises):
+    def wire(ctx, state, cents):
+        state["cents"] += yield ctx.step("wire", bank_of(scene), cents, max_attempts=1, raises=raises)
 
     ada = account_of(scene, wire)
     run = run_of(scene, ada.signal("deposit", 100))
@@ -175,11 +235,11 @@ def test_an_entity_continues_after_a_cancel_that_met_the_work_of_an_earlier_mess
     scene.work()
     balance_of(ada)
     run.cancel()
-    assert scene.ended(run).state == "canceled"
     scene.note("up")
+    assert scene.ended(run).state == "canceled"
     scene.client.retry_task(run.task_id)
     assert balance_of(ada) == 50
-    eventually(lambda: ("mail", "completed") in outcomes(run), "the work has been repeated")
+    assert ("mail", "completed") in outcomes(run)
 
 
 @only_async
@@ -211,6 +271,34 @@ def test_the_branch_of_a_handler_gives_way_to_a_later_handler_and_to_a_cancel(sc
         assert scene.ended(run).state == "canceled"
         scene.client.retry_task(run.task_id)
         assert run.request("add", "c", timeout=SECONDS) == ["a", "b", "c"]
+
+
+@only_async
+def test_the_timer_of_a_handler_outlasts_a_cancel(scene):
+    app = Hive("bank", edition=2027)
+
+    @app.workflow
+    async def cart(ctx, state):
+        async def remind():
+            try:
+                await ctx.sleep("reminder", "30d")
+            finally:
+                await ctx.step("release", scene.note, "released")
+
+        await ctx.serve(state, {"add": lambda *_: bool(asyncio.ensure_future(remind())), "ping": lambda *_: None})
+
+    def timers():
+        run.request("ping", timeout=SECONDS)
+        return [(one.get("outcome"), one["due_at"]) for one in run.journal() if one.name == "reminder"]
+
+    with app:
+        run = cart.submit([])
+        run.signal("add")
+        before = eventually(timers, "the timer is recorded")
+        run.cancel()
+        assert scene.ended(run).state == "canceled"
+        scene.client.retry_task(run.task_id)
+        assert (timers(), scene.notes()) == (before, [])
 
 
 @pytest.mark.parametrize("options", [{}, {"idle": "1h"}])

@@ -1,6 +1,7 @@
 // An app's entity loses no acknowledged message and no state.
 import { type Handle, type Hive, type Started, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
 import { describe, expect } from "vitest";
+import { z } from "zod";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
 import { bugOf, gate, launch, newApp, ownCluster, pathOf, reaches, sharedNode, work } from "./scene.js";
 
@@ -29,7 +30,7 @@ function accountOf(app: Hive, book: Book, options: Options = {}) {
 }
 
 function newBank() {
-  const bank = { isDown: true, book: () => (bank.isDown ? Promise.reject(new Error("503")) : undefined) };
+  const bank = { isDown: true, book: () => (bank.isDown ? Promise.reject(new TaskError("503")) : undefined) };
   return bank;
 }
 
@@ -85,6 +86,18 @@ test("a signal that makes the state too large is kept, and such a request is rej
   await expect(notes.invoke({}, { signals: { add: [1] } })).rejects.toThrow("cannot be handled, and is kept");
 });
 
+test.each([
+  ["value", "1"],
+  ["the state would be invalid", 0.5],
+])("a schema keeps a signal and rejects a request: %s", async (problem, value) => {
+  const input = z.object({ state: z.array(z.number().int()) });
+  const list = newApp().workflow("list", { input }, ({ state }, ctx) =>
+    ctx.serve(state, { add: { schema: z.number(), handle: (own, item) => own.push(item) } }, { idle: "1h" }),
+  );
+  expect(await list.invoke({ state: [] }, { requests: [["add", value]] })).toEqual([]);
+  await expect(list.invoke({ state: [] }, { signals: { add: [value] } })).rejects.toThrow(`is kept: ${problem}`);
+});
+
 describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlways) => {
   const test = shortOnlyIf(replayAlways);
 
@@ -109,16 +122,21 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
   test.each<[string, Book]>([
     ["handler", decline],
     ["step", (ctx) => ctx.step("book", decline, { maxAttempts: 1 })],
+    ["typed step", (ctx) => ctx.step("book", decline, { raises: [Declined] })],
   ])("drops and lists a signal that its %s rejects", async (_, book) => {
     const { account, run } = await start(book, { restartEvery: 1 });
     expect(await account.request("balance")).toBe(0);
     expect(await failuresOf(run)).toEqual([expect.stringMatching(/^message_dropped: .*deposit.*declined/)]);
   });
 
-  test.each(["step", "child"])("keeps a signal for a retry when its %s has no attempt left", async (kind) => {
+  test.each(["step", "typed step", "child"])("keeps a signal for a retry when its %s has failed", async (kind) => {
     const [app, bank, once] = [newApp({ replayAlways }), newBank(), { maxAttempts: 1 }];
     const child = app.task("book", once, bank.book);
-    const book: Book = (ctx) => (kind === "step" ? ctx.step("book", bank.book, once) : ctx.call(child));
+    const raises = kind === "step" ? undefined : [TaskError];
+    const book: Book = (ctx) => {
+      ctx.start(async () => ctx.sleep("remind", "30d")); // it must not hold up the failure
+      return kind === "child" ? ctx.call(child) : ctx.step("book", bank.book, { ...once, raises });
+    };
     const { account, run } = await start(book, undefined, app);
     await expect(run.result()).rejects.toThrow("503");
     await expect(account.signal("deposit", 1)).rejects.toMatchObject({ code: "failed_precondition" });
@@ -140,12 +158,8 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
     expect(await account.request("balance")).toBe(0);
   });
 
-  test("drops a signal that a child or a person rejects", async () => {
-    const app = newApp({ replayAlways });
-    const child = app.task("book", () => Promise.reject(new TaskError("declined", { isRetryable: false })));
-    const book: Book = (ctx, cents) => (cents > 1 ? ctx.approval("large") : ctx.call(child));
-    const { account, run } = await start(book, {}, app);
-    await account.signal("deposit", 1);
+  test("drops a signal that a person rejects", async () => {
+    const { app, account, run } = await start((ctx) => ctx.approval("large"));
     await run.approve((await run.waitUntilAsked("large")).id, { reject: true });
     expect(await account.request("balance")).toBe(0);
     expect(await app.rehearse()).toEqual({ checked: 1, runs: [] });
@@ -191,14 +205,29 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
       reminders.get(ctx)?.cancel();
       reminders.set(ctx, ctx.start(async () => ctx.sleep("remind", "30d")));
     });
-    await account.request("balance");
+    const dueAt = async () => {
+      await account.request("balance");
+      return (await run.journal()).find(({ key }) => key.name === "remind")?.due_at;
+    };
+    const before = await dueAt();
     await run.cancel();
     await reaches(run, "canceled");
     await run.retry();
+    expect(await dueAt()).toBe(before ?? "a time");
     await account.request("deposit", 1);
     expect(await account.request("balance")).toBe(51);
     const timers = (await run.journal()).filter(({ key }) => key.name === "remind");
     expect(timers.map(({ outcome }) => outcome)).toEqual(["withdrawn", undefined]);
+  });
+
+  test("lists a request that has failed after it has sent a message", async () => {
+    const other = accountOf(newApp(), () => {});
+    const { account, run } = await start(async (ctx, cents) => {
+      await ctx.send(other, "deposit", cents);
+      if (cents === 1) await ctx.step("mail", decline);
+    });
+    await expect(account.request("deposit", 1)).rejects.toThrow("declined");
+    expect(await failuresOf(run)).toEqual([expect.stringMatching(/request deposit.*send:deposit.* was delivered/)]);
   });
 
   test("sends, asks and undoes in a handler, and lives on", async () => {

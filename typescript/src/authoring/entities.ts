@@ -1,7 +1,7 @@
 // `ctx.serve`, which records only what the context's other calls record.
 import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { hasCode, invalid, TaskStoppedError } from "../base/errors.js";
+import { hasCode, invalid } from "../base/errors.js";
 import { isRecord, parse, Raw } from "../base/json.js";
 import { type Schema, validate } from "../base/values.js";
 import {
@@ -16,8 +16,8 @@ import {
   type Shield,
 } from "../durable/extension.js";
 import { failureOf, TaskError } from "../reports/failures.js";
-import { isDeliberate, isRefusal, keepSignal } from "./entity_failures.js";
-import { EntityRecords } from "./entity_records.js";
+import { halfDone, isDeliberate, isRefusal, keepSignal, Misfit } from "./entity_failures.js";
+import { EntityRecords, type Outcome } from "./entity_records.js";
 import { EntityRestarts } from "./entity_restarts.js";
 import {
   addedFields,
@@ -61,7 +61,10 @@ export type Handlers<State, Values, Ctx> = {
 };
 
 export interface ServeOptions {
-  /** After this long without a request or signal, `serve` returns the state. Default: it never returns. */
+  /**
+   * After this long without a request or signal, `serve` returns the state. Save it, because the next message starts a
+   * new run with the initial state. Default: it never returns.
+   */
   idle?: Duration;
   /** Also restarts after so many messages. This suits handlers that are slow to replay. */
   restartEvery?: number;
@@ -163,7 +166,7 @@ class Entity {
     let reply: unknown;
     let text: string;
     // The sender of a request learns of its failure, but that of a signal relies on the entity.
-    const persists = runtime.keepsMessages && !request.expectsReply;
+    const persists = runtime.hasEdition && !request.expectsReply;
     const branch = new Branch({ sparesDetached: true, persists });
     try {
       const [state, result] = await runtime.runIn("ctx.serve", [this.work.branch, branch], () => this.#run(request));
@@ -175,12 +178,12 @@ class Entity {
     } catch (error) {
       if (!isRefusal(error, runtime)) throw error;
       const mustKeep = persists && records.saved("state") === undefined && !isDeliberate(error, runtime);
-      if (mustKeep) keepSignal(records.title, error as Error, runtime);
+      if (mustKeep) keepSignal(`signal ${records.title}`, error as Error, runtime);
       // The handler's other branches have only its copy of the state, but must not act on a rejected message.
       runtime.cancel(branch);
       const message = (error instanceof Error && error.message) || failureOf(error).message;
       if (!request.expectsReply) ctx.log(`hive: the signal ${request.name} has failed: ${message}`, "stderr");
-      await this.#settle(request, undefined, message);
+      await this.#settle(request, undefined, { rejection: message, remark: halfDone(error, branch, runtime) });
       await request.reject(message);
       return await records.wait();
     }
@@ -201,13 +204,13 @@ class Entity {
   }
 
   /** Keeps the recorded state, or else the handler's result `text`, which is undefined after a rejection. */
-  async #settle({ expectsReply }: IncomingRequest, text: string | undefined, rejection?: string): Promise<void> {
+  async #settle({ expectsReply }: IncomingRequest, text: string | undefined, outcome?: Outcome): Promise<void> {
     const saved = this.records.saved("state");
     if (saved === undefined || saved === text) this.text = text ?? this.text;
     else if (saved !== null) this.text = await upgraded(this.payload, saved, this.#added);
     this.passed.update(this.text);
     if (this.text !== text) this.ctx.publish("state", new Raw(this.text));
-    this.records.record("state", this.text, { rejection, hasReply: expectsReply });
+    this.records.record("state", this.text, { ...outcome, hasReply: expectsReply });
   }
 
   /** The new state, and the handler's result. */
@@ -218,7 +221,7 @@ class Entity {
     if (flaw) throw new TaskError(`the value ${flaw}`);
     if (route.schema) {
       value = await validate(route.schema, value, "value").catch((error) => {
-        throw hasCode(error, "invalid_argument") ? new TaskError(error.message) : error;
+        throw hasCode(error, "invalid_argument") ? new Misfit(error.message) : error;
       });
     }
     const state = parse(this.text) as object;
@@ -252,12 +255,12 @@ export async function serveEntity(
   }
   runtime.onSuspension(() => warnOfUnhandled(runtime, routes));
   // A cancel must come between messages. After a handler's cleanup, the node would refuse to continue the entity.
-  const shield = runtime.keepsMessages ? runtime.newShield("ctx.serve") : undefined;
+  const shield = runtime.hasEdition ? runtime.newShield("ctx.serve") : undefined;
   try {
     await serveMessages(new Entity(ctx, attempt, passed, routes), { idle, restartEvery }, shield);
     return state;
   } catch (error) {
-    if (error instanceof TaskStoppedError || error instanceof Restarting) shield?.abandon();
+    if (error instanceof Restarting || !runtime.isBug(error)) shield?.abandon();
     throw error;
   } finally {
     runtime.onSuspension(undefined);

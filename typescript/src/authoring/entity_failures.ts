@@ -3,12 +3,14 @@ import {
   ApprovalRejectedError,
   HiveError,
   RequestRejectedError,
-  StepFailed,
-  TaskFailedError,
   TaskStoppedError,
   TooLargeError,
 } from "../base/errors.js";
-import { Restarting, type Runtime } from "../durable/extension.js";
+import { type Branch, Restarting, type Runtime } from "../durable/extension.js";
+import { TaskError } from "../reports/failures.js";
+
+/** A schema refuses a message's value, or the state after it. Other code might accept it, so this drops no signal. */
+export class Misfit extends TaskError {}
 
 /** Whether an error concerns only the message at hand. Bugs, cancels and restarts concern the whole entity. */
 export function isRefusal(error: unknown, runtime: Runtime): boolean {
@@ -16,13 +18,16 @@ export function isRefusal(error: unknown, runtime: Runtime): boolean {
   return error instanceof TooLargeError || !runtime.isBug(error);
 }
 
-/** Whether the program has chosen a refusal: in the handler, a step, a child, or the answer to a question. */
+/**
+ * Whether the program has chosen a refusal: in the handler, in a step, or in the answer to a question. A child's
+ * failure never counts, because the journal does not show whether it has only used up its attempts.
+ */
 export function isDeliberate(error: unknown, runtime: Runtime): boolean {
   if (error instanceof AggregateError) return error.errors.every((part) => isDeliberate(part, runtime));
-  if (error instanceof StepFailed) return runtime.failedCall(error)?.entry?.error_fields !== undefined;
-  if (error instanceof TaskFailedError) return /\bTaskError$/.test(error.errorType); // Python adds its module
-  if (error instanceof ApprovalRejectedError) return runtime.failedCall(error)?.entry?.outcome === "completed";
-  return error instanceof RequestRejectedError || !(error instanceof HiveError);
+  const entry = runtime.failedCall(error)?.entry;
+  if (!entry) return !(error instanceof HiveError || error instanceof Misfit);
+  if (error instanceof ApprovalRejectedError) return entry.outcome === "completed";
+  return error instanceof RequestRejectedError || "is_final" in Object(entry.error_fields);
 }
 
 /**
@@ -32,7 +37,17 @@ export function isDeliberate(error: unknown, runtime: Runtime): boolean {
 export function keepSignal(signal: string, error: Error, runtime: Runtime): never {
   const failed = runtime.failedCall(error);
   const isRepeatable = failed && !failed.isWithdrawn && failed.entry?.outcome !== "completed";
-  if (isRepeatable && runtime.calls.every(({ origin }) => origin.seenNumber < failed.number)) throw error;
-  const nextStep = "deal with this case in the handler, or throw TaskError there to drop the signal";
-  return runtime.refuse(`the ${signal} cannot be handled, and is kept: ${error.message}; ${nextStep}`);
+  const advice = error instanceof Misfit ? "correct the schema or the handler" : "deal with this case in the handler";
+  const nextStep = `${advice}; to drop the signal, throw TaskError in the handler`;
+  const message = `the ${signal} cannot be handled, and is kept: ${error.message}; ${nextStep}`;
+  if (!isRepeatable || runtime.calls.some(({ origin }) => origin.seenNumber >= failed.number)) runtime.refuse(message);
+  runtime.warn(message);
+  throw error;
+}
+
+/** A remark for the operator if a failed call has cut a handler short after a `ctx.send`, and nothing has undone it. */
+export function halfDone(error: unknown, { calls }: Branch, runtime: Runtime): string {
+  if (!runtime.failedCall(error) || calls.some(({ undoAfter }) => undoAfter !== undefined)) return "";
+  const sent = calls.find(({ key, entry }) => key.name.startsWith("send:") && entry?.outcome === "completed");
+  return sent ? `the state is restored, but ${sent.key} was delivered; put it into ctx.undo` : "";
 }

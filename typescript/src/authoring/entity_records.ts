@@ -6,7 +6,7 @@ import { Key, type Runtime, withSuffix } from "../durable/extension.js";
 const REASON_MAX = 1000; // characters, which fit the node's 4 KiB
 
 export type Moment = "initial" | "state";
-type Outcome = { rejection?: string; hasReply?: boolean };
+export type Outcome = { rejection?: string; remark?: string; hasReply?: boolean };
 
 export class EntityRecords {
   /** The JSON of the last state that was recorded. Empty before the first message. */
@@ -54,18 +54,19 @@ export class EntityRecords {
 
   /** How people know the current message. */
   get title(): string {
-    return `signal ${new Key("signal", this.#message.name, this.#message.count)}`;
+    return String(new Key("signal", this.#message.name, this.#message.count));
   }
 
   /**
    * Call after {@link saved}. It only queues the step, which then shares a commit with the next step or the reply.
-   * The node lists a rejected signal among the failures, because its sender is not told.
+   * The node lists a rejected signal among the failures, because its sender is not told, and a request with a remark.
    */
-  record(moment: Moment, text: string, { rejection, hasReply = true }: Outcome = {}): void {
+  record(moment: Moment, text: string, { rejection, remark, hasReply = true }: Outcome = {}): void {
     const value = text === this.text ? undefined : new Raw(text);
     if (this.isNew) this.text = text;
-    const isDropped = rejection !== undefined && !hasReply;
-    const droppedMessage = isDropped ? `${this.title}: ${rejection}`.slice(0, REASON_MAX).toWellFormed() : undefined;
+    const isListed = rejection !== undefined && (!hasReply || remark);
+    const report = `${hasReply ? "request" : "signal"} ${this.title}${remark ? ` (${remark})` : ""}: ${rejection}`;
+    const droppedMessage = isListed ? report.slice(0, REASON_MAX).toWellFormed() : undefined;
     // An attempt can be lost before its reply, and new code must then not give the opposite answer.
     const how = { isRejection: rejection !== undefined && hasReply, isQuiet: hasReply, droppedMessage };
     this.#pending.push(this.runtime.record(this.#nameOf(moment), value, how));

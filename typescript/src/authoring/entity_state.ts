@@ -2,7 +2,7 @@
 import { hasCode, invalid, TooLargeError } from "../base/errors.js";
 import { copyOf, isRecord, jsonBytes, parse, stringify } from "../base/json.js";
 import { type Schema, validate } from "../base/values.js";
-import { TaskError } from "../reports/failures.js";
+import { Misfit } from "./entity_failures.js";
 
 const ORDINARY_DEPTH_MAX = 100;
 /** The node's default. */
@@ -137,12 +137,12 @@ export async function checkHandOver(payload: Payload, state: object): Promise<vo
   }
 }
 
-/** Checks a handler's result. Throws a TaskError if the schema refuses it, and a bug if a restart would change it. */
+/** Checks a handler's result. Throws a Misfit if the schema refuses it, and a bug if a restart would change it. */
 export async function checkState({ stored, schema }: Payload, text: string, isNew: boolean): Promise<void> {
   if (!schema) return;
   const parsed = await validate(schema, copyOf({ ...(stored as object), state: parse(text) }), "payload").catch(
     (error) => {
-      throw hasCode(error, "invalid_argument") ? new TaskError(`the state would be invalid: ${error.message}`) : error;
+      throw hasCode(error, "invalid_argument") ? new Misfit(`the state would be invalid: ${error.message}`) : error;
     },
   );
   if (!isNew) return; // the recorded state counts, and a newer schema may migrate it

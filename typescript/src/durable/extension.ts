@@ -214,9 +214,9 @@ export class Runtime {
 
   // The attempt
 
-  /** Whether an entity must lose no message. A journal that began outside an app keeps its rules. */
-  get keepsMessages(): boolean {
-    return Boolean(this.#journal.link.assignment.is_guarded);
+  /** Whether the function belongs to an app. */
+  get hasEdition(): boolean {
+    return this.#machine.policy.refusesTraps;
   }
 
   /** Whether the run is pinned to a version that waits for its last runs to leave. */

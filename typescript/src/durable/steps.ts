@@ -2,7 +2,6 @@
 import type { AsyncResource } from "node:async_hooks";
 import { startTimer } from "../base/duration.js";
 import { HiveError, TaskStoppedError } from "../base/errors.js";
-import { Raw } from "../base/json.js";
 import { encodeResult } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import type { Answer } from "../reports/advice.js";
@@ -303,10 +302,10 @@ export class Steps {
     const { hold_limits_ms: _, ...failure } = reason ? failureOf(reason) : failureOf(thrown, link.task.config.retryIf);
     const details = reason ? failure.message : failure.error?.traceback;
     link.log(`a try of the step ${call.key} failed\n${details ?? ""}`);
-    let fields = raises && !reason ? errorFields(thrown, raises, (message) => link.warn(message)) : undefined;
     // An entity must tell a step's own refusal from used-up tries, also in a replay.
     const isChosen = !reason && !failure.is_retryable && (thrown instanceof TaskError || link.task.config.retryIf);
-    if (isPersistent && isChosen) fields ??= new Raw('{"is_final":true}');
+    const mark = isPersistent && isChosen ? { is_final: true } : undefined;
+    const fields = (raises && !reason && errorFields(thrown, raises, (message) => link.warn(message), mark)) || mark;
     return { outcome: "failed", ...failure, retry, error_fields: fields, is_persistent: isPersistent || undefined };
   }
 

@@ -70,6 +70,7 @@ export function errorFields(
   thrown: unknown,
   classes: ReadonlyMap<string, ErrorClass>,
   warn: (message: string) => void,
+  more?: object,
 ): Raw | undefined {
   try {
     const isWrapper = thrown instanceof TaskError && !listedClassOf(thrown, classes);
@@ -77,7 +78,7 @@ export function errorFields(
     const kind = listedClassOf(error, classes);
     if (!kind) return undefined;
     const [name, message] = [error.name, error.message].map((text) => String(text).toWellFormed());
-    const text = stringify({ class: kind.name, name, args: [message], ...jsonFields(error) }, "error");
+    const text = stringify({ class: kind.name, name, args: [message], ...jsonFields(error), ...more }, "error");
     if (Buffer.byteLength(text) <= FIELDS_BYTES_MAX) return new Raw(text);
     warn(`the fields of ${name} exceed 16 KiB, so the function gets StepFailed instead`);
   } catch {

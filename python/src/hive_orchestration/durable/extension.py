@@ -326,6 +326,13 @@ class Runtime:
                 return
             yield asyncio.wait(tasks)
 
+    def abandon(self, scope: Scope) -> None:
+        """The scope's tasks get no more results. Their calls stay open, so a replay continues them."""
+        if (driver := self._caller.driver()) is not None:
+            for pending in list(driver.listeners.awaited.values()):
+                if pending.listener in scope.tasks:
+                    driver.listeners.remove(pending)
+
     def owns_cancel(self, scope: Scope) -> bool:
         """Whether the CancelledError that ends a scope comes from work that it has canceled itself, and is not meant
         for the code around it. Call in the scope's task."""

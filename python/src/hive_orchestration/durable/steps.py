@@ -408,8 +408,10 @@ class Step:
             is_retryable = not isinstance(failure, journal.foreseen)
         report = failure_report(failure, text, is_retryable)
         report.pop("hold_limits_ms", None)
+        if self._step.options.persists and not report["is_retryable"]:
+            report["error_fields"] = {"is_final": True}  # an entity must tell this from used-up tries
         if self._step.options.raises:
-            fields, remark = error_fields(failure, self._step.options.raises)
+            fields, remark = error_fields(failure, self._step.options.raises, report.get("error_fields", {}))
             report.update(fields)
             if remark:
                 context.log(f"hive: {remark}", "stderr")

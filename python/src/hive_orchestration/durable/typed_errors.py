@@ -52,7 +52,7 @@ def classes_of(raises: Any) -> Classes:
     return classes
 
 
-def error_fields(failure: BaseException, classes: Classes) -> tuple[dict[str, Any], str]:
+def error_fields(failure: BaseException, classes: Classes, more: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
     """The fields to add to the record of a failed try, and a remark for the log if something is left out.
 
     A plain TaskError only says how to retry. If its cause is listed, the function gets that cause."""
@@ -62,21 +62,21 @@ def error_fields(failure: BaseException, classes: Classes) -> tuple[dict[str, An
     if not isinstance(failure, classes):
         return {}, ""
     with suppress(Exception):  # an exception class can override anything
-        fields, remark = _recorded(failure)
+        fields, remark = _recorded(failure, more)
         copy = _rebuilt(fields["error_fields"], classes) if fields else None
         if not fields or (copy is not None and (text_of(copy) or not text_of(failure))):
             return fields, remark
     return {}, f"{type_name(type(failure))} cannot be rebuilt from JSON, so the function would get StepFailed instead"
 
 
-def _recorded(failure: BaseException) -> tuple[dict[str, Any], str]:
+def _recorded(failure: BaseException, more: Mapping[str, Any]) -> tuple[dict[str, Any], str]:
     name, *bases = _lineage(type(failure))
     fields = dict(_fields_of(failure))
     if isinstance(failure, UnicodeDecodeError):  # its text needs these bytes
         fields["object"] = failure.object.decode("latin-1")
     kept = {key: value for key, value in fields.items() if _is_json([key, value])}
     args = [value if _is_json(value) else sendable(text_of(value)) for value in failure.args]
-    recorded = {"class": name, "bases": bases, "args": args, "fields": kept}
+    recorded = {"class": name, "bases": bases, "args": args, "fields": kept, **more}
     if names := [key for key in fields if key not in kept and _is_json(key)]:
         recorded["omitted"] = names
     if enums := list(_enums_in({"args": args, "fields": kept}, [])):

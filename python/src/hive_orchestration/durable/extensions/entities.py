@@ -37,7 +37,7 @@ from ..extension import (
     run_script,
     text_of,
 )
-from .entity_failures import can_be_retried, is_deliberate, is_foreseen, kept_signal
+from .entity_failures import can_be_retried, half_done, is_deliberate, is_foreseen, kept_signal
 from .entity_records import EntityRecords
 from .entity_restarts import IDLE, EntityRestarts
 from .entity_state import PARAMETER, EntityState
@@ -128,7 +128,7 @@ class _Entity:
             raise
         except (Exception, asyncio.CancelledError) as failure:
             if not is_bug(failure, self._runtime.foreseen):
-                yield from self._shield.stop_work()
+                self._shield.abandon_work()
             raise
         yield from self._shield.stop_work()
         return state
@@ -218,18 +218,23 @@ class _Entity:
         return winner
 
     def _handle(self, request: Request) -> Script:
-        codec = self._codecs[request.name]
-        if flaw := flaw_of(entry_of(request)):
+        if flaw := flaw_of(entry_of(request)):  # no code could handle it
             return (yield self._reject(request, f"the value {flaw}"))
-        try:
-            value = request.value if codec is None else codec.decode(request.value)
-        except Exception as failure:  # a validator can raise anything
-            why = f"{failure.field}: {failure.message}" if isinstance(failure, HiveError) else text_of(failure)
-            return (yield self._reject(request, f"the value does not fit the handler's annotation: {why}"))
         # The sender of a request learns of its failure, but that of a signal relies on the entity.
         persists = self._runtime.has_edition and not request.expects_reply
-        outer, scope = in_scope.get(), self._work.new_scope(persists=persists)
         must_keep = persists and not (self._records is not None and self._records.has_ended(request))
+        try:
+            value = request.value if (codec := self._codecs[request.name]) is None else codec.decode(request.value)
+        except Exception as failure:  # a validator can raise anything
+            why = f"{failure.field}: {failure.message}" if isinstance(failure, HiveError) else text_of(failure)
+            why = f"the value does not fit the handler's annotation: {why}"
+            if must_keep:  # the sender may have older or newer code
+                raise kept_signal(request, why, "deploy an annotation that accepts the value") from failure
+            return (yield self._reject(request, why))
+        return (yield from self._run_handler(request, value, persists=persists, must_keep=must_keep))
+
+    def _run_handler(self, request: Request, value: Any, *, persists: bool, must_keep: bool) -> Script:
+        outer, scope = in_scope.get(), self._work.new_scope(persists=persists, must_keep=must_keep)
         in_scope.set(scope)
         try:
             reply = yield self._call(request.name, value)
@@ -238,11 +243,12 @@ class _Entity:
             if not is_foreseen(failure, self._runtime.foreseen):
                 raise
             if must_keep and not is_deliberate(failure, self._runtime):
-                yield from self._runtime.stop(scope)
-                if can_be_retried(failure, self._runtime):
-                    raise
-                raise kept_signal(request, text_of(failure)) from failure
-            return (yield from self._undo(request, scope, text_of(failure)))
+                kept = kept_signal(request, text_of(failure))
+                if not can_be_retried(failure, self._runtime):
+                    raise kept from failure
+                self._ctx.log(f"hive: {kept}", "stderr")
+                raise
+            return (yield from self._undo(request, scope, text_of(failure), half_done(failure, scope)))
         except asyncio.CancelledError as cancel:
             in_scope.set(outer)
             if not self._runtime.owns_cancel(scope):
@@ -258,22 +264,22 @@ class _Entity:
         state = self._state
         text = state.encode()
         answer = json_of(reply, "reply") if request.expects_reply else b"null"
-        if (excess := self._excess(text, answer)) and must_keep:
-            raise kept_signal(request, excess)
-        if problem := excess or state.violation(text):
+        if problem := self._excess(text, answer) or state.violation(text):
+            if must_keep:
+                raise kept_signal(request, problem)
             return (yield from self._undo(request, scope, problem))
         self._settle(request, text)
         return (yield request.reply(Encoded(answer)))
 
-    def _undo(self, request: Request, scope: Scope, message: str) -> Script:
+    def _undo(self, request: Request, scope: Scope, message: str, remark: str = "") -> Script:
         """The handler's other branches end first, or they could change the restored state."""
         yield from self._runtime.stop(scope)
-        return (yield self._reject(request, message))
+        return (yield self._reject(request, message, remark))
 
-    def _settle(self, request: Request, text: bytes | None, rejection: str = "") -> None:
+    def _settle(self, request: Request, text: bytes | None, rejection: str = "", remark: str = "") -> None:
         """Keeps and publishes the state after a message. ``text`` is None after a ``rejection``."""
         if self._records is not None:
-            self._records.end(request, text, rejection)
+            self._records.end(request, text, rejection, remark)
         elif text is None:
             self._state.restore()
         else:
@@ -297,8 +303,8 @@ class _Entity:
             return f"the reply would have {len(reply):,} bytes as JSON, and the limit is 1 MiB"
         return ""
 
-    def _reject(self, request: Request, message: str) -> Any:
-        self._settle(request, None, message)
+    def _reject(self, request: Request, message: str, remark: str = "") -> Any:
+        self._settle(request, None, message, remark)
         if not request.expects_reply:
             self._ctx.log(
                 f"hive: the signal {entry_of(request).key} is rejected, and changes no state: {message}", "stderr"

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-
 from ...context import TaskError, TaskStoppedError
 from ...errors import InvalidArgumentError, RequestRejectedError
 from ...messages.entries import COMPLETED, SIGNAL
-from ...reports.failures import type_name
 from ...values.value_types import is_refused_assignment
-from ..extension import Foreseen, Request, Runtime, entry_of, failed_number, members_of
+from ..extension import Foreseen, Request, Runtime, Scope, entry_of, failed_number, members_of
 
 
 def is_foreseen(failure: BaseException, listed: Foreseen) -> bool:
@@ -25,34 +22,35 @@ def is_foreseen(failure: BaseException, listed: Foreseen) -> bool:
 
 
 def is_deliberate(failure: BaseException, runtime: Runtime) -> bool:
-    """Whether the program has chosen a foreseen failure: in the handler, a step, a child or an entity that it asked."""
+    """Whether the program has chosen a foreseen failure: in the handler, in a step, or in a run that it has asked.
+    A child's failure never counts, because the journal does not show whether it has only used up its attempts."""
     if members := members_of(failure):
         return all(is_deliberate(member, runtime) for member in members)
-    listed = runtime.foreseen if isinstance(runtime.foreseen, tuple) else (runtime.foreseen,)
-    number = failed_number(failure, with_causes=False)
-    if not number or isinstance(failure, (TaskError, RequestRejectedError, *listed)):
-        return True
+    if not (number := failed_number(failure, with_causes=False)):
+        return isinstance(failure, (TaskError, runtime.foreseen))
     fields = next(entry.fields for entry in runtime.closed_entries() if entry.number == number)
-    chosen = {type_name(kind) for kind in _with_subclasses((TaskError, *listed))}
-    return (fields.get("error") or {}).get("type") in chosen
+    return isinstance(failure, RequestRejectedError) or "is_final" in (fields.get("error_fields") or {})
 
 
 def can_be_retried(failure: BaseException, runtime: Runtime) -> bool:
     """Whether a retry of the task would repeat the failed call. The node refuses one if other work has followed."""
     number = failed_number(failure, with_causes=False)
     completed = (one for one in runtime.closed_entries() if one.outcome == COMPLETED and one.key.kind != SIGNAL)
-    return all(entry.number < number for entry in completed)
+    return number > 0 and all(entry.number < number for entry in completed)
 
 
-def kept_signal(request: Request, why: str) -> InvalidArgumentError:
+def kept_signal(request: Request, why: str, advice: str = "deal with this case in the handler") -> InvalidArgumentError:
     """The bug that parks an entity, which then keeps the signal for new code."""
     return InvalidArgumentError(
         f"the signal {entry_of(request).key} cannot be handled, and is kept: {why}",
-        next_step="deal with this case in the handler, or raise TaskError there to drop the signal",
+        next_step=f"{advice}; to drop the signal, raise TaskError in the handler",
     )
 
 
-def _with_subclasses(classes: Iterable[type]) -> Iterator[type]:
-    for kind in classes:
-        yield kind
-        yield from _with_subclasses(kind.__subclasses__())
+def half_done(failure: BaseException, scope: Scope) -> str:
+    """A remark for the operator if a failed call has cut a handler short after ``ctx.send``, and no undo has run."""
+    if not failed_number(failure, with_causes=False) or any(call.undo_after is not None for call in scope.calls):
+        return ""
+    completed = (call.key for call in scope.calls if call.entry is not None and call.entry.outcome == COMPLETED)
+    sent = next((key for key in completed if key.name.startswith("send:")), None)
+    return f"the state is restored, but {sent} was delivered; put it into ctx.undo" if sent else ""

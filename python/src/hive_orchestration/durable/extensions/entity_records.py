@@ -57,9 +57,10 @@ class EntityRecords:
         """Whether an earlier attempt has recorded the outcome of this message."""
         return self._saved(_name_of(request, "state")) is not None
 
-    def end(self, request: Request, text: bytes | None, rejection: str) -> None:
+    def end(self, request: Request, text: bytes | None, rejection: str, remark: str) -> None:
         """Keeps the recorded state, or else the handler's result ``text``, which is None after a ``rejection``.
-        The node lists a rejected signal among the failures, because its sender is not told."""
+        The node lists a rejected signal among the failures, because its sender is not told. It lists a request only
+        with a ``remark``."""
         name, state = _name_of(request, "state"), self._state
         saved = self._saved(name)
         self.is_new = saved is None
@@ -74,8 +75,10 @@ class EntityRecords:
         else:
             state.adopt(kept)
         dropped = ""
-        if text is None and not request.expects_reply and self._runtime.journal_level >= _DROPPED_MESSAGE_LEVEL:
-            dropped = sendable(f"signal {entry_of(request).key}: {rejection}")[:_MESSAGE_MAX]
+        is_listed = text is None and (remark or not request.expects_reply)
+        if is_listed and self._runtime.journal_level >= _DROPPED_MESSAGE_LEVEL:
+            title = f"{'request' if request.expects_reply else 'signal'} {entry_of(request).key}"
+            dropped = sendable(f"{title} ({remark}): {rejection}" if remark else f"{title}: {rejection}")[:_MESSAGE_MAX]
         # An attempt can be lost before its reply, and new code must then not give the opposite answer.
         is_rejection = request.expects_reply and text is None
         self._queue(name, is_quiet=request.expects_reply, is_rejection=is_rejection, dropped=dropped)

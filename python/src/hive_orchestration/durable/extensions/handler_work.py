@@ -24,9 +24,11 @@ class HandlerWork:
         self._scopes: list[Scope] = []  # of the handlers that may have work left
         self._forgotten: dict[Call, None] = {}  # steps; the entity's own wait would make them look awaited
 
-    def new_scope(self, *, persists: bool) -> Scope:
-        """The scope for one call of a handler. ``persists``: its steps retry without a limit."""
-        self._scopes.append(scope := Scope(self._runtime.context, persists=persists, expects=is_refused_assignment))
+    def new_scope(self, *, persists: bool, must_keep: bool) -> Scope:
+        """The scope for one call of a handler. ``persists``: its steps retry without a limit. ``must_keep``: an invalid
+        state is a bug, and so undoes nothing."""
+        expects = (lambda _: False) if must_keep else is_refused_assignment
+        self._scopes.append(scope := Scope(self._runtime.context, persists=persists, expects=expects))
         return scope
 
     def review(self) -> None:
@@ -125,3 +127,8 @@ class MessageShield:
             self._scope.forget_ended()
             with self._shield:
                 yield from self._runtime.stop(self._scope)
+
+    def abandon_work(self) -> None:
+        """Leaves the handlers' branches for an operator's retry, which the node would refuse after their cleanup."""
+        if not self._runtime.will_be_repeated:
+            self._runtime.abandon(self._scope)
