@@ -46,15 +46,20 @@ def account_of(app, form, handlers=(), **options):
     return account
 
 
-def test_an_idempotency_key_creates_one_task_in_each_block(caplog):
+def test_an_idempotency_key_creates_one_task_in_each_block(app):
     calls = []
-    note = task("note", idempotency_key="k")(lambda text: calls.append(text) or len(calls))
+    note = app.task("note", idempotency_key="k")(lambda text: calls.append(text) or len(calls))
     with eager():
         first, second = note.submit("a"), note.submit("a")
         assert (second.task_id, second.result()) == (first.task_id, 1)
     with eager():
-        assert [note.submit(text).result() for text in "ab"] == [2, 3]
-    assert "eager mode runs a task that a node would refuse" in caplog.text
+        assert note.submit("a").result() == 2
+
+
+def test_outside_an_app_a_repeated_idempotency_key_gives_a_warning(hive_eager, caplog):
+    note = task("note", idempotency_key="k")(lambda: None)
+    assert note.submit().task_id != note.submit().task_id
+    assert "eager mode runs a task that a node would not create" in caplog.text
 
 
 def test_an_app_refuses_another_task_with_the_same_idempotency_key(app, hive_eager):

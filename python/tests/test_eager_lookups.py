@@ -145,11 +145,11 @@ def test_other_ids_and_lists_still_go_to_the_node(hive_server, hive_eager, caplo
     assert "do not include eager tasks" in caplog.text
 
 
-def test_a_repeated_idempotency_key_runs_only_a_different_task(no_node):
+def test_a_repeated_idempotency_key_runs_another_task(no_node):
     once = echo.with_options(idempotency_key="once")
     with eager():
         handles = [once.submit("a"), asyncio.run(once.submit_async("a")), once.submit("b")]
-        assert len({handle.task_id for handle in handles}) == 2
+        assert len({handle.task_id for handle in handles}) == 3
         assert [echo.handle(handle.task_id).result() for handle in handles] == ["a", "a", "b"]
 
 

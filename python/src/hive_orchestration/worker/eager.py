@@ -87,7 +87,7 @@ def eager() -> Iterator[None]:
     TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply.
 
     Until the block ends, ``get_task``, handles, ``get_journal`` and ``get_task_logs`` find these tasks by their ids,
-    and a handle has the published state and the stream of an ended task. An idempotency key creates one task.
+    and a handle has the published state and the stream of an ended task. Only an app honors idempotency keys.
 
     A ``keyed`` handle of an app's workflow has ``signal``, ``request`` and ``published``. Each message runs the
     workflow until it waits for the next one, and no time passes in that wait. Other calls still need a node.
@@ -206,16 +206,15 @@ def _task_of_key(function: TaskFunction[Any, Any, Any], spec: Spec) -> Optional[
     earlier = _store.task_of_key(spec.get("idempotency_key", ""))
     if earlier is None:
         return None
+    if not function.durable.has_edition:
+        _log.warning("eager mode runs a task that a node would not create: %s has its idempotency key", earlier["id"])
+        return None
     untraced = {"trace_parent": "", "trace_state": ""}
     if {**earlier["spec"], **untraced} == {**spec, **untraced}:
         return Task.of(earlier)
-    conflict = AlreadyExistsError(
+    raise AlreadyExistsError(
         f"was used for {earlier['id']}, which is a different task", field="idempotency_key", next_step="use a new key"
     )
-    if function.durable.has_edition:
-        raise conflict
-    _log.warning("eager mode runs a task that a node would refuse: %s", conflict)
-    return None
 
 
 def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
