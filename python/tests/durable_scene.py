@@ -81,7 +81,7 @@ class Scene:
             return functools.partial(self.task, edition=edition, **options)
         if inspect.isgeneratorfunction(function):
             function = (as_async if self.mode.startswith("async") else as_plain)(function)
-        declare = functools.partial(Hive("app", edition=2027).task, prefix=False) if edition else task
+        declare = functools.partial(task, _app=Hive("app", edition=2027)._link, prefix=False) if edition else task
         made = declare(function, **{"backoff": 0.005, **options})
         self.functions[made.task_type] = made
         return made

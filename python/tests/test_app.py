@@ -84,6 +84,31 @@ def test_the_url_of_an_app_serves_all_its_calls(hive_server, tmp_path):
     assert not hive_server.client.list_tasks()
 
 
+def test_the_url_of_an_app_serves_the_files_of_its_messages(hive_server, tmp_path):
+    def new_file(text):
+        (tmp_path / text).write_text(text)
+        return File(tmp_path / text)
+
+    with Server() as own:
+        app = Hive("shop", edition=2027, url=own.url)
+
+        @app.workflow
+        def mirror(ctx):
+            ctx.publish("file", ctx.signal("publish"))
+            ctx.step("emit", ctx.emit, ctx.approval("emit").data)
+            request = ctx.request("reply")
+            request.reply(request.value)
+
+        with app:
+            run = mirror.submit()
+            run.signal("publish", new_file("a"))
+            run.approve(run.wait_until_asked("emit", SECONDS).id, data=new_file("b"))
+            files = [run.request("reply", new_file("c"), timeout=SECONDS, result_type=File)]
+        files += [run.published("file", result_type=File), next(run.watch("file", result_type=File))]
+        files.append(next(run.stream(result_type=File)).value)
+        assert [file.path().read_text() for file in files] == list("caab")
+
+
 def test_the_worker_command_finds_the_app_of_a_function_and_spawns_its_processes(hive_server, tmp_path, monkeypatch):
     (tmp_path / "the_shop.py").write_text(
         "import os\nfrom hive_orchestration import Hive\napp, importer = Hive('shop', edition=2027), os.getpid()"
@@ -195,3 +220,11 @@ def test_a_key_that_lasts_always_has_one_run(app):
     with pytest.raises(FailedPreconditionError):
         order.signal("paid", 3)
     assert [one.id for one in app.client.list_tasks()] == [run]
+
+
+def test_an_unset_limit_of_a_child_is_not_logged_as_an_obstacle(app, caplog):
+    child = app.task(double, limits=["nope"])
+    parent = app.workflow("parent")(lambda ctx: ctx.call(child, 1))
+    with app:
+        assert parent.submit().result(SECONDS) == 2
+    assert "a call has a warning" in caplog.text

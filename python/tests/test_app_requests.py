@@ -10,7 +10,18 @@ from typing import Any
 
 import pytest
 
-from hive_orchestration import Context, Hive, HiveExecutor, InvalidArgumentError, PlanBuilder, Worker, get_client, task
+from hive_orchestration import (
+    Context,
+    Hive,
+    HiveExecutor,
+    InvalidArgumentError,
+    PlanBuilder,
+    UnavailableError,
+    Worker,
+    get_client,
+    task,
+)
+from hive_orchestration.authoring import edition
 from hive_orchestration.client import submit_timeout
 from hive_orchestration.testing import eager
 from hive_orchestration.worker.schedules.declarations import declarations_of
@@ -120,6 +131,32 @@ def test_a_submit_waits_five_seconds_only_outside_tasks(app, monkeypatch):
         assert (limit(), limit.submit().result()) == (5, None)
     submit_timeout.set_submit_timeout("9s")
     assert limit() == 9
+
+
+def test_plans_and_messages_to_a_run_have_the_submit_timeout(monkeypatch):
+    monkeypatch.setitem(edition.FUNCTION_DEFAULTS, "submit_timeout", 0.1)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        app = Hive("shop", edition=2027, url=f"http://127.0.0.1:{closed.getsockname()[1]}")
+        function, plan = app.workflow(echo), app.plan()
+        plan.call(function)
+        run = function.handle("task-1")
+        for call in (plan.submit, lambda: run.signal("go"), lambda: run.request("get")):
+            with pytest.raises(UnavailableError, match=r"within the submit_timeout of 0\.1 s"):
+                call()
+
+
+def test_no_option_switches_the_rules_of_workflows_on_or_off(app):
+    with refused("structured: is not an option here"):
+        app.workflow(structured=False)
+    with refused("keep_limits: is not an option here"):
+        app.task(keep_limits=True)
+    assert app.workflow(echo, on_change="fail", keep_limits=False).durable.on_change == "fail"
+
+
+def test_a_long_key_with_a_template_is_not_hashed(app):
+    key = "${{ params.id }}".replace(" ", " " * 64)
+    assert request_of(app.task(echo, unique=key))["unique"]["key"] == f"shop.echo:{key}"
 
 
 def test_a_pickle_keeps_the_edition_and_has_no_token():

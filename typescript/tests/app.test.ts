@@ -15,15 +15,19 @@ test("an app's requests equal those with written-out options", () => {
   const [short, long] = [app.plan("day"), new PlanBuilder("day", { strict: true })];
   const checked = { key: "42", is_type_checked: true };
   short.call(app.task<number>("ship"), 1, { unique: { key: "42", on_conflict: "replace" } });
-  long.call("shop.ship", 1, { maxAttempts: 10, unique: { key: "shop.ship:42", on_conflict: "replace" } });
+  long.call("shop.ship", 1, { name: "ship", maxAttempts: 10, unique: { key: "shop.ship:42", on_conflict: "replace" } });
   short.call(app.workflow<number>("order"), 1, { unique: "42" });
-  long.call("shop.order", 1, { maxAttempts: 10, unique: checked });
+  long.call("shop.order", 1, { name: "order", maxAttempts: 10, unique: checked });
   short.call(app.task<number>("moved", { prefix: false }), 1, { unique: "42" });
   long.call("moved", 1, { maxAttempts: 10, unique: checked });
   short.map(app.task<number>("queued"), [1], { queue: "mail" });
-  long.map("shop.queued", [1], { queue: "mail" });
+  long.map("shop.queued", [1], { name: "queued", queue: "mail" });
   short.call(app.task<number>("once", { maxAttempts: 1 }), 1, { maxAttempts: undefined });
-  long.call("shop.once", 1, { maxAttempts: 1 });
+  long.call("shop.once", 1, { name: "once", maxAttempts: 1 });
+  const lasting = app.task<number>("lasting", { maxAttempts: 2, unique: { lasting: "always" } });
+  short.call(lasting, 1, { unique: "4" });
+  long.call(lasting.type, 1, { name: "lasting", maxAttempts: 2, unique: { key: "shop.lasting:4", lasting: "always" } });
+  expect(() => short.call(lasting, 1, { maxAttempts: 3 })).toThrow("cannot be more than the 2 that the function");
   expect(JSON.stringify(short.document().steps?.[0])).toContain("shop.ship:42");
   expect(short.document()).toEqual(long.document());
 });
@@ -84,6 +88,10 @@ test("the compiler and the app refuse a wrong name, edition or option", () => {
   expect(() => app.task("a", { prefix: "old" })).toThrow("prefix: must be true or false");
   // @ts-expect-error
   expect(() => app.workflow("a", { structured: false })).toThrow("structured: is not an option here");
+  // @ts-expect-error
+  expect(() => app.workflow("a", () => {}, { delay: "1s" })).toThrow("put the options before the function");
+  const { config } = app.workflow("a", { onChange: "fail", keepLimits: undefined });
+  expect(config).toMatchObject({ onChange: "fail", keepLimits: true });
   // @ts-expect-error
   expect(() => app.task("a", () => {}, { maxAttempts: 1 })).toThrow("maxAttempts: is not an option here");
 });
@@ -177,9 +185,11 @@ test("an app says why its worker cannot run a function", async () => {
 
 test("without a node, submits and messages end at the submit timeout", async () => {
   const absent = new Client({ url: `http://127.0.0.1:${await freePorts(1)}`, timeout: "1h", logger: { warn() {} } });
-  const order = newApp({ client: absent, submitTimeout: "100ms" }).workflow("order");
+  const app = newApp({ client: absent, submitTimeout: "100ms" });
+  const order = app.workflow("order");
   const keyed = order.keyed("key");
   const calls = [keyed.signal("go"), keyed.request("get"), order.handle("task-1").signal("go"), order.submit()];
+  calls.push(app.plan("day").submit());
   await Promise.all(calls.map((call) => expect(call).rejects.toThrow("within the submitTimeout of 0.1 s")));
 });
 

@@ -246,4 +246,6 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
     )
     if is_newer_field(failure):
         failure.next_step = "this option needs release 1.2.0 or later on all nodes"
+    elif field.endswith("unique.is_type_checked"):
+        failure.next_step = "in an app, a unique key without a prefix needs release 1.3.0 or later on all nodes"
     return failure

@@ -1,5 +1,6 @@
 import { changes, checkMethods, EDITION } from "../base/arguments.js";
 import type { DurationText } from "../base/duration.js";
+import { APP, type AppSender } from "../base/target.js";
 import type { Client, PlanOptions } from "../client/client.js";
 import type { PlanHandle } from "../client/handle.js";
 import { PlanBuilder } from "../client/plan.js";
@@ -8,11 +9,11 @@ export type AppPlanFields = ConstructorParameters<typeof PlanBuilder>[1];
 
 /** What `app.plan` returns: a strict {@link PlanBuilder} that can submit itself. */
 export class AppPlan extends PlanBuilder<DurationText> {
-  readonly #app: { readonly client: Client };
+  readonly [APP]: AppSender<Client>;
 
-  constructor(app: { readonly client: Client }, name: string, fields: AppPlanFields) {
+  constructor(app: AppSender<Client>, name: string, fields: AppPlanFields) {
     super(name, { ...fields, strict: fields?.strict ?? true });
-    this.#app = app;
+    this[APP] = app;
   }
 
   get [EDITION](): boolean {
@@ -21,7 +22,7 @@ export class AppPlan extends PlanBuilder<DurationText> {
 
   /** Starts the plan with the app's client. */
   async submit(options?: PlanOptions): Promise<PlanHandle> {
-    return this.#app.client.submitPlan(this, options);
+    return this[APP].client().submitPlan(this, options);
   }
 }
 

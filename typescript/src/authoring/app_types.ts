@@ -17,6 +17,9 @@ export interface AppConfig<Input = unknown, Result = unknown, Parsed = Input, Ou
   prefix?: boolean;
 }
 
+/** The options that only an app's workflows have. */
+export type WorkflowOptions = Pick<DurableOptions, "onChange" | "keepLimits">;
+
 /** What callers may pass to a handler without a schema: nothing, if its input would arrive as another type. */
 export type Sendable<Input> = [Stored<Input>] extends [Input]
   ? Input

@@ -240,6 +240,12 @@ export function isNewerField({ field = "", message }: { field?: string; message:
   return message.includes("unknown field") && NEWER_FIELDS.some((pattern) => pattern.test(field));
 }
 
+function neededRelease(field: string, message: string): string | undefined {
+  if (isNewerField({ field, message })) return "this option needs release 1.2.0 or later on all nodes";
+  if (!field.endsWith("unique.is_type_checked")) return undefined;
+  return "in an app, a unique key without a prefix needs release 1.3.0 or later on all nodes";
+}
+
 /** The error that a refusal stands for. */
 export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError {
   const code = (refusal.code as ErrorCode | undefined) ?? CODE_OF_STATUS[status] ?? "internal";
@@ -254,7 +260,7 @@ export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError
   const lacksField = field && code === "invalid_argument" && !message.startsWith(`${field}: `);
   return new HiveError(code, lacksField ? `${field}: ${message}` : message, {
     field,
-    nextStep: isNewerField({ field, message }) ? "this option needs release 1.2.0 or later on all nodes" : refusal.next,
+    nextStep: neededRelease(field ?? "", message) ?? refusal.next,
     retryAfter,
   });
 }

@@ -36,14 +36,23 @@ export interface TaskConfig<Input = unknown, Result = unknown, Parsed = Input, O
   retryIf?: (error: unknown) => boolean;
 }
 
-/** What an app decides for one of its functions. `Client` belongs to a higher layer. */
-export interface AppRules<Client = unknown> {
-  /** Whether the function's type goes before its unique keys. */
-  readonly prefixesKeys: boolean;
+/** How an app reaches its nodes. `Client` belongs to a higher layer. */
+export interface AppSender<Client = unknown> {
   client(): Client;
   /** How long a submit or a message may wait for a node right now. Undefined: as long as any call of the client. */
   submitTimeoutMs(): number | undefined;
 }
+
+/** What an app decides for one of its functions. */
+export interface AppRules<Client = unknown> extends AppSender<Client> {
+  /** The function's type without the app's prefix. */
+  readonly name: string;
+  /** Whether the function's type goes before its unique keys. */
+  readonly prefixesKeys: boolean;
+}
+
+/** The property in which an app's plan has its {@link AppSender}. */
+export const APP = Symbol("hive.app");
 
 export declare const types: unique symbol;
 

@@ -37,7 +37,7 @@ import {
   type TaskOptions,
   taskSpec,
 } from "../base/options.js";
-import { refOf, type Target, type TaskRef } from "../base/target.js";
+import { APP, type AppSender, refOf, type Target, type TaskRef } from "../base/target.js";
 import { encodeJson, roundTrip, validate } from "../base/values.js";
 import { IGNORED_SOURCE, withoutSourceHashes } from "./cache.js";
 import { Creator } from "./creator.js";
@@ -100,13 +100,6 @@ function planFields({ params, targets, noCache, title, unique, idempotencyKey }:
     parent_spec: parent,
     idempotency_key: idempotencyKey || newKey(),
   };
-}
-
-/** Throws the error again. An older node names a field that the program has not written. */
-function explainTypeCheck(cause: unknown): never {
-  if (!hasCode(cause, "invalid_argument") || cause.field !== "unique.is_type_checked") throw cause;
-  const message = "unique: in an app, a key without a prefix needs release 1.3.0 or later on all nodes";
-  throw new HiveError("failed_precondition", message, { field: "unique", cause });
 }
 
 function documentWith(plan: PlanLike, choices: object): Api.PlanDocument {
@@ -290,7 +283,8 @@ export class Client {
   async submitPlan(plan: PlanLike, options: PlanOptions = {}): Promise<PlanHandle> {
     checkCreate("a plan", options.idempotencyKey);
     const { parent_spec, idempotency_key, ...choices } = planFields(options);
-    return this.#startPlan("/plans", { document: documentWith(plan, choices), parent_spec, idempotency_key });
+    const body = { document: documentWith(plan, choices), parent_spec, idempotency_key };
+    return this.#startPlan("/plans", body, (plan as { [APP]?: AppSender })[APP]?.submitTimeoutMs());
   }
 
   async submitPlanFile(file: PlanFile, options: PlanOptions = {}): Promise<PlanHandle> {
@@ -469,7 +463,7 @@ export class Client {
     const timeoutMs = app?.submitTimeoutMs();
     const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#direct, timeoutMs);
     this.#creators.set(timeoutMs, creator);
-    const created = await creator.create(spec).catch(explainTypeCheck);
+    const created = await creator.create(spec);
     if (app && created.holder_type) {
       const message = `the unique key ${spec.unique?.key} is held by ${created.task_id}, a ${created.holder_type} task`;
       const nextStep = `give ${spec.type} its own keys`;
@@ -478,8 +472,9 @@ export class Client {
     return new Handle(this, created.task_id as string, config.output, app);
   }
 
-  async #startPlan(path: string, body: object): Promise<PlanHandle> {
-    const created = await this.request<Api.CreatePlanResponse>("POST", path, { body, isRepeatable: true });
+  async #startPlan(path: string, body: object, submitTimeoutMs?: number): Promise<PlanHandle> {
+    const request = { body, submitTimeoutMs, isRepeatable: true };
+    const created = await this.request<Api.CreatePlanResponse>("POST", path, request);
     return this.plan(created.plan_id as string);
   }
 

@@ -11,8 +11,8 @@ import { ask, ASK_OPTIONS, type AskOptions, messageOf, post } from "./requests.j
 
 /** The options of the task that a keyed handle starts. The handle's key takes the place of an idempotency key. */
 export type KeyedOptions = Omit<TaskOptions, "unique" | "idempotencyKey"> & {
-  /** With `always`, the key has one run: after its end, messages are refused until that run is purged. */
-  unique?: { lasting: "active" | "always" };
+  /** Only `lasting`. With `always`, the key has one run, and then refuses messages until that run is purged. */
+  unique?: TaskOptions["unique"] | { lasting: "active" | "always" };
 };
 
 function checkKeys({ unique, idempotencyKey }: TaskOptions): void {

@@ -218,7 +218,7 @@ export class PlanBuilder<Time extends Duration = Duration> {
     const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
     for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });
     const step = this.add({
-      name: name ?? this.#nextName(refOf(target).type),
+      name: name ?? this.#nextName(refOf(target).app?.name ?? refOf(target).type),
       needs: [...new Set([...used, ...needs.map(nameOf)])],
       task,
       placement,

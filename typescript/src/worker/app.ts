@@ -1,14 +1,23 @@
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { inspect } from "node:util";
 import { AppPlan, type AppPlanFields } from "../authoring/app_plan.js";
-import type { AppConfig, AppFunction, AppHandler, Sendable } from "../authoring/app_types.js";
+import type { AppConfig, AppFunction, AppHandler, Sendable, WorkflowOptions } from "../authoring/app_types.js";
 import type { TaskContext, WorkflowContext } from "../authoring/context.js";
 import { type Handler, TaskFunction, WORKFLOW_DEFAULTS } from "../authoring/task.js";
-import { checkArguments, checkMethods, EDITION, optionsOf, type Signature, takes } from "../base/arguments.js";
+import {
+  checkArguments,
+  checkMethods,
+  EDITION,
+  type OptionSet,
+  optionsOf,
+  type Signature,
+  takes,
+} from "../base/arguments.js";
 import { type DurationText, milliseconds, type WithUnits } from "../base/duration.js";
+import { stated } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import { TASK_OPTIONS } from "../base/options.js";
-import type { TaskRef } from "../base/target.js";
+import type { AppSender, TaskRef } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import { Client, getClient } from "../client/client.js";
 import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
@@ -66,7 +75,7 @@ export class Hive extends Worker {
   /** The prefix of the app's task types. `name` is the name of its worker. */
   readonly appName: string;
   readonly #clientOptions: ClientOptions | undefined;
-  readonly #submitTimeoutMs: number | undefined;
+  readonly #sender: AppSender<Client>;
   #client: Client | undefined;
 
   constructor(name: string, options: HiveOptions) {
@@ -80,7 +89,11 @@ export class Hive extends Worker {
     this.appName = name;
     this.#client = client;
     this.#clientOptions = given ? clientOptions : undefined;
-    this.#submitTimeoutMs = milliseconds(submitTimeout, "submitTimeout");
+    const timeoutMs = milliseconds(submitTimeout, "submitTimeout");
+    this.#sender = {
+      client: () => this.client,
+      submitTimeoutMs: () => timeoutMs ?? (isExecuting() ? undefined : SUBMIT_TIMEOUT_MS),
+    };
   }
 
   /**
@@ -133,7 +146,7 @@ export class Hive extends Worker {
   /** The same with schemas and options. Without a handler, it declares a workflow that is implemented elsewhere. */
   workflow<Parsed = void, Output = void, Input = Sendable<Parsed>, Result = Stored<Output>>(
     name: string,
-    config?: AppConfig<Input, Result, Parsed, Output>,
+    config?: AppConfig<Input, Result, Parsed, Output> & WorkflowOptions,
     handler?: AppHandler<Parsed, Output, WorkflowContext>,
   ): AppFunction<Input, Result, Parsed, Output, WorkflowContext>;
   workflow(...definition: unknown[]): unknown {
@@ -147,7 +160,7 @@ export class Hive extends Worker {
 
   /** Begins a strict plan. Add steps with `call` and `map`, and start it with `submit`. */
   plan(name: string, fields?: AppPlanFields): AppPlan {
-    return new AppPlan(this, name, fields);
+    return new AppPlan(this.#sender, name, fields);
   }
 
   #define(kind: "task" | "workflow", [name, second, third]: Definition): TaskRef {
@@ -157,10 +170,10 @@ export class Hive extends Worker {
     if (typeof prefix !== "boolean") throw invalid("prefix", "must be true or false");
     const type = prefix ? `${this.appName}.${name}` : name;
     const defaults = kind === "workflow" ? WORKFLOW_DEFAULTS : {};
-    const task = new TaskFunction(type, { ...defaults, ...config }, handler as Handler<unknown, unknown>, {
+    const task = new TaskFunction(type, { ...defaults, ...stated(config) }, handler as Handler<unknown, unknown>, {
+      ...this.#sender,
+      name,
       prefixesKeys: prefix && kind === "task",
-      client: () => this.client,
-      submitTimeoutMs: () => this.#submitTimeoutMs ?? (isExecuting() ? undefined : SUBMIT_TIMEOUT_MS),
     });
     if (handler !== undefined) this[ADD](task);
     return task;
@@ -168,8 +181,17 @@ export class Hive extends Worker {
 }
 
 const CONFIG = optionsOf<AppConfig>()([...TASK_OPTIONS.names, "input", "output", "retryIf", "prefix"], TASK_OPTIONS);
-const DEFINITION: Signature = {
-  parameters: (args) => (typeof args[1] === "function" ? ["name", "handler"] : ["name", CONFIG, "handler"]),
-};
+const WORKFLOW_CONFIG = optionsOf<AppConfig & WorkflowOptions>()([...CONFIG.names, "onChange", "keepLimits"], CONFIG);
 
-checkMethods("app", Hive, { task: DEFINITION, workflow: DEFINITION, add: takes("task"), plan: takes("name", "fields") });
+const SHORT_FORM = ["name", "handler", { names: [], advice: "put the options before the function" }];
+
+function defines(config: OptionSet): Signature {
+  return { parameters: (args) => (typeof args[1] === "function" ? SHORT_FORM : ["name", config, "handler"]) };
+}
+
+checkMethods("app", Hive, {
+  task: defines(CONFIG),
+  workflow: defines(WORKFLOW_CONFIG),
+  add: takes("task"),
+  plan: takes("name", "fields"),
+});

@@ -355,10 +355,11 @@ export class Engine implements Services {
     const query = { claim: takesTasks ? CLAIM_MAX : undefined };
     const { items, tasks } = await session.report(body, { query, isLarge });
     if (tasks) this.#accept(session, tasks);
-    for (const { warning, journal, task_id } of items) {
+    for (const [index, { warning, journal, task_id }] of items.entries()) {
       if (!warning || journal?.entry?.key?.count !== 1) continue;
-      // The node's other warnings, such as that of an unset limit, do not hold the call up.
-      const subject = warning.includes("no known worker") ? "a call may never start" : "a call has a warning";
+      const { call } = JSON.parse((batch[index] as Report).text).record;
+      const mayNeedResources = call && (!call.task || call.task.resources);
+      const subject = mayNeedResources ? "a call may never start" : "a call has a warning";
       this.connection.logger.warn(`${subject} task=${task_id} call=${journal.entry.key.name}: ${warning}`);
     }
     return items;

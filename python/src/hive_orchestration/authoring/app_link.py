@@ -8,8 +8,12 @@ from contextlib import AbstractContextManager
 from typing import Any, Callable
 
 from ..client import Client, KeyedHandle, get_client
+from ..client.handles import Handle
+from ..client.sending import send_signal
 from ..client.targets import Target, checked_key
+from ..messages.records import Record
 from ..messages.specs import Spec
+from ..values.codec import Codec
 from ..values.references import files_at
 
 
@@ -50,6 +54,21 @@ class _OwnClient(Client):
 
     def _with_files(self) -> AbstractContextManager[None]:
         return files_at(self)
+
+
+class AppHandle(Handle[Any]):
+    """The handle of a task of an app's function, whose ``submit_timeout`` also limits the sending of messages."""
+
+    def __init__(self, task_id: str, client: Client, codec: Codec | None, submit_timeout: float | None) -> None:
+        super().__init__(task_id, client, codec)
+        self._submit_timeout = submit_timeout
+
+    def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
+        """Sends the task a signal; see :meth:`Client.signal_task`."""
+        return send_signal(self._message(name, value, idempotency_key, is_request=False))
+
+    def _of_other_task(self, task_id: str) -> AppHandle:
+        return AppHandle(task_id, self.client, self._codec, self._submit_timeout)
 
 
 class AppKeyedHandle(KeyedHandle):

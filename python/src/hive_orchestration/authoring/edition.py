@@ -84,7 +84,8 @@ def _unique_of(unique: Mapping[str, Any], key_prefix: str) -> Mapping[str, Any]:
     if not key or not key_prefix:
         return {"is_type_checked": True, **unique}
     whole = (key_prefix + key).encode(errors="surrogatepass")
-    return {**unique, "key": hashlib.sha256(whole).hexdigest() if len(whole) > _KEY_BYTES_MAX else key_prefix + key}
+    fits = len(whole) <= _KEY_BYTES_MAX or "${{" in key  # the node must read a template
+    return {**unique, "key": key_prefix + key if fits else hashlib.sha256(whole).hexdigest()}
 
 
 def _lacks_zone(time: object) -> bool:

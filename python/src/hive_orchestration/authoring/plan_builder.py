@@ -7,6 +7,7 @@ from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Union
 from ..client import Client, get_client
 from ..client.plan_document import Document, PlanLike, plan_document
 from ..client.plan_results import PlanCreated
+from ..client.submit_timeout import SubmitClock
 from ..errors import InvalidArgumentError
 from ..messages.durations import Duration
 from ..messages.exchange import milliseconds, text_of
@@ -26,7 +27,7 @@ from ..values.step_refs import (
     without_templates,
 )
 from .app_link import AppLink
-from .edition import check_options
+from .edition import FUNCTION_DEFAULTS, check_options
 from .need_sources import digest_of, with_item_only_prefix, with_need_sources, with_unread_inputs_prefix
 from .tasks import TaskFunction
 
@@ -214,7 +215,12 @@ class PlanBuilder:
         parent = {"parent_task_id": text_of(parent_task_id, "parent_task_id")} if parent_task_id else {}
         client = client or (self._app.client() if self._app else get_client())
         with client._with_files():
-            return client._submit(parent, self._document_with_modules(), "", dict(self._codecs))
+            steps = client._submission(parent, self._document_with_modules(), "", dict(self._codecs))
+        if self._app is None:
+            return client.run(steps)
+        clock = SubmitClock(FUNCTION_DEFAULTS["submit_timeout"], "the plan", "check whether it was created")
+        created: PlanCreated = client._run_limited(clock, steps, if_dropped=steps)
+        return created
 
 
 def _names_of(needs: Any) -> List[str]:

@@ -42,7 +42,7 @@ from ..messages.specs import Spec
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from ..values.set_order import with_sorted_sets
 from . import edition
-from .app_link import AppKeyedHandle, AppLink
+from .app_link import AppHandle, AppKeyedHandle, AppLink
 from .declared import Declared
 from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
 from .function_source import FunctionSource
@@ -180,7 +180,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             return [submit_hook(self, spec) for spec in specs]
         client = self._sender()
         with clock:
-            return client.blocking.run(handles_of(specs, client, self.signature.result_codec))
+            return client.blocking.run(handles_of(specs, self.handle))
 
     async def map_async(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """The same for ``async def``."""
@@ -190,10 +190,12 @@ class TaskFunction(Generic[P, Returned, Result]):
             return [await submit_hook_async(self, spec) for spec in specs]
         client = self._sender()
         with clock:
-            return await client.here().run(handles_of(specs, client, self.signature.result_codec))
+            return await client.here().run(handles_of(specs, self.handle))
 
     def handle(self, task_id: str, client: Optional[Client] = None) -> Handle[Result]:
         """The handle of an existing task of this function, whose result has the annotated type."""
+        if self._app is not None:
+            return AppHandle(task_id, client or self._sender(), self.signature.result_codec, self.submit_timeout)
         return Handle(task_id, client or self._sender(), self.signature.result_codec)
 
     def keyed(self, key: str, /, *args: P.args, **kwargs: P.kwargs) -> KeyedHandle:

@@ -17,7 +17,7 @@ from .core import is_loop_running as is_loop_running  # noqa: PLC0414
 from .messaging import Messaging, check_start_options
 from .platform_calls import OrchestrationClient as OrchestrationClient  # noqa: PLC0414
 from .platform_calls import PlatformCalls
-from .sending import Message, send_signal
+from .sending import send_signal
 from .submit_timeout import checked_timeout
 from .targets import Target, checked_key
 from .task_calls import task_spec
@@ -76,28 +76,13 @@ class KeyedHandle(Messaging):
 
         Returns the fields of :meth:`Client.signal_task`, and ``has_started``.
         """
-        return send_signal(self.client, self._message(name, value, idempotency_key, is_request=False))
+        return send_signal(self._message(name, value, idempotency_key, is_request=False))
 
     def __repr__(self) -> str:
         return f"KeyedHandle({self.key!r})"
 
     def _message_target(self) -> Target:
         return Target(unique_key=self.key)
-
-    def _new_request(self, name: str, value: Any, idempotency_key: str) -> Message:
-        return self._message(name, value, idempotency_key, is_request=True)
-
-    def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
-        with self.client._with_files():
-            return Message(
-                self._message_target(),
-                name,
-                value,
-                idempotency_key,
-                is_request=is_request,
-                new_start=self._new_start,
-                submit_timeout=self._submit_timeout,
-            )
 
     def _new_start(self) -> Spec:
         """Each message has its own, with the current trace. The message's idempotency key covers it."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import copy
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any, Callable, Optional, TypeVar, cast
 
@@ -105,10 +105,6 @@ class ClientCore(Calls):
         if first is None or first.method == "GET":
             return None
         return partial(self.blocking.run, steps, first)
-
-    def _with_files(self) -> AbstractContextManager[None]:
-        """Encloses the encoding and decoding of values, which may contain files."""
-        return nullcontext()
 
     def _blocking_view(self: Self) -> Self:
         """A client with the same connections that blocks even while an event loop runs."""

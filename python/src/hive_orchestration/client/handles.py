@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, Tuple, TypeVar, cast
 
@@ -139,12 +140,12 @@ class Handle(Messaging, Generic[T]):
         """Runs a finished task again from an entry, and returns the new task's handle; see :meth:`Client.rerun_task`.
         In ``async def`` use :meth:`rerun_async`."""
         created = self.client.blocking.run(rerun_of(self.task_id, start_at, keep_approvals=keep_approvals))
-        return Handle(created["task_id"], self.client, self._codec)
+        return self._of_other_task(created["task_id"])
 
     async def rerun_async(self, start_at: str = "", *, keep_approvals: bool = False) -> Handle[T]:
         """The same for ``async def``."""
         created = await self.client.here().run(rerun_of(self.task_id, start_at, keep_approvals=keep_approvals))
-        return Handle(created["task_id"], self.client, self._codec)
+        return self._of_other_task(created["task_id"])
 
     def __repr__(self) -> str:
         return f"Handle({self.task_id})"
@@ -157,6 +158,9 @@ class Handle(Messaging, Generic[T]):
     def __reduce__(self) -> Tuple[Any, ...]:
         """Pickles the id and the nodes' URLs, but no token."""
         return _unpickled, (str(self.task_id), self.client.settings.urls, self._codec), {"ended": self.ended}
+
+    def _of_other_task(self, task_id: str) -> Handle[T]:
+        return Handle(task_id, self.client, self._codec)
 
     def _note_end(self, task: Task) -> None:
         self.ended = task
@@ -198,13 +202,13 @@ def _without_data(task_id: str, ends_at: float = math.inf) -> Steps[Task]:
     return Task.of((yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}", query, ends_at=ends_at))))
 
 
-def handles_of(specs: Sequence[Spec], client: Client, codec: Optional[Codec] = None) -> Steps[List[Handle[Any]]]:
+def handles_of(specs: Sequence[Spec], handle_of: Callable[[str], Handle[Any]]) -> Steps[List[Handle[Any]]]:
     """Creates tasks together. Raises the first refusal."""
     handles: List[Handle[Any]] = []
     for outcome in (yield from create_all(specs)):
         if isinstance(outcome, HiveError):
             raise outcome
-        handles.append(Handle(outcome.task_id, client, codec))
+        handles.append(handle_of(outcome.task_id))
     return handles
 
 

@@ -64,7 +64,8 @@ class JournalCalls(Calls):
         Raises FailedPreconditionError if the task has ended."""
         check_name(name)
         check_send(f"the signal {name!r}", idempotency_key)
-        body = {"value": plain_value(value, "value"), "idempotency_key": idempotency_key or new_key()}
+        with self._with_files():
+            body = {"value": plain_value(value, "value"), "idempotency_key": idempotency_key or new_key()}
         if task_id is None:
             path = "/signals"
             body.update(name=name, unique_key=text_of(unique_key, "unique_key"))
@@ -93,7 +94,8 @@ class JournalCalls(Calls):
             raise InvalidArgumentError(f"must be a string, got {name!r}", field="name", next_step=advice)
         body = {"is_rejected": reject, **texts_of(name=name, message=message, answered_as=answered_as)}
         if data is not None:
-            body["data"] = plain_value(data, "data")
+            with self._with_files():
+                body["data"] = plain_value(data, "data")
         return self.ask(
             change("POST", f"/tasks/{in_path(task_id, 'task_id')}/approve", body),
             lambda answer: _answered(task_id, answer),

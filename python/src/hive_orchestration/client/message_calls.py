@@ -30,8 +30,8 @@ class MessageCalls(ClientCore):
         result_type: Any = None,
     ) -> Any:
         """Sends a request to an existing task, and returns the reply; see :meth:`Handle.request`."""
-        message = Message(Target.of(task_id, unique_key), name, value, idempotency_key, is_request=True)
-        return send_request(self, message, timeout, result_type)
+        message = Message(self, Target.of(task_id, unique_key), name, value, idempotency_key, is_request=True)
+        return send_request(message, timeout, result_type)
 
     def get_published(
         self,

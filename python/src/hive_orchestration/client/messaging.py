@@ -6,6 +6,7 @@ from typing import Any
 
 from ..errors import InvalidArgumentError
 from ..messages.durations import Duration
+from ..messages.specs import Spec
 from ..messages.streams import PublishedState
 from .core import ClientCore
 from .reading import Selection, Stream, Watch, read_published, read_published_state
@@ -24,6 +25,7 @@ class Messaging:
     ``published_state`` block, or are awaited in ``async def``."""
 
     client: ClientCore
+    _submit_timeout: float | None = None
 
     def request(
         self,
@@ -40,7 +42,7 @@ class Messaging:
         without replying. After ``timeout`` seconds it raises RequestTimeoutError, and the request stays with the task.
         Another call with the same ``idempotency_key`` sends nothing, and waits for the same reply.
         """
-        return send_request(self.client, self._new_request(name, value, idempotency_key), timeout, result_type)
+        return send_request(self._message(name, value, idempotency_key, is_request=True), timeout, result_type)
 
     def published(self, name: str | None = None, default: Any = None, *, result_type: Any = None) -> Any:
         """The value that the function has published under ``name``, or ``default``. Without a name, a dict of all
@@ -76,8 +78,20 @@ class Messaging:
     def _message_target(self) -> Target:
         raise NotImplementedError
 
-    def _new_request(self, name: str, value: Any, idempotency_key: str) -> Message:
-        return Message(self._message_target(), name, value, idempotency_key, is_request=True)
+    def _new_start(self) -> Spec | None:
+        return None
+
+    def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
+        return Message(
+            self.client,
+            self._message_target(),
+            name,
+            value,
+            idempotency_key,
+            is_request=is_request,
+            new_start=self._new_start,
+            submit_timeout=self._submit_timeout,
+        )
 
 
 def check_start_options(options: dict[str, Any]) -> None:

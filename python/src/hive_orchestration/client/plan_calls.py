@@ -180,21 +180,22 @@ class PlanCalls(RerunCalls, ClientCore):
             lambda answer: Record(status=answer.get("state", "")),
         )
 
-    def _submit(
-        self,
-        parent: Dict[str, Any],
-        document: Document,
-        idempotency_key: str,
-        codecs: Optional[Mapping[str, Codec]] = None,
-    ) -> PlanCreated:
+    def _submit(self, parent: Dict[str, Any], document: Document, idempotency_key: str) -> PlanCreated:
+        return self.run(self._submission(parent, document, idempotency_key, {}))
+
+    def _submission(
+        self, parent: Dict[str, Any], document: Document, idempotency_key: str, codecs: Mapping[str, Codec]
+    ) -> Steps[PlanCreated]:
         check_create("a plan", idempotency_key)
         if "parent_task_id" not in parent and (spec := traced(dict(parent.get("parent_spec", {})))):
             parent = {"parent_spec": spec}
         body = {**parent, "document": document, "idempotency_key": idempotency_key or unique_key()}
-        return self.ask(
-            change("POST", "/plans", body, is_repeatable=True),
-            lambda answer: PlanCreated.of(answer, self, document, codecs or {}),
-        )
+        request = change("POST", "/plans", body, is_repeatable=True)
+
+        def send() -> Steps[PlanCreated]:
+            return PlanCreated.of((yield from once(request)), self, document, codecs)
+
+        return send()
 
 
 def _next_step(plan_id: str) -> Steps[Optional[Step]]:

@@ -43,7 +43,9 @@ def read_published(client: ClientCore, target: Target, selection: Selection) -> 
     """The current value, or an awaitable of it where an event loop runs."""
 
     def read() -> Steps[Any]:
-        return selection.value_in((yield from _state(target, selection.name)))
+        state = yield from _state(target, selection.name)
+        with client._with_files():
+            return selection.value_in(state)
 
     return client._run_limited(time_limit(or_default(None)), read())
 
@@ -108,7 +110,8 @@ class _Feed(Generic[T]):
             self._client.blocking.run(self._fill())
         if not self._ready:
             raise StopIteration
-        return self._take()
+        with self._client._with_files():
+            return self._take()
 
     def __aiter__(self) -> _Feed[T]:
         return self
@@ -118,7 +121,8 @@ class _Feed(Generic[T]):
             await self._client.here().run(self._fill())
         if not self._ready:
             raise StopAsyncIteration
-        return self._take()
+        with self._client._with_files():
+            return self._take()
 
     def _fill(self) -> Steps[None]:
         deadline = Deadline(self._timeout)

@@ -36,17 +36,19 @@ class Message:
 
     def __init__(
         self,
+        client: ClientCore,
         target: Target,
         name: str,
         value: Any,
         idempotency_key: str,
         *,
         is_request: bool,
-        new_start: Callable[[], Spec] | None = None,
+        new_start: Callable[[], Spec | None] = lambda: None,
         submit_timeout: float | None = None,
     ) -> None:
         """``new_start`` gives the task to create if none holds the key."""
         check_name(name)
+        self.client = client
         self.target = target
         self.key = checked_key(idempotency_key, "idempotency_key") if idempotency_key else new_key()
         self.subject = f"the {'request' if is_request else 'signal'} {name!r}"
@@ -54,12 +56,12 @@ class Message:
         check_send(self.subject, idempotency_key)
         advice = f"it may have been sent, so send it again only with idempotency_key={self.key!r}"
         self.clock = SubmitClock(submit_timeout, self.subject, advice)
-        with self.clock:
+        with self.clock, client._with_files():
             body = {"value": plain_value(value, "value"), "idempotency_key": self.key}
             if is_request:
                 body["is_request"] = True
-            if new_start is not None:
-                body["start"] = new_start()
+            if (start := new_start()) is not None:
+                body["start"] = start
             if target.unique_key:
                 self._path = "/signals"
                 body.update(name=name, unique_key=target.unique_key)
@@ -91,7 +93,7 @@ def _encoded(body: Mapping[str, Any]) -> bytes:
         raise
 
 
-def send_signal(client: ClientCore, message: Message) -> Record:
+def send_signal(message: Message) -> Record:
     """Blocks until the signal is on disk, or returns an awaitable where an event loop runs."""
 
     def send() -> Steps[Record]:
@@ -99,13 +101,13 @@ def send_signal(client: ClientCore, message: Message) -> Record:
         return Record(signaled(answer), has_started=answer.get("has_started", False))
 
     steps = send()
-    return cast(Record, client._run_limited(message.clock, steps, if_dropped=steps))
+    return cast(Record, message.client._run_limited(message.clock, steps, if_dropped=steps))
 
 
-def send_request(client: ClientCore, message: Message, timeout: Duration | None, result_type: Any) -> Any:
+def send_request(message: Message, timeout: Duration | None, result_type: Any) -> Any:
     """The reply's value, or an awaitable of it where an event loop runs."""
     exchange = _Exchange(message, seconds_of(checked_wait(timeout)), decoder(result_type, "reply"))
-    return client._run_limited(message.clock, exchange.send(), exchange.reply, if_dropped=message.post())
+    return message.client._run_limited(message.clock, exchange.send(), exchange.reply, if_dropped=message.post())
 
 
 class _Exchange:
@@ -173,7 +175,8 @@ class _Exchange:
     def _value_of(self, reply: Mapping[str, Any]) -> Any:
         if reply["outcome"] == "replied":
             try:
-                return self._decode(reply.get("value"))
+                with self._message.client._with_files():
+                    return self._decode(reply.get("value"))
             except InvalidArgumentError as misfit:
                 misfit._reword(
                     next_step=f"the request was handled; idempotency_key={self._message.key!r} gets the reply"

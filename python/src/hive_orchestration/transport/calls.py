@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any, Callable, Optional, TypeVar
 
 from ..messages.answers import TaskChange
@@ -29,3 +30,7 @@ class Calls:
     def _create(self, spec: Spec, parse: Callable[[TaskChange], T]) -> T:
         """The same for a task to create, together with others that are created at the same time."""
         raise NotImplementedError
+
+    def _with_files(self) -> AbstractContextManager[None]:
+        """Encloses the encoding and decoding of values, which may contain files."""
+        return nullcontext()

@@ -6,6 +6,7 @@ from collections.abc import Coroutine, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, overload
 
 from ..authoring.app_link import AppLink
+from ..authoring.durable_options import DURABLE_OPTIONS, WORKFLOW_DEFAULTS
 from ..authoring.edition import START_METHOD, WORKER_DEFAULTS, check_edition
 from ..authoring.plan_builder import PlanBuilder
 from ..authoring.tasks import TaskFunction, TaskMaker
@@ -112,8 +113,9 @@ class Hive(Worker):
         ``max_attempts`` or a ``queue``; ``TaskError(message, is_retryable=False)`` fails it at once. A ``unique`` key
         is sent as ``TYPE:KEY``. For ``ctx.step`` and other journal calls, use :meth:`workflow`.
 
-        With ``prefix=False``, a function that moves into the app keeps its type and its keys. The other options are
-        those of :func:`hive_orchestration.task`."""
+        With ``prefix=False``, a function that moves into the app keeps its type, keys and schedule. The other options
+        are those of :func:`hive_orchestration.task`."""
+        _refuse_options(options, DURABLE_OPTIONS, "declare the function with @app.workflow")
         return super().task(name, **options, _app=self._link)
 
     @overload  # type: ignore[override]
@@ -149,11 +151,13 @@ class Hive(Worker):
         """Makes a function a workflow of this app. It records its steps, and continues after a crash or a long wait.
 
         Put every effect into ``ctx.step``, and every compensation into ``ctx.undo``. The options are those of
-        :meth:`task`. The retry options apply to each step, and a unique key gets no prefix.
+        :meth:`task`, and ``on_change`` and ``keep_limits`` of :func:`hive_orchestration.workflow`. The retry options
+        apply to each step, and a unique key gets no prefix.
 
         A workflow that calls ``ctx.serve`` is an entity; reach it with ``function.keyed(key)``. An existing entity that
         moves into the app needs ``prefix=False``, because its runs keep their type."""
-        return super().workflow(name, **options)
+        _refuse_options(options, ("on_bug", "structured"), "remove it; an app's workflow is structured, and parks")
+        return super().task(name, **{**WORKFLOW_DEFAULTS, **options}, _app=self._link)
 
     def add(self, *functions: Callable[..., Any]) -> None:
         """Lets the app's worker run more functions. A plain function becomes a :meth:`task`. A task function, such as
@@ -186,3 +190,8 @@ class Hive(Worker):
     def _point_link(self) -> None:
         options = self._options
         self._link.point_to(options.url, options.submitter_token or options.token)
+
+
+def _refuse_options(options: dict[str, Any], names: Iterable[str], advice: str) -> None:
+    if given := options.keys() & names:
+        raise InvalidArgumentError("is not an option here", field=min(given), next_step=advice)

@@ -5,6 +5,7 @@ The answer to a task's end brings the next tasks, so a step of a chain costs one
 
 from __future__ import annotations
 
+import json
 import logging
 import sys
 import threading
@@ -443,7 +444,10 @@ class Engine:
         if report.answer is not None:
             if "warning" in item and item["journal"]["entry"]["key"]["count"] == 1:
                 name = item["journal"]["entry"]["key"]["name"]
-                _log.warning("a call may never start %s call=%s: %s", run.describe(), name, item["warning"])
+                call = json.loads(report.text)["record"].get("call")
+                may_need_resources = call and ("task" not in call or call["task"].get("resources"))
+                subject = "a call may never start" if may_need_resources else "a call has a warning"
+                _log.warning("%s %s call=%s: %s", subject, run.describe(), name, item["warning"])
             report.answer.set_result(item)
         elif advice and advice["action"] != DROP:
             self._heed_refusal(report, item)

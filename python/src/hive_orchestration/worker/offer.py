@@ -29,7 +29,7 @@ def spec_of_functions(functions: Mapping[str, TaskFunction[Any, Any, Any]]) -> d
     modules = {name: one.type_module or "__main__" for name, one in functions.items() if one.is_default_type}
     workflows = [
         {"type": name, "is_structured": one.durable.structured, "keeps_limits": one.durable.keep_limits}
-        | ({_GUARDED: True} if one.durable.has_edition and one.durable.structured else {})
+        | ({_GUARDED: True} if one.durable.has_edition else {})
         for name, one in functions.items()
         if one.durable.is_workflow
     ]
