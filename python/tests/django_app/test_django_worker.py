@@ -154,3 +154,36 @@ def test_dev_starts_a_node_and_reloads_even_after_broken_models(project):
             project.append("billing/models.py", "    pass")
             assert result_of("added", client) == "new"
     assert dev.returncode == 0
+
+
+APP = """
+import hive_orchestration as hive
+from django.db import connection, transaction
+from hive_orchestration.django import submit_on_commit
+
+app = hive.Hive("store", edition=2027)
+
+@app.task
+def count() -> int:
+    with connection.cursor() as cursor:
+        return cursor.execute("SELECT 7").fetchone()[0]
+
+def later():
+    with transaction.atomic():
+        submit_on_commit(count)
+    return count()
+
+@app.workflow
+async def total(ctx) -> int:
+    return await ctx.step("later", later) + await ctx.call(count)
+"""
+
+
+@needs_tasks_api
+@pytest.mark.parametrize("flags", [["--processes=1"], pytest.param([], marks=pytest.mark.long)])
+def test_an_app_runs_beside_the_other_tasks_of_a_project(project, flags):
+    project.append("shop/tasks.py", APP)
+    with project.worker(*flags):
+        assert result_of("store.total") == 14
+        assert result_of("shop.tasks.query", args=["SELECT 1"]) == result_of("plain_query", sql="SELECT 1") == 1
+    assert len(get_client().list_tasks(task_type="store.count")) == 2
