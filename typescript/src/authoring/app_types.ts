@@ -11,10 +11,12 @@ import type { TaskFunction } from "./task.js";
 
 /** The schemas and default options of an app's function. */
 export interface AppConfig<Input = unknown, Result = unknown, Parsed = Input, Output = Result>
-  extends WithUnits<TaskOptions>,
+  extends Omit<WithUnits<TaskOptions>, "unique">,
     Omit<TaskConfig<Input, Result, Parsed, Output>, keyof TaskOptions | keyof DurableOptions> {
   /** With false, the type and the unique keys get no prefix, so a function that moves into the app keeps them. */
   prefix?: boolean;
+  /** Without a key, these settings apply to each key that a call or `keyed` gives, as in `{ lasting: "always" }`. */
+  unique?: Partial<TaskOptions["unique"]>;
 }
 
 /** The options that only an app's workflows have. */

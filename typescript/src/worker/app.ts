@@ -17,7 +17,7 @@ import { type DurationText, milliseconds, type WithUnits } from "../base/duratio
 import { stated } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import { TASK_OPTIONS } from "../base/options.js";
-import type { AppSender, TaskRef } from "../base/target.js";
+import type { AppSender, TaskConfig, TaskRef } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import { Client, getClient } from "../client/client.js";
 import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
@@ -170,7 +170,8 @@ export class Hive extends Worker {
     if (typeof prefix !== "boolean") throw invalid("prefix", "must be true or false");
     const type = prefix ? `${this.appName}.${name}` : name;
     const defaults = kind === "workflow" ? WORKFLOW_DEFAULTS : {};
-    const task = new TaskFunction(type, { ...defaults, ...stated(config) }, handler as Handler<unknown, unknown>, {
+    const chosen = { ...defaults, ...stated(config) } as TaskConfig;
+    const task = new TaskFunction(type, chosen, handler as Handler<unknown, unknown>, {
       ...this.#sender,
       name,
       prefixesKeys: prefix && kind === "task",
@@ -183,7 +184,8 @@ export class Hive extends Worker {
 const CONFIG = optionsOf<AppConfig>()([...TASK_OPTIONS.names, "input", "output", "retryIf", "prefix"], TASK_OPTIONS);
 const WORKFLOW_CONFIG = optionsOf<AppConfig & WorkflowOptions>()([...CONFIG.names, "onChange", "keepLimits"], CONFIG);
 
-const SHORT_FORM = ["name", "handler", { names: [], advice: "put the options before the function" }];
+const LATE_OPTIONS = { names: [], hazards: [() => true], advice: "put the options before the function" };
+const SHORT_FORM = ["name", "handler", LATE_OPTIONS];
 
 function defines(config: OptionSet): Signature {
   return { parameters: (args) => (typeof args[1] === "function" ? SHORT_FORM : ["name", config, "handler"]) };
