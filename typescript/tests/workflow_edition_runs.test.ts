@@ -147,6 +147,26 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     expect(error_groups.map(({ reason }) => reason)).toContain("cleanup_failed");
   });
 
+  test("cleanup that a cancel refuses counts as failed, and a retry runs it after the fix", async () => {
+    let isFixed = false;
+    const run = await start((ctx) => {
+      const unlock = () => ctx.step("unlock", () => {});
+      return ctx.signal("never").finally(() => (isFixed ? ctx.shield(unlock) : unlock()));
+    });
+    await run.waitUntilAsked("never");
+    await run.cancel();
+    expect(JSON.stringify((await run.ended()).status.lost_work)).toContain("the step unlock does not start");
+    isFixed = true;
+    await run.retry();
+    expect([await stateOf(run), (await outcomes(run)).at(-1)]).toEqual(["canceled", "unlock completed"]);
+  });
+
+  test("a return awaits a forgotten child, and takes its failure", async () => {
+    const child = codes.push(decline) - 1;
+    const run = await start((ctx) => void ctx.start(flow, child));
+    await expect(run.result()).rejects.toThrow(/TaskFailedError.*declined/);
+  });
+
   test("an undo that sends from its step parks, and goes on as { calls }", async () => {
     let isFixed = false;
     const pens = stockOf("pens");

@@ -5,7 +5,7 @@ import { isMistake } from "./bugs.js";
 import type { Link } from "./link.js";
 import type { Machine } from "./machine/core.js";
 import type { Exit } from "./machine/protocol.js";
-import { failedNumber, isCancel, stepFailure, type Thrown, misfitSignal } from "./outcomes.js";
+import { childFailure, failedNumber, isCancel, stepFailure, type Thrown, misfitSignal } from "./outcomes.js";
 import { Restarting } from "./restarts.js";
 
 const ERRORS_MAX = 20;
@@ -85,11 +85,11 @@ export class FunctionEnd {
     this.thrown = { error };
   }
 
-  /** Call this when the end has settled. Returns whether a step that nobody has awaited fails the function. */
+  /** Call this when the end has settled. Returns whether work that nobody has awaited fails the function. */
   conclude(): boolean {
     const { closing, policy } = this.machine;
-    const [failed] = closing?.failedSteps() ?? [];
-    if (failed) this.thrown ??= { error: stepFailure(failed) };
+    const [failed] = closing?.failedWork() ?? [];
+    if (failed) this.thrown ??= { error: failed.key.kind === "call" ? childFailure(failed) : stepFailure(failed) };
     if (policy.ownsWork && closing?.exit.fate !== "retried") this.#logHiddenErrors();
     return failed !== undefined;
   }

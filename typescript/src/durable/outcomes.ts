@@ -100,9 +100,16 @@ export function stepOutcome(entry: Entry): unknown {
 export function callOutcome(entry: Entry): unknown {
   const id = entry.child_task_id ?? "";
   if (entry.outcome === "completed") return entry.items ? { task_id: id, ...entry.items } : valueOfEntry(entry);
+  throw childFailure(entry);
+}
+
+export function childFailure(entry: Entry): TaskFailedError {
+  const id = entry.child_task_id ?? "";
   const message = `${Key.of(entry)} (${id || "refused"}): ${entry.message || entry.child_reason}`;
   const Failure = entry.child_state === "canceled" ? TaskCanceledError : TaskFailedError;
-  return throwFor(entry, new Failure(message, { id, reason: entry.child_reason, error: entry.error }));
+  const error = new Failure(message, { id, reason: entry.child_reason, error: entry.error });
+  failedNumbers.set(error, entry.number);
+  return error;
 }
 
 export function approvalOutcome(entry: Entry): Approval {

@@ -487,6 +487,7 @@ export class Attempt implements Link {
 
   #ended(): Body {
     const ending = this.#machine?.ending;
+    if (!ending && this.#machine?.failedCleanup) return this.#machine.failedCleanup;
     return ending && ending !== "stopped" ? ending : this.stoppedReport();
   }
 

@@ -104,7 +104,7 @@ export class Closing {
   #searched = 0;
   /** The calls that must close first. Some of them may have closed. */
   readonly #duties: Call[] = [];
-  readonly #unawaited: Call[] = [];
+  readonly #unawaited = new Set<Call>();
   /** The calls that the function itself has canceled. */
   readonly #givenUp: ReadonlySet<Call>;
 
@@ -163,9 +163,9 @@ export class Closing {
     return [...new Set(this.#duties)].filter((call) => !this.#entryOf(call)).map(({ key }) => key);
   }
 
-  /** The failed steps that nobody has awaited, in order. Their errors become the function's. */
-  failedSteps(): Entry[] {
-    return this.#unawaited
+  /** The failed steps and children that nobody has awaited, in order. Their errors become the function's. */
+  failedWork(): Entry[] {
+    return [...this.#unawaited]
       .filter((call) => !this.machine.waits.wasWatched(call))
       .flatMap((call) => this.#entryOf(call) ?? [])
       .filter(({ outcome }) => outcome === "failed")
@@ -198,12 +198,13 @@ export class Closing {
   }
 
   #takeOverSteps(calls: readonly Call[]): void {
-    const { ledger, waits } = this.machine;
+    const { ledger, waits, policy } = this.machine;
     const hasReturned = this.exit.fate === "returned";
     for (const call of calls) {
-      if (call.key.kind !== "step" || call.isMarker || call.isWithdrawn) continue;
+      const isOwned = policy.awaitsChildren ? call.isOwnWork : call.key.kind === "step";
+      if (!isOwned || call.isMarker || call.isWithdrawn) continue;
       if (hasReturned && !waits.wasWatched(call)) {
-        this.#unawaited.push(call);
+        this.#unawaited.add(call);
         this.#duties.push(call);
       } else if (call.runsCode && !call.isShielded && !ledger.hasClosed(call.key)) {
         // A loser of ctx.first is no longer watched. Any other step may have been meant to finish.
@@ -217,7 +218,7 @@ export class Closing {
   /** The next run under the same limits must not overlap the children's cleanup. */
   #takeOverChildren(calls: readonly Call[]): void {
     for (const call of calls) {
-      if (call.key.kind !== "call" || !call.isOwnWork) continue;
+      if (call.key.kind !== "call" || !call.isOwnWork || this.#unawaited.has(call)) continue;
       this.machine.cancel(call);
       this.#duties.push(call);
     }

@@ -327,6 +327,12 @@ export class Machine {
     return this.policy.cancelIsFinal && this.ledger.canceledNumber > 0;
   }
 
+  /** Takes the place of the report `canceled`, so that the node lists the run among its failures. */
+  get failedCleanup(): Body | undefined {
+    const message = this.policy.reportsSkippedCleanup && this.#refusals.skippedCleanup;
+    return message ? { failed: { ...finalFailure(message), error: { type: "SkippedCleanup" } } } : undefined;
+  }
+
   /** Whether a call is awaited, queued or running. */
   get isInCall(): boolean {
     return this.waits.roots.size > 0 || this.work.queue.size > 0 || this.work.isRunning;

@@ -25,6 +25,10 @@ const PLAIN = {
   ownsWork: false,
   /** Such an end also cancels and awaits the children, which would outlast the run's limits. */
   ownsChildren: false,
+  /** A return awaits the children that nobody has awaited, as it does such steps. */
+  awaitsChildren: false,
+  /** A canceled run counts as a failed cleanup if it has asked for more work outside a shield. */
+  reportsSkippedCleanup: false,
   /** Calls go on during a restart, but only shielded waits take signals. */
   restartCleansUp: false,
 
@@ -106,9 +110,11 @@ const ROWS = {
   },
   edition: {
     bugs: ["foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "order", "prompt", "uncalled", "withdrawal"],
+    awaitsChildren: true,
     dropsStoppedValues: true,
     heedsDeclared: true,
     refusesTraps: true,
+    reportsSkippedCleanup: true,
     runsSingleOnce: true,
     signalTimeoutRaises: true,
     stepAttempts: 10,

@@ -29,6 +29,8 @@ function warningOf(call: Call, cause: DropCause, policy: Policy): string {
 
 /** A refused call is dropped, which gives the function an error, or else skipped, so that its result never comes. */
 export class Refusals {
+  /** Names the first work that the task's cancel has refused. Nothing shows whether that was meant as cleanup. */
+  skippedCleanup: string | undefined;
   readonly #counts = new Map<DropCause | Branch | "skip", number>();
 
   /** `onIgnoredCancel` must end a function that goes on for ever after the task's cancel. */
@@ -60,6 +62,8 @@ export class Refusals {
   #drop(call: Call, cause: DropCause, branch?: Branch): void {
     const { machine } = this;
     const count = this.#count(branch ?? cause);
+    const isWork = ["step", "call", "ask"].includes(call.key.kind) && !call.spec.isAnswer;
+    if (cause === "cancel" && isWork) this.skippedCleanup ??= warningOf(call, cause, machine.policy);
     if (count === 1 && !machine.isReplaying) {
       machine.actions.push({ type: "warn", message: warningOf(call, cause, machine.policy) });
     }
