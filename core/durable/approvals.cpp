@@ -51,6 +51,14 @@ result<v1::JournalKey> find_approval(const open_journal& journal, const std::str
                return open.size() < named_max;
              });
   if (open.size() == 1) return open.front();
+  if (const auto closed = open.empty() && counted != text ? journal.find(*wanted) : std::nullopt;
+      closed && id_of(*wanted) == text) {
+    const bool is_answered = closed->outcome() == v1::JournalEntry::OUTCOME_COMPLETED;
+    return error{errc::failed_precondition,
+                 "the approval " + in_quotes(text) + " is not open: it has " +
+                     (is_answered ? "been answered" : "ended without an answer"),
+                 {}};
+  }
   if (open.empty()) {
     return error{errc::failed_precondition,
                  text.empty() ? "the task is not waiting for an approval"

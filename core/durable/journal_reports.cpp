@@ -10,6 +10,7 @@
 #include "core/admission/lingering.hpp"
 #include "core/admission/request_advice.hpp"
 #include "core/attempts/timeouts.hpp"
+#include "core/durable/deadlocks.hpp"
 #include "core/durable/drained_entities.hpp"
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/emits.hpp"
@@ -108,6 +109,7 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
     cancel_open_entries(journal);
   }
   store_suspended(journal);
+  look_for_deadlock(journal);
 }
 
 /// Takes the files of earlier payloads off TaskSpec.files. A payload that is not JSON may name them in any form, so it

@@ -159,6 +159,10 @@ bool may_drop_compensation(const context& on, journal_id source, const v1::TaskS
 /// Empty unless a workflow that may have compensated leaves work to the new task, which takes that work for done.
 std::string warn_of_undone_work(const context& on, journal_id source, const v1::TaskStatus& ended,
                                 const v1::JournalStatus::Copy& copy, const v1::Outcome& kept) {
+  if (ended.journal().undo_entries() != 0 && std::ranges::any_of(kept.copied(), is_work))
+    return "the kept steps count as done, and keep their values: if one is an id for work that was undone, a service "
+           "may "
+           "ignore that work as a repeat. A rerun from the beginning makes new ids";
   if (!ended.run().is_structured() || std::ranges::none_of(kept.copied(), is_work)) return {};
   if (!may_drop_compensation(on, source, ended, copy)) return {};
   return "the kept steps count as done, although the earlier task may have undone them: if it did, rerun from the "
@@ -180,8 +184,8 @@ std::optional<error> check_nothing_undone(const context& on, journal_id source, 
   });
   if (!first) return std::nullopt;
   return error{errc::failed_precondition,
-               "the task has undone " + describe_key(*first) + ", which the rerun would take for done: rerun from " +
-                   in_quotes(kind_word(first->kind()) + ":" + counted_name(*first)) + " or earlier",
+               "the task has undone " + describe_key(*first) +
+                   ", which the rerun would take for done: rerun it from the beginning, without --from",
                "from"};
 }
 

@@ -386,11 +386,13 @@ void explain_final(const subject& on) {
       on.sum_up("Skipped at " + when + why);
       break;
   }
+  const std::string advice = advise_on_retry(on.tables, on.id, on.status);
+  if (!advice.empty()) on.add(advice);
   if (is_item(on.status)) {
     on.add("This is an array item: retrying the array runs its failed and canceled items again.");
   } else if (on.status.plan_id() != 0) {
     on.add("It is a step: retry its plan to run it again.");
-  } else {
+  } else if (advice.empty()) {
     on.add(on.status.is_plan_parent() ? "Retry the plan to continue; completed steps keep their results."
                                       : "Retry it to run it again.");
   }

@@ -7,10 +7,12 @@
 
 #include "base/time_text.hpp"
 #include "core/explain/explain_asks.hpp"
+#include "core/records/ask_rows.hpp"
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/records/undo_rows.hpp"
 
 namespace hive::core {
 namespace {
@@ -25,6 +27,38 @@ std::string as_shell_word(const std::string& name) {
   std::string word = options_end + "'";
   for (const char letter : name) word += letter == '\'' ? std::string{"'\\''"} : std::string{letter};
   return word + "'";
+}
+
+/// "; signals that it has not taken: a, b", or nothing. They may be misspelled.
+std::string name_untaken_signals(const table_reader& tables, journal_id journal) {
+  std::string text;
+  std::string last;
+  std::size_t count = 0;
+  scan_index(tables, journal, journal_part::untaken, {}, [&](std::string_view at, std::string_view) {
+    const std::string name = unpack_key(at).name();
+    if (std::exchange(last, name) == name) return true;
+    text += count == 0 ? "; signals that it has not taken: " : ", ";
+    text += ++count <= awaited_named_max ? name : "...";
+    return count <= awaited_named_max;
+  });
+  return text;
+}
+
+/// The task that has the request of this open ask now, and its state.
+std::string describe_asked(const table_reader& tables, const v1::JournalEntry& ask) {
+  const auto request = read_sender(tables, request_row_of(ask));
+  const task_id id{request ? request->journal.task : ask.receiver_task_id()};
+  const auto status = views::read_status(tables, id.value);
+  if (!request || !status) return to_string(id) + ", which is gone";
+  const std::string text =
+      to_string(id) + ", which is " + (status->journal().has_parking() ? "parked" : views::name_of(status->state()));
+  if (is_interrupted_with_state(tables, id, *status)) return text + ": " + continue_or_reset(id);
+  const bool is_untaken =
+      tables.get(table::journal_index, index_row(request->journal, journal_part::untaken, request->signal()))
+          .has_value();
+  return text + (is_untaken && status->reason() == v1::REASON_SUSPENDED
+                     ? " and does not wait for a request of this name now; see hivectl task explain " + to_string(id)
+                     : "");
 }
 
 std::string describe_wait(const table_reader& tables, task_id id, const v1::JournalEntry& entry, std::int64_t now) {
@@ -43,14 +77,8 @@ std::string describe_wait(const table_reader& tables, task_id id, const v1::Jour
       return start + who + (entry.prompt().empty() ? "" : ": " + entry.prompt()) +
              "; answer it with hivectl task approve " + to_string(id) + " " + as_shell_word(question_id(tables, entry));
     }
-    case v1::JournalKey::KIND_ASK: {
-      const task_id asked = asked_task(tables, entry);
-      const auto status = views::read_status(tables, asked.value);
-      start += "; it has asked " + to_string(asked) + ", which is ";
-      if (!status) return start + "gone";
-      start += status->journal().has_parking() ? "parked" : views::name_of(status->state());
-      return is_interrupted_with_state(tables, asked, *status) ? start + ": " + continue_or_reset(asked) : start;
-    }
+    case v1::JournalKey::KIND_ASK:
+      return start + "; it has asked " + describe_asked(tables, entry);
     case v1::JournalKey::KIND_CALL: {
       const auto child = views::read_status(tables, entry.child_task_id());
       return start + "; its child " + to_string(task_id{entry.child_task_id()}) + " is " +
@@ -60,21 +88,6 @@ std::string describe_wait(const table_reader& tables, task_id id, const v1::Jour
     default:
       return start;
   }
-}
-
-/// "; signals that it has not taken: a, b", or nothing. They may be misspelled.
-std::string name_untaken_signals(const table_reader& tables, journal_id journal) {
-  std::string text;
-  std::string last;
-  std::size_t count = 0;
-  scan_index(tables, journal, journal_part::untaken, {}, [&](std::string_view at, std::string_view) {
-    const std::string name = unpack_key(at).name();
-    if (std::exchange(last, name) == name) return true;
-    text += count == 0 ? "; signals that it has not taken: " : ", ";
-    text += ++count <= awaited_named_max ? name : "...";
-    return count <= awaited_named_max;
-  });
-  return text;
 }
 
 void explain_suspension(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now,
@@ -105,20 +118,7 @@ void explain_suspension(const table_reader& tables, task_id id, const v1::TaskSt
     names = (status.journal().needed() == 1 ? "one of " : "") + std::to_string(count) + " entries of its journal";
   answer.set_summary("Suspended since " + format_time(status.journal().suspended_unix_ms()) + ", waiting for " + names +
                      name_untaken_signals(tables, journal) + ".");
-  if (const std::string cycle = find_wait_cycle(tables, id); !cycle.empty())
-    answer.add_details("These runs wait for each other in a cycle: " + cycle +
-                       ". Cancel one of them, and replace one ask with a send.");
-}
-
-void explain_journal_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status,
-                           v1::ExplainTaskResponse& answer) {
-  if (const task_id other{read_replacement(tables, id.value, status)}; other.is_set())
-    return answer.add_details("It cannot be retried, because " + to_string(other) + " has taken over its work.");
-  const auto stop = read_ended_stop(tables, journal_of(id.value, status));
-  if (stop && stop->has_cleanup_left)
-    return answer.add_details("Its cleanup has not finished. hivectl task retry repeats only that.");
-  if (!may_have_undone(status.journal())) return;
-  answer.add_details("It may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.");
+  explain_wait_cycle(tables, id, answer);
 }
 
 void explain_refused_starts(const table_reader& tables, task_id id, const v1::TaskStatus& status,
@@ -189,8 +189,6 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
     answer.add_details("Entries in its journal: " + std::to_string(summary.entries()) +
                        "; list them with hivectl task journal " + to_string(id) + ".");
   }
-  if (views::is_final_state(status.state()) && status.state() != v1::TASK_STATE_COMPLETED)
-    explain_journal_retry(tables, id, status, answer);
   if (summary.rerun_of_task_id() != 0)
     answer.add_details("It is a rerun of " + to_string(task_id{summary.rerun_of_task_id()}) + ".");
   if (status.has_parent())
@@ -200,6 +198,25 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
   } else if (status.parent().is_shielded() && !views::is_final_state(status.state())) {
     answer.add_details("It is shielded: a cancel of its parent does not reach it until the parent has ended.");
   }
+}
+
+std::string advise_on_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  if (!status.has_journal()) return {};
+  if (const task_id other{read_replacement(tables, id.value, status)}; other.is_set())
+    return "It cannot be retried, because " + to_string(other) + " has taken over its work.";
+  const retry_scope scope = retry_scope::of(tables, id.value, status);
+  if (scope.stop ? scope.stop->has_cleanup_left
+                 : status.journal().undo_entries() != 0 && scope.find_removed(is_failed_undo))
+    return "Its cleanup has not finished. hivectl task retry repeats only that.";
+  const auto has_child_undone = [&](const v1::JournalEntry& call) {
+    const auto child = call.child_task_id() != 0 ? views::read_status(tables, call.child_task_id()) : std::nullopt;
+    return child && child->state() != v1::TASK_STATE_COMPLETED && may_have_undone(child->journal());
+  };
+  if (scope.is_structured && status.has_children() && !may_have_undone(status.journal()) &&
+      scope.find_removed(has_child_undone))
+    return "A child may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.";
+  if (!may_have_undone(status.journal())) return {};
+  return "It may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.";
 }
 
 }  // namespace hive::core

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "base/ids.hpp"
 #include "core/tables/table.hpp"
@@ -11,5 +12,8 @@ namespace hive::core {
 /// Adds what a task's journal and its parent say to its explanation. Writes the summary of a suspended task.
 void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now_unix_ms,
                      v1::ExplainTaskResponse& answer);
+
+/// For a failed or canceled function that a retry would not simply run again. Otherwise empty.
+std::string advise_on_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status);
 
 }  // namespace hive::core

@@ -19,7 +19,9 @@ error retry_refusal(std::string why) { return {errc::failed_precondition, std::m
 std::string rerun_advice(task_id id, const v1::TaskStatus& status, const std::string& from) {
   if (status.run().is_structured() && status.plan_id() != 0) return "use hivectl plan rerun instead";
   if (is_item(status)) return "submit the item again instead";
-  return "use hivectl task rerun " + to_string(id) + " --from " + from + " instead";
+  // An id that was recorded before an undone step names work that no longer stands.
+  return "use hivectl task rerun " + to_string(id) + (status.journal().undo_entries() != 0 ? "" : " --from " + from) +
+         " instead";
 }
 
 /// The first step about a child that a retry would replace, if the function has recorded work after it.

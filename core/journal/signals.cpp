@@ -174,18 +174,23 @@ std::optional<std::uint32_t> find_untaken(const open_journal& journal, const v1:
   return row ? std::optional{read_u32(*row, 0)} : std::nullopt;
 }
 
-bool reject_signal(context& on, task_id id, v1::TaskStatus& status, const v1::JournalNote& note) {
-  const open_journal journal{on, id, status};
-  if (!on.has(feature::rejected_signals) || !find_untaken(journal, note.rejected_signal())) return false;
-  v1::JournalEntry signal = journal.require(note.rejected_signal());
+void reject_untaken(const open_journal& journal, const v1::JournalKey& name, sender_state outcome,
+                    std::string_view why) {
+  context& on = journal.on;
+  v1::JournalEntry signal = journal.require(name);
   remove_untaken(journal, signal);
   erase_entry(journal, signal);
   signal.set_is_rejected(true);
   write_entry(journal, signal, nullptr);
-  require_journal_level(on, status);
-  answer_sender(journal, signal, sender_state::malformed,
-                cut_text(reported_failure(on), on.state.limits.reason_text_bytes_max));
-  emit_task(on, "task.signal_rejected", id, status, {.message = user_text(counted_name(signal.key()))});
+  require_journal_level(on, journal.status);
+  answer_sender(journal, signal, outcome, cut_text(why, on.state.limits.reason_text_bytes_max));
+  emit_task(on, "task.signal_rejected", journal.id, journal.status, {.message = user_text(counted_name(signal.key()))});
+}
+
+bool reject_signal(context& on, task_id id, v1::TaskStatus& status, const v1::JournalNote& note) {
+  const open_journal journal{on, id, status};
+  if (!on.has(feature::rejected_signals) || !find_untaken(journal, note.rejected_signal())) return false;
+  reject_untaken(journal, note.rejected_signal(), sender_state::malformed, reported_failure(on));
   return true;
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "core/journal/journal_rows.hpp"
+#include "core/records/sender_key_rows.hpp"
 
 /// Internal to core: signals for rules that send them, or that wait for them without a worker.
 namespace hive::core {
@@ -24,6 +25,10 @@ std::optional<error> check_signal_receiver(const v1::TaskStatus& status, const s
 /// task.
 v1::JournalEntry send_signal(const open_journal& receiver, const v1::SignalTaskRequest& request, std::string_view by,
                              bool is_initial = false);
+
+/// Does not store. Makes the function skip a signal that it has not taken, and answers its sender.
+void reject_untaken(const open_journal& journal, const v1::JournalKey& name, sender_state outcome,
+                    std::string_view why);
 
 /// The oldest signal of this name that has not been taken, which now is. Loads and stores the holder's status.
 std::optional<v1::JournalEntry> take_signal(context& on, task_id holder, std::string_view name);

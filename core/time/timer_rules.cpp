@@ -13,6 +13,7 @@
 #include "core/bulk/bulk_changes.hpp"
 #include "core/calls/remembered_calls.hpp"
 #include "core/children/children.hpp"
+#include "core/durable/deadlocks.hpp"
 #include "core/durable/deliveries.hpp"
 #include "core/durable/drained_entities.hpp"
 #include "core/durable/durable_rules.hpp"
@@ -219,6 +220,7 @@ void fire_timer(context& on, const due_timer& timer) {
     case timer_kind::label_sweep:
       return continue_label_sweep(on);
     case timer_kind::ask_check:
+      break_deadlock(on, task_id{id});
       return settle_asks_to(on, task_id{id});
     case timer_kind::drain_sweep:
       return wake_drained_entities(on, task_id{id});

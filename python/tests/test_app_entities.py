@@ -419,6 +419,27 @@ def check_payments(wallet):
     return wallet.handle(signals[0].task_id)
 
 
+def test_two_entities_that_ask_each_other_do_not_hang(scene):
+    app = Hive("bank", edition=2027)
+    form = as_async if scene.mode == "async" else as_plain
+
+    def pay(ctx, state, other):
+        yield ctx.ask(purse.keyed(other), "deposit", 5)
+        state["cents"] -= 5
+
+    @app.workflow
+    @form
+    def purse(ctx, state=None):
+        yield ctx.serve(state or {"cents": 0}, {"deposit": form(deposit), "pay": form(pay)})
+
+    purse.keyed("eve").signal("pay", "max")
+    purse.keyed("max").signal("pay", "eve")
+    with app:
+        for name in ("eve", "max"):
+            balance_of(purse.keyed(name))  # its payment has ended
+        assert sorted(balance_of(purse.keyed(name)) for name in ("eve", "max")) == [-5, 5]
+
+
 def test_handlers_send_ask_and_undo(scene):
     app = Hive("bank", edition=2027, replay_always=True)
     wallet = wallet_of(app, scene.mode == "async")

@@ -112,15 +112,41 @@ TEST_CASE_METHOD(deliveries_fixture, "explain names a cycle of asks and calls") 
   suspend(second, {call_named("child")});
   take();
   CHECK_THAT(explanation(first), !Catch::Contains("cycle"));
-  ask_and_wait(child, first);
+  ask_and_wait(child, first, hour_ms);
+  pass(0);
   CHECK_THAT(explanation(first),
              Catch::Contains(named(first) + " -> " + named(second) + " -> " + named(child) + " -> " + named(first)));
+  const auto outsider = run();
+  ask_and_wait(outsider, second);
+  CHECK_THAT(explanation(outsider), Catch::Contains("cycle: " + named(second) + " -> " + named(child)));
 }
 
 TEST_CASE_METHOD(deliveries_fixture, "the checker notices an ask that no reply would reach") {
   ask_and_wait(run(), 0);
   tables.erase(table::ask, first_key(tables.inner, table::ask, GENERATE("a", "w")).value());
   CHECK(check(tables.inner).violations_size() == 1);
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "the newest request of a deadlock is rejected, and its receiver skips it") {
+  const auto first = run();
+  const auto second = run();
+  sent(first, message(first, ask_named(), second));
+  pass(1);
+  sent(second, message(second, ask_named(), first));
+  suspend(second, {ask_named()});
+  suspend(first, {ask_named(), signal_named("other")});
+  pass(0);
+  REQUIRE(take().empty());  // the signal may still make it answer
+  CHECK_THAT(explanation(second), Catch::Contains("does not wait for a request of this name now"));
+  signal(first, "other");
+  take();
+  suspend(first, {ask_named()});
+  pass(0);
+  REQUIRE(take().at(0).task_id() == second);
+  CHECK_THAT(require_entry(tables.inner, {second, 0}, ask_named()).message(), Catch::StartsWith("deadlock"));
+  CHECK(require_entry(tables.inner, {first, 0}, signal_named("say")).is_rejected());
+  reply(second, 1, "8");
+  CHECK(texts(first).back() == "ask say=8");
 }
 
 }  // namespace hive::core

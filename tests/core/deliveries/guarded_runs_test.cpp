@@ -60,6 +60,31 @@ TEST_CASE_METHOD(deliveries_fixture, "the total timeout wakes a run that waits f
   CHECK(task(id).reason() == v1::REASON_TOTAL_TIMEOUT);
 }
 
+TEST_CASE_METHOD(deliveries_fixture, "only an operator's retry of a sub-plan repeats a step of unknown outcome") {
+  v1::PlanDocument made = document({{"outer"}});
+  made.mutable_steps(0)->clear_task();
+  made.mutable_steps(0)->mutable_task()->mutable_retry()->set_max_attempts(2);
+  *made.mutable_steps(0)->mutable_sub_plan()->mutable_document() = document({{"order"}});
+  create(made);
+  pass(0);
+  const auto id = take().at(0).task_id();
+  v1::TaskReport unknown = step_report(id, step_named("charge"), "", v1::JournalEntry::OUTCOME_FAILED);
+  unknown.mutable_record()->mutable_step()->mutable_error()->set_type("OutcomeUnknown");
+  sent(id, unknown);
+  raise_error(id);
+  for (int i = 0; i < 2; ++i) pass(hour_ms);
+  REQUIRE(take().empty());
+  CHECK_THAT(task(id).reason_text(), Catch::Contains("step charge may have had its effect"));
+
+  v1::Command command;
+  command.mutable_control_plan()->set_plan_id(plan);
+  command.mutable_control_plan()->set_action(v1::ControlPlan::ACTION_RETRY);
+  applied(command);
+  pass(0);
+  CHECK(take().at(0).task_id() == id);
+  CHECK(texts(id).empty());
+}
+
 TEST_CASE_METHOD(deliveries_fixture, "a canceled entity refuses messages until it is continued or reset") {
   const auto id = tell();
   idle(id, 1);

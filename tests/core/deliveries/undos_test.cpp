@@ -97,6 +97,7 @@ TEST_CASE_METHOD(undo_fixture, "a retry repeats the failed undo of a failed run"
   fail_refund(1, 1);
   raise_error(id);
   CHECK(failures() == entry_texts{"REASON_CLEANUP_FAILED"});
+  CHECK_THAT(explanation(id), Catch::Contains("task retry repeats only that") && !Catch::Contains("task rerun"));
   retried(id);
   CHECK(texts(id) == entry_texts{"step check=1", "step charge=1", "step ship failed"});
 }
@@ -110,10 +111,13 @@ TEST_CASE_METHOD(undo_fixture, "no retry or rerun reuses undone steps") {
   failed.mutable_failed()->mutable_error()->set_type("TaskError");
   sent(id, failed);
   REQUIRE(task(id).state() == v1::TASK_STATE_FAILED);
+  CHECK_THAT(explanation(id), Catch::Contains("task rerun") && !Catch::Contains("Retry it"));
   CHECK_THAT(retry_task(id).status().message(), Catch::Contains("may have undone"));
   for (const char* const from : {"ship", "refund"})
     CHECK_THAT(apply(rerun_command(id, from)).status().message(), Catch::Contains("has undone step charge"));
-  CHECK(texts(applied(rerun_command(id, "charge")).id()) == entry_texts{"step check=1"});
+  const v1::Outcome again = applied(rerun_command(id, "charge"));
+  CHECK_THAT(again.warning(), Catch::Contains("makes new ids"));
+  CHECK(texts(again.id()) == entry_texts{"step check=1"});
 }
 
 TEST_CASE_METHOD(undo_fixture, "the retry of a plan does not reuse undone steps") {

@@ -83,6 +83,7 @@ const std::vector<declared_fields>& key_declarations() {
       {"TaskAssignment", outside, "task_id attempt attempts_left session run_deadline_unix_ms run_limit_ms grant"},
       {"TaskAssignment", outside,
        "must_confirm_start trace_parent journal journal_level step_key_prefix is_structured"},
+      {"TaskAssignment", outside, "is_guarded is_version_draining failures"},
       {"StepInput", inside, "step_name is_array"},
       {"StepInput", by_field, "result"},
       {"StepInput", outside, "task_id is_truncated completed_type"},

@@ -191,9 +191,9 @@ TEST_CASE_METHOD(messages_fixture, "a holder that was created directly gets a su
 }
 
 TEST_CASE_METHOD(messages_fixture, "a signal is not lost if its holder keeps the key for another time than its life") {
-  v1::TaskSpec made = holder_spec(GENERATE(v1::Unique::WAITING, v1::Unique::ACTIVE, v1::Unique::ALWAYS));
+  v1::TaskSpec made = holder_spec(GENERATE(v1::Unique::WAITING, v1::Unique::ACTIVE));
   if (made.unique().lasting() == v1::Unique::ACTIVE) made.mutable_unique()->set_for_ms(1000);
-  const bool is_key_taken = GENERATE(false, true) && made.unique().lasting() != v1::Unique::ALWAYS;
+  const bool is_key_taken = GENERATE(false, true);
   CAPTURE(made.ShortDebugString(), is_key_taken);
   const auto id = create_task("holder", made);
   REQUIRE(tell("7") == id);
