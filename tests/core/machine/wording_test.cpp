@@ -183,6 +183,27 @@ void time_out_a_function(const std::function<v1::Outcome(const v1::Command&)>& a
   apply_text("tick { limit: 100 }");
 }
 
+/// Nor do they often use up the attempts of a guarded run, and then cut its cleanup short.
+void stall_a_run(const std::function<v1::Outcome(const v1::Command&)>& apply, std::int64_t now_unix_ms) {
+  const auto apply_text = [&](const std::string& text) {
+    v1::Command command;
+    REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &command));
+    command.set_time_unix_ms(now_unix_ms += 1000);
+    return std::to_string(apply(command).id());
+  };
+  const auto task =
+      apply_text(R"(create_task { spec { type: "slow" timeouts { run_ms: 500 } retry { max_attempts: 1 } } })");
+  const auto worker = apply_text(R"(register_worker { spec { name: "slow" slots: 1 task_types: "slow" journal_level: 22
+      workflows { type: "slow" is_structured: true is_guarded: true } } })");
+  const std::string report = "reporting_worker_id: " + worker + " report { task_id: " + task + " attempt: 1 ";
+  apply_text("offer_slots { session: 1 slots: 1 worker_id: " + worker + " }");
+  apply_text(report + "started { } }");
+  apply_text("tick { limit: 100 }");
+  apply_text(report + "canceled { } }");
+  apply_text("cancel_task { task_id: " + task + " }");
+  apply_text("cancel_task { task_id: " + task + " is_immediate: true }");
+}
+
 /// The text fields below `type` that have a v1::Wording beside them.
 void find_worded_fields(const google::protobuf::Descriptor& type, std::set<std::string>& found,
                         std::set<std::string> above = {}) {
@@ -206,7 +227,8 @@ void find_worded_fields(const google::protobuf::Descriptor& type, std::set<std::
 TEST_CASE("a member that words every message differently answers and digests the same") {
   test::command_grammar grammar;
   rewording other_words;
-  for (std::uint64_t seed = 1; seed <= worded_histories; ++seed) {
+  // Four more histories run at the newest level.
+  for (std::uint64_t seed = 1; seed <= worded_histories + 4; ++seed) {
     test::generated_history history{grammar, seed};
     begin_history(history, seed);
     filtered_tables tables{history.tables(), std::ref(other_words)};
@@ -223,6 +245,10 @@ TEST_CASE("a member that words every message differently answers and digests the
     };
     apply_to_both(early_answer(apply_to_both(plan_with_approval())));
     time_out_a_function(apply_to_both, history.generate().time_unix_ms());
+    if (seed > worded_histories) {
+      apply_to_both(test::raise_command(rules_level_max));
+      stall_a_run(apply_to_both, history.now_unix_ms() + 1000);
+    }
     for (int i = 0; i < worded_history_commands; ++i) apply_to_both(history.generate());
     CHECK(check(tables).violations_size() == 0);
   }
