@@ -105,7 +105,9 @@ def _outcomes(reply: Reply, warned: Set[str]) -> Iterator[Outcome]:
     for item in items:
         if (warning := item.get("warning")) in warned:
             del item["warning"]
-        elif warning and len(warned) < _WARNED_MAX:
+        elif warning:
+            if len(warned) >= _WARNED_MAX:
+                warned.clear()
             warned.add(warning)
         refusal = item.get("status")
         yield error_of(refusal) if refusal else TaskChange.of(item)
