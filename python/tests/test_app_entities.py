@@ -1,6 +1,7 @@
 """An entity of an app loses no acknowledged message and no state."""
 
 import asyncio
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Literal
 
@@ -29,6 +30,14 @@ class DeclinedError(TaskError):
 
 def decline():
     raise DeclinedError("declined", is_retryable=False)
+
+
+@contextmanager
+def declining_if_rejected():
+    try:
+        yield
+    except RequestRejectedError:
+        decline()
 
 
 def deposit(ctx, state, cents: int):
@@ -350,6 +359,23 @@ def test_a_failed_child_keeps_its_signal_for_a_retry(scene):
 
 
 @only_plain
+def test_an_outage_of_an_asked_entity_keeps_the_signal_for_a_retry(scene):
+    def book(ctx, state, cents):
+        return (yield ctx.step("book", bank_of(scene), cents))
+
+    def wire(ctx, state, cents):
+        state["cents"] += yield ctx.ask(scene.functions["account"].keyed("bob"), "book", cents)
+
+    ada = account_of(scene, wire, book)
+    run = run_of(scene, ada.signal("wire", 50))
+    scene.work()
+    assert scene.ended(run).state == "failed"
+    scene.note("up")
+    scene.client.retry_task(run.task_id)
+    assert balance_of(ada) == 50
+
+
+@only_plain
 def test_a_cancel_lets_the_undo_block_of_a_handler_finish(scene):
     def wire(ctx, state, cents):
         with ctx.undo("refund", scene.note, "refunded"):
@@ -395,13 +421,15 @@ def wallet_of(app, is_async):
     def pay(ctx, state, cents):
         with ctx.undo("refund", ctx.send, wallet.keyed("fees"), "receive", -1):
             ctx.send(wallet.keyed("fees"), "receive", 1)
-            ctx.ask(wallet.keyed("bob"), "receive", cents)
+            with declining_if_rejected():
+                ctx.ask(wallet.keyed("bob"), "receive", cents)
         state["cents"] -= cents
 
     async def pay_async(ctx, state, cents):
         async with ctx.undo("refund", ctx.send, wallet.keyed("fees"), "receive", -1):
             await ctx.send(wallet.keyed("fees"), "receive", 1)
-            await ctx.ask(wallet.keyed("bob"), "receive", cents)
+            with declining_if_rejected():
+                await ctx.ask(wallet.keyed("bob"), "receive", cents)
         state["cents"] -= cents
 
     @app.workflow
@@ -424,7 +452,8 @@ def test_two_entities_that_ask_each_other_do_not_hang(scene):
     form = as_async if scene.mode == "async" else as_plain
 
     def pay(ctx, state, other):
-        yield ctx.ask(purse.keyed(other), "deposit", 5)
+        with declining_if_rejected():
+            yield ctx.ask(purse.keyed(other), "deposit", 5)
         state["cents"] -= 5
 
     @app.workflow

@@ -35,7 +35,7 @@ function newBank() {
 }
 
 async function failuresOf(run: Handle): Promise<string[]> {
-  const groups = await client.failureGroups({ type: (await run.get()).spec.type });
+  const groups = await client.listFailureGroups({ type: (await run.get()).spec.type });
   return groups.map(({ reason, message }) => `${reason}: ${message}`);
 }
 
@@ -47,7 +47,7 @@ test("outside an app, a signal that has failed is dropped and listed", async () 
   const run = await account.keyed("plain", {}).signal("deposit");
   await expect(run.request("deposit")).rejects.toThrow("503");
   const dropped = { count: 1, reason: "message_dropped", message: expect.stringMatching(/signal deposit.*503/) };
-  expect(await client.failureGroups({ type: "plain" })).toMatchObject([dropped]);
+  expect(await client.listFailureGroups({ type: "plain" })).toMatchObject([dropped]);
 });
 
 test("an app's run parks instead of losing a batch to a race", async () => {
@@ -129,12 +129,17 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
     expect(await failuresOf(run)).toEqual([expect.stringMatching(/^message_dropped: .*deposit.*declined/)]);
   });
 
-  test.each(["step", "typed step", "child"])("keeps a signal for a retry when its %s has failed", async (kind) => {
+  test.each(["step", "typed step", "child", "ask"])("keeps a signal for a retry after a failed %s", async (kind) => {
     const [app, bank, once] = [newApp({ replayAlways }), newBank(), { maxAttempts: 1 }];
     const child = app.task("book", once, bank.book);
+    const teller = app.workflow("teller", (_: object, ctx) =>
+      ctx.serve({}, { book: () => ctx.step("book", bank.book, once) }),
+    );
+    const other = teller.keyed(teller.type, {});
     const raises = kind === "step" ? undefined : [TaskError];
     const book: Book = (ctx) => {
       ctx.start(async () => ctx.sleep("remind", "30d")); // it must not hold up the failure
+      if (kind === "ask") return ctx.ask(other, "book");
       return kind === "child" ? ctx.call(child) : ctx.step("book", bank.book, { ...once, raises });
     };
     const { account, run } = await start(book, undefined, app);
@@ -237,7 +242,7 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
     const book: Book = (ctx, cents) =>
       ctx.undo("return", { calls: () => ctx.send(ledger, "deposit", -1) }, async () => {
         await ctx.send(ledger, "deposit", 1);
-        await ctx.ask(ledger, "deposit", cents);
+        await ctx.ask(ledger, "deposit", cents).catch(decline);
       });
     const { account, run } = await start(book, { restartEvery: 4 });
     await account.request("balance");

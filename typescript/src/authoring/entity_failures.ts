@@ -1,11 +1,5 @@
 // Which of a handler's errors reject its message.
-import {
-  ApprovalRejectedError,
-  HiveError,
-  RequestRejectedError,
-  TaskStoppedError,
-  TooLargeError,
-} from "../base/errors.js";
+import { ApprovalRejectedError, HiveError, TaskStoppedError, TooLargeError } from "../base/errors.js";
 import { type Branch, Restarting, type Runtime } from "../durable/extension.js";
 import { TaskError } from "../reports/failures.js";
 
@@ -19,15 +13,15 @@ export function isRefusal(error: unknown, runtime: Runtime): boolean {
 }
 
 /**
- * Whether the program has chosen a refusal: in the handler, in a step, or in the answer to a question. A child's
- * failure never counts, because the journal does not show whether it has only used up its attempts.
+ * Whether the program has chosen a refusal: in the handler, in a step, or in the answer to an approval. A failed
+ * child or a rejected ask never counts, because the journal does not show whether an outage has caused it.
  */
 export function isDeliberate(error: unknown, runtime: Runtime): boolean {
   if (error instanceof AggregateError) return error.errors.every((part) => isDeliberate(part, runtime));
   const entry = runtime.failedCall(error)?.entry;
   if (!entry) return !(error instanceof HiveError || error instanceof Misfit);
   if (error instanceof ApprovalRejectedError) return entry.outcome === "completed";
-  return error instanceof RequestRejectedError || "is_final" in Object(entry.error_fields);
+  return "is_final" in Object(entry.error_fields);
 }
 
 /**

@@ -242,7 +242,7 @@ export class Client {
    * The 100 largest groups of failures, as in `hivectl task failures`. They include the cleanups and entity messages
    * that have failed for good. `listTasks({ error_group: group.id })` gives the tasks of one.
    */
-  async failureGroups(filter: TaskFilter = {}): Promise<Api.ErrorGroup[]> {
+  async listFailureGroups(filter: TaskFilter = {}): Promise<Api.ErrorGroup[]> {
     const query = { ...(filter as Query), with_error_groups: true, limit: 1 };
     return (await this.request<Api.ListTasksResponse>("GET", "/tasks", { query })).error_groups;
   }
@@ -531,7 +531,7 @@ checkMethods("client", Client, {
   waitForTask: promises("taskId", WAIT_OPTIONS),
   listTasks: yields("filter"),
   listParked: yields("filter"),
-  failureGroups: promises("filter"),
+  listFailureGroups: promises("filter"),
   listWorkerVersions: promises(),
   drainWorkerVersion: changes("version", DRAIN_OPTIONS),
   moveRuns: changes(MOVE_RUNS_OPTIONS),

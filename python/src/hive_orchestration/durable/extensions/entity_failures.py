@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ...context import TaskError, TaskStoppedError
-from ...errors import InvalidArgumentError, RequestRejectedError
+from ...errors import InvalidArgumentError
 from ...messages.entries import COMPLETED, SIGNAL
 from ...values.value_types import is_refused_assignment
 from ..extension import Foreseen, Request, Runtime, Scope, entry_of, failed_number, members_of
@@ -22,14 +22,14 @@ def is_foreseen(failure: BaseException, listed: Foreseen) -> bool:
 
 
 def is_deliberate(failure: BaseException, runtime: Runtime) -> bool:
-    """Whether the program has chosen a foreseen failure: in the handler, in a step, or in a run that it has asked.
-    A child's failure never counts, because the journal does not show whether it has only used up its attempts."""
+    """Whether the program has chosen a foreseen failure, in the handler or in a step. A failed child or a rejected ask
+    never counts, because the journal does not show whether an outage has caused it."""
     if members := members_of(failure):
         return all(is_deliberate(member, runtime) for member in members)
     if not (number := failed_number(failure, with_causes=False)):
         return isinstance(failure, (TaskError, runtime.foreseen))
     fields = next(entry.fields for entry in runtime.closed_entries() if entry.number == number)
-    return isinstance(failure, RequestRejectedError) or "is_final" in (fields.get("error_fields") or {})
+    return "is_final" in (fields.get("error_fields") or {})
 
 
 def can_be_retried(failure: BaseException, runtime: Runtime) -> bool:
