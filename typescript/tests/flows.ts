@@ -65,3 +65,8 @@ export function hang(ctx: Context, onBegin = () => {}): () => Promise<never> {
 export function nameOf(error: unknown): string {
   return (error as Error).name;
 }
+
+/** Fails for good, as a declined card does. */
+export function decline(): never {
+  throw new TaskError("declined", { isRetryable: false });
+}

@@ -7,13 +7,12 @@ import {
   type DirectOptions,
   Hive,
   type StepFailed,
-  TaskError,
   task,
   workflow,
   type WorkflowContext,
 } from "hive-orchestration";
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { echo, hang, nameOf } from "./flows.js";
+import { decline, echo, hang, nameOf, refuse } from "./flows.js";
 import { gate } from "./scene.js";
 
 type Code = (ctx: WorkflowContext) => unknown;
@@ -22,10 +21,6 @@ const newApp = () => new Hive("shop", { edition: 2027 });
 
 function invoke(code: Code, options?: DirectOptions): Promise<unknown> {
   return newApp().workflow("flow", (_, ctx) => code(ctx)).invoke(undefined, options);
-}
-
-function decline(): never {
-  throw new TaskError("declined", { isRetryable: false });
 }
 
 describe("ctx.undo", () => {
@@ -68,6 +63,7 @@ describe("ctx.undo", () => {
     ["a rejection", (ctx) => ctx.approval("no"), "the approval no was rejected", 1],
     ["an approval's timeout", (ctx) => ctx.approval("late", { timeout: "1d" }), "has no answer in time", 1],
     ["a step without await", (ctx) => void ctx.step("ship", decline), "the step ship failed", 1],
+    ["a child without await", (ctx) => void ctx.start(refuse), "refused", 1],
     ["a failed inner undo", (ctx) => ctx.undo("inner", decline, decline), "the step inner failed", 1],
   ])("after %s", async (_, block, message, count) => {
     let undos = 0;
@@ -111,6 +107,17 @@ describe("ctx.undo", () => {
     const run = invoke((ctx) => ctx.undo("refund", () => new Response("", { status: statuses.pop() }), decline));
     await expect(run).rejects.toThrow(/^declined$/);
     expect(statuses).toEqual([]);
+  });
+
+  test("gets the arguments as the block has left them, and ignores the function's retryIf", async () => {
+    const [seen, logs]: [number[][], string[]] = [[], []];
+    const release = (items: number[]) => seen.push(items) > 1 || Promise.reject(new Error("down"));
+    const flow = newApp().workflow("flow", { retryIf: () => false }, (_, ctx) => {
+      const items: number[] = [];
+      return ctx.undo("release", release, () => items.push(7) && decline(), { args: [items] });
+    });
+    await expect(flow.invoke(undefined, { onLog: (text) => logs.push(text) })).rejects.toThrow(/^declined$/);
+    expect([seen, logs[0]]).toEqual([[[7], [7]], expect.stringContaining("has changed the arguments")]);
   });
 
   test("reaches an inner block that awaits something from outside", async () => {
@@ -159,6 +166,10 @@ describe("messages", () => {
       return [early, unknown, await ctx.ask(books, "add", 0), await ctx.ask(books, "take").catch(nameOf)];
     };
     expect(await invoke(code, { tasks: [stock] })).toEqual([3, "RequestTimeoutError", 103, "RequestRejectedError"]);
+  });
+
+  test("fail the run if they are rejected, even without an await", async () => {
+    await expect(invoke((ctx) => void ctx.ask("task-1", "take"), { onMessage: decline })).rejects.toThrow("declined");
   });
 
   test("otherwise go to the hook", async () => {
@@ -283,6 +294,12 @@ function payInOutsideOrder(ctx: Context): Promise<unknown> {
   return Promise.all([ctx.step("pay", begun.open), begun.opened.then(() => ctx.step("pay", () => 1))]);
 }
 
+function afterOutsideWork(ctx: Context): Promise<void> {
+  const begun = gate();
+  void ctx.step("open", begun.open).catch(nameOf);
+  return begun.opened;
+}
+
 const picky = task("picky", {
   input: { "~standard": { validate: () => ({ issues: [{ message: "is unfit" }] }) } },
 });
@@ -298,6 +315,8 @@ test.each<[string, Code]>([
   ["plan: has no result", (ctx) => ctx.call({ steps: [] })],
   ["gives only its counts", (ctx) => ctx.call({ task: echo, items: [1] })],
   ["is reserved for ctx.serve", (ctx) => ctx.publish("state", {})],
+  ["is unfit", (ctx) => ctx.send(picky.keyed("key", undefined), "go")],
+  ["order of the steps ctx.uuid", (ctx) => Promise.all([ctx.uuid(), afterOutsideWork(ctx).then(() => ctx.uuid())])],
   ["payload: is unfit", (ctx) => ctx.call(picky)],
   ["ctx.uuid() is used without await", (ctx) => `order-${ctx.uuid()}`],
   ["target: must be a task's id", (ctx) => ctx.send(7 as never, "go")],

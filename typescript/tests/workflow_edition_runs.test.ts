@@ -16,17 +16,13 @@ import {
 } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished } from "vitest";
-import { hang, nameOf, outcomes } from "./flows.js";
+import { decline, hang, nameOf, outcomes } from "./flows.js";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
-import { bugOf, childEnv, gate, ownCluster, reaches, sharedNode, work } from "./scene.js";
+import { bugOf, childEnv, gate, newApp, ownCluster, reaches, sharedNode, work } from "./scene.js";
 
 type Code = (ctx: WorkflowContext) => unknown;
 
 const { client, server } = await sharedNode();
-
-function decline(): never {
-  throw new TaskError("declined", { isRetryable: false });
-}
 
 async function stateOf(run: Handle): Promise<string> {
   return (await run.ended()).status.state;
@@ -39,7 +35,8 @@ function defineStock(app: Hive) {
 }
 
 describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways) => {
-  const app = new Hive(`shop-${replayAlways}`, { edition: 2027, slots: 1, grace: "1m", replayAlways });
+  const options = { slots: 1, grace: "1m", submitTimeout: "1m", replayAlways } as const;
+  const app = new Hive(`shop-${replayAlways}`, { edition: 2027, ...options });
   const test = shortOnlyIf(!replayAlways);
   const codes: Code[] = [];
   const handler = (index: number, ctx: WorkflowContext) => codes[index]?.(ctx);
@@ -309,10 +306,9 @@ test("a run that had passed a signal's timeout parks when its function moves int
   const run = await before.submit(null);
   await run.waitUntilAsked("go");
   await worker.stop();
-  const app = new Hive("moved", { edition: 2027, grace: "1m" });
+  const app = newApp();
   app.workflow("moving", { prefix: false }, code);
   expect((await app.rehearse()).runs).toMatchObject([{ outcome: "bug" }]);
-  onTestFinished(() => app.stop());
   await app.start();
   await run.signal("go");
   expect(await bugOf(run)).toContain("no signal 'early' came in time");
@@ -383,7 +379,7 @@ longTest("after a kill, a single attempt is not repeated, and an undo is", async
 
 longTest("messages and an undo take effect once over a failover", async () => {
   const { leader, url } = await ownCluster();
-  const app = new Hive("far", { edition: 2027, client: new Client({ url, token: "" }), slots: 2, grace: "1m" });
+  const app = newApp({ client: new Client({ url, token: "" }) });
   const books = defineStock(app).keyed("books", {});
   const order = app.workflow("order", (_, ctx) =>
     ctx.undo("release", { calls: () => ctx.send(books, "add", 100) }, async () => {
@@ -391,7 +387,6 @@ longTest("messages and an undo take effect once over a failover", async () => {
       decline();
     }),
   );
-  onTestFinished(() => app.stop());
   await app.start();
   expect([await stateOf(await order.submit()), await books.request("add", 0)]).toEqual(["failed", 111]);
 });

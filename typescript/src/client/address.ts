@@ -1,6 +1,7 @@
 // Where requests and reads go: to one task, or to the tasks that hold a unique key.
 import { HiveError, hasCode } from "../base/errors.js";
 import type { AppRules } from "../base/target.js";
+import type { Schema } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type Query, type Request } from "../http/connection.js";
 
@@ -20,6 +21,8 @@ export interface Address {
 /** Signals to an address with a unique key carry the task to start. */
 export interface KeyedAddress extends Address {
   readonly start?: Api.TaskSpec;
+  /** That task's input, if it has a schema to be checked against. */
+  readonly input?: { schema: Schema; value: unknown };
 }
 
 /** For messages. */

@@ -33,7 +33,6 @@ export class KeyedHandle<Result = unknown> extends Reader {
   readonly #client: TaskClient;
   readonly #config: TaskRef["config"];
   readonly #address: KeyedAddress;
-  readonly #input: unknown;
 
   constructor(client: TaskClient, task: TaskRef, key: string, input: unknown, options?: KeyedOptions) {
     super();
@@ -46,9 +45,9 @@ export class KeyedHandle<Result = unknown> extends Reader {
     this.#client = client;
     this.#config = task.config;
     const start = taskSpec(task.type, input, all);
+    const checked = task.config.input && { schema: task.config.input, value: roundTrip(input, "payload") };
     start.unique &&= { ...start.unique, key };
-    this.#address = { connection: client[CONNECTION](), app: task.app, uniqueKey: key, start };
-    this.#input = task.config.input && roundTrip(input, "payload");
+    this.#address = { connection: client[CONNECTION](), app: task.app, uniqueKey: key, start, input: checked };
   }
 
   protected override get [ADDRESS](): KeyedAddress {
@@ -69,7 +68,8 @@ export class KeyedHandle<Result = unknown> extends Reader {
   }
 
   async #checkInput(): Promise<void> {
-    if (this.#config.input) await validate(this.#config.input, this.#input, "payload");
+    const { input } = this.#address;
+    if (input) await validate(input.schema, input.value, "payload");
   }
 }
 

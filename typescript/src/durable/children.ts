@@ -120,7 +120,7 @@ export function childParameters(target: unknown): Parameter[] {
 }
 
 /** A call cannot wait for an async schema, which is left to the child's worker. */
-function checkInput(schema: Schema, input: unknown): void {
+export function checkInput(schema: Schema, input: unknown): void {
   const verdict = schema["~standard"].validate(roundTrip(input, "payload"));
   if (verdict instanceof Promise) verdict.catch(() => {});
   else outputOf(verdict, "payload");

@@ -171,7 +171,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     block: () => Value,
     how?: WithUnits<DurableStepOptions, Time>,
   ): Promise<Awaited<Value>>;
-  /** The same for an undo that takes arguments. They are copied when the block begins. */
+  /** The same for an undo that takes arguments. It gets them as they are when the block has ended. */
   undo<Args extends unknown[], Value>(
     name: string,
     undo: (...args: Args) => unknown,

@@ -5,7 +5,7 @@ import { isMistake } from "./bugs.js";
 import type { Link } from "./link.js";
 import type { Machine } from "./machine/core.js";
 import type { Exit } from "./machine/protocol.js";
-import { childFailure, failedNumber, isCancel, stepFailure, type Thrown, misfitSignal } from "./outcomes.js";
+import { errorOfEntry, failedNumber, isCancel, type Thrown, misfitSignal } from "./outcomes.js";
 import { Restarting } from "./restarts.js";
 
 const ERRORS_MAX = 20;
@@ -89,7 +89,7 @@ export class FunctionEnd {
   conclude(): boolean {
     const { closing, policy } = this.machine;
     const [failed] = closing?.failedWork() ?? [];
-    if (failed) this.thrown ??= { error: failed.key.kind === "call" ? childFailure(failed) : stepFailure(failed) };
+    if (failed) this.thrown ??= { error: errorOfEntry(failed) };
     if (policy.ownsWork && closing?.exit.fate !== "retried") this.#logHiddenErrors();
     return failed !== undefined;
   }

@@ -5,7 +5,6 @@ import { isWorkflow } from "../base/target.js";
 import type { Answer } from "../reports/advice.js";
 import { finalFailure } from "../reports/failures.js";
 import type { Body } from "../reports/reporter.js";
-import { STEP_FINGERPRINT } from "./digests.js";
 import { checkName } from "./entries.js";
 import { FunctionEnd } from "./function_end.js";
 import type { Link } from "./link.js";
@@ -102,7 +101,7 @@ export class Journal {
     if (this.#isSuspended) this.outside.noteLateCall(call.title);
     this.tell((machine) => machine.call(call, scope));
     this.races.noteCall(call);
-    if (spec.fingerprint === STEP_FINGERPRINT) this.outside.noteStep(call.key, { followsOutsideWork: this.#isWaiting });
+    if (call.isAdmitted) this.outside.noteCall(call, { followsOutsideWork: this.#isWaiting });
     return call;
   }
 

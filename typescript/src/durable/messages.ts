@@ -1,15 +1,16 @@
 // The messages that a function sends to other runs. The node delivers each in the command that records it.
 import { type Duration, milliseconds } from "../base/duration.js";
-import { invalid, RequestRejectedError, RequestTimeoutError, RequestUnansweredError } from "../base/errors.js";
+import { invalid } from "../base/errors.js";
 import { encodeJson, type Schema, validate } from "../base/values.js";
 import type { Handle } from "../client/handle.js";
 import type { KeyedHandle } from "../client/keyed.js";
 import { addressOf, Reader } from "../client/reader.js";
+import { checkInput } from "./children.js";
 import { fingerprintOf } from "./digests.js";
-import { checkName, cutName, type Entry } from "./entries.js";
+import { checkName, cutName } from "./entries.js";
 import type { Journal } from "./journal.js";
 import type { Call, RecordBody } from "./machine/calls.js";
-import { stepOutcome, throwFor } from "./outcomes.js";
+import { stepOutcome } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { requireUndoLevel } from "./rules.js";
 
@@ -29,7 +30,8 @@ function receiverOf(target: MessageTarget): Delivery {
   if (!(target instanceof Reader)) {
     throw invalid("target", "must be a task's id or handle, or a keyed handle", "for a child, pass await child.id()");
   }
-  const { taskId, uniqueKey, start } = addressOf(target);
+  const { taskId, uniqueKey, start, input } = addressOf(target);
+  if (input) checkInput(input.schema, input.value);
   return { task_id: taskId, unique_key: uniqueKey, start };
 }
 
@@ -50,19 +52,6 @@ function deliver(journal: Journal, verb: "send" | "ask", { target, name, value }
   });
 }
 
-function replyOf(entry: Entry, name: string): unknown {
-  const request = { taskId: entry.receiver_task_id ?? "", idempotencyKey: "" };
-  const silence = `the request ${name} to ${request.taskId} has no reply`;
-  if (entry.outcome === "timed_out") {
-    throwFor(entry, new RequestTimeoutError(`${silence} in time, and is not withdrawn`, request));
-  } else if (entry.error?.type === "Rejected") {
-    throwFor(entry, new RequestRejectedError(entry.message ?? "", request));
-  } else if (entry.error?.type === "Unanswered") {
-    throwFor(entry, new RequestUnansweredError(`${silence}: ${entry.message}`, request));
-  }
-  return stepOutcome(entry);
-}
-
 export function sendMessage(journal: Journal, message: Message, { delay }: { delay?: Duration }): Promise<void> {
   const call = deliver(journal, "send", message, { delay_ms: milliseconds(delay, "delay") });
   return Pending.of(journal, call, (entry) => void stepOutcome(entry));
@@ -75,7 +64,7 @@ export function askFor<Reply>(
 ): Promise<Reply> {
   const timeout_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
   return Pending.of(journal, deliver(journal, "ask", message, { timeout_ms }), (entry) => {
-    const reply = replyOf(entry, message.name);
+    const reply = stepOutcome(entry);
     return schema ? validate(schema, reply, "reply") : reply;
   });
 }

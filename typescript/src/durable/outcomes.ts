@@ -2,6 +2,9 @@
 import {
   type Approval,
   hasCode,
+  RequestRejectedError,
+  RequestTimeoutError,
+  RequestUnansweredError,
   StepFailed,
   TaskCanceledError,
   TaskFailedError,
@@ -85,14 +88,32 @@ export function valueOfEntry(entry: Entry): unknown {
   return decode(entry.value, entry.content_type);
 }
 
-export function stepFailure(entry: Entry): StepFailed {
-  const error = new StepFailed(String(Key.of(entry)), entry.message ?? "", entry.error);
+function childError(entry: Entry): Error {
+  const id = entry.child_task_id ?? "";
+  const message = `${Key.of(entry)} (${id || "refused"}): ${entry.message || entry.child_reason}`;
+  const Failure = entry.child_state === "canceled" ? TaskCanceledError : TaskFailedError;
+  return new Failure(message, { id, reason: entry.child_reason, error: entry.error });
+}
+
+function requestError({ key, outcome, error, message = "", receiver_task_id = "" }: Entry): Error | undefined {
+  const request = { taskId: receiver_task_id, idempotencyKey: "" };
+  const silence = `the request ${key.name} to ${receiver_task_id} has no reply`;
+  if (outcome === "timed_out") return new RequestTimeoutError(`${silence} in time, and is not withdrawn`, request);
+  if (error?.type === "Rejected") return new RequestRejectedError(message, request);
+  return error?.type === "Unanswered" ? new RequestUnansweredError(`${silence}: ${message}`, request) : undefined;
+}
+
+/** The error of a step, child or request that has failed. */
+export function errorOfEntry(entry: Entry): Error {
+  const key = Key.of(entry);
+  const special = (key.kind === "call" && childError(entry)) || (key.kind === "ask" && requestError(entry));
+  const error = special || new StepFailed(String(key), entry.message ?? "", entry.error);
   failedNumbers.set(error, entry.number);
   return error;
 }
 
 export function stepOutcome(entry: Entry): unknown {
-  if (entry.outcome === "failed") throw stepFailure(entry);
+  if (entry.outcome === "failed" || entry.outcome === "timed_out") throw errorOfEntry(entry);
   return valueOfEntry(entry);
 }
 
@@ -100,16 +121,7 @@ export function stepOutcome(entry: Entry): unknown {
 export function callOutcome(entry: Entry): unknown {
   const id = entry.child_task_id ?? "";
   if (entry.outcome === "completed") return entry.items ? { task_id: id, ...entry.items } : valueOfEntry(entry);
-  throw childFailure(entry);
-}
-
-export function childFailure(entry: Entry): TaskFailedError {
-  const id = entry.child_task_id ?? "";
-  const message = `${Key.of(entry)} (${id || "refused"}): ${entry.message || entry.child_reason}`;
-  const Failure = entry.child_state === "canceled" ? TaskCanceledError : TaskFailedError;
-  const error = new Failure(message, { id, reason: entry.child_reason, error: entry.error });
-  failedNumbers.set(error, entry.number);
-  return error;
+  throw errorOfEntry(entry);
 }
 
 export function approvalOutcome(entry: Entry): Approval {

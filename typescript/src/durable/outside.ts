@@ -1,6 +1,6 @@
 // Tells the machine when outside work speaks against a decision.
-import type { Key } from "./entries.js";
 import type { Link } from "./link.js";
+import type { Call } from "./machine/calls.js";
 import { STEP_ADVICE } from "./machine/changes.js";
 import type { Finding, FindingKind } from "./machine/findings.js";
 import { findingOf } from "./machine/policy.js";
@@ -44,7 +44,8 @@ export class OutsideWork {
   readonly #unknown = new Patience();
   readonly #order = new Patience();
   readonly #warnedOf = new Set<Subject>();
-  readonly #unorderedNames = new Set<string>();
+  /** For each set of equal calls, whether one of them has followed outside work. */
+  readonly #equals = new Map<string, boolean>();
   /** The timers that were pending when the divergence showed. */
   #rivals: Set<Job> | undefined;
   /** The decisions that were put off when they were last asked for. */
@@ -98,12 +99,18 @@ export class OutsideWork {
     this.findOnce("hidden_timer", `${problem}; ${STEP_ADVICE}`);
   }
 
-  /** A step is known by its name and count. Outside work may give the counts to other branches in a replay. */
-  noteStep({ name, ordinal }: Key, { followsOutsideWork }: { followsOutsideWork: boolean }): void {
-    if (followsOutsideWork) this.#unorderedNames.add(name);
-    if (ordinal <= 1 || !this.#unorderedNames.has(name)) return;
-    const problem = `work outside steps has decided the order of the steps ${name}, so a replay may swap their results`;
-    this.findOnce("order", `${problem}; give each its own name`);
+  /** Equal calls are known by their count. Outside work may give the counts to other branches in a replay. */
+  noteCall({ spec, isMarker }: Call, { followsOutsideWork }: { followsOutsideWork: boolean }): void {
+    const { kind, name, fingerprint, child } = spec;
+    if (!fingerprint || isMarker || child) return;
+    const id = `${kind} ${name} ${fingerprint}`;
+    const before = this.#equals.get(id);
+    const isUnordered = before || followsOutsideWork;
+    this.#equals.set(id, isUnordered);
+    if (before === undefined || !isUnordered) return;
+    const problem = `work outside steps has decided the order of the ${kind}s ${name}`;
+    const advice = "give each its own name, or move that work into a step";
+    this.findOnce("order", `${problem}, so a replay may swap their results; ${advice}`);
   }
 
   /** The function runs on after its suspension, so it was waiting for something that nothing has shown. */

@@ -299,11 +299,12 @@ export class Steps {
     const { link } = this;
     if (one.isStopped || this.#isUnwanted(call)) return { outcome: "canceled" };
     const reason = one.streamError ?? one.reason;
-    const { hold_limits_ms: _, ...failure } = reason ? failureOf(reason) : failureOf(thrown, link.task.config.retryIf);
+    const retryIf = isPersistent ? () => true : link.task.config.retryIf; // only a TaskError ends a persistent step
+    const { hold_limits_ms: _, ...failure } = reason ? failureOf(reason) : failureOf(thrown, retryIf);
     const details = reason ? failure.message : failure.error?.traceback;
     link.log(`a try of the step ${call.key} failed\n${details ?? ""}`);
     // An entity must tell a step's own refusal from used-up tries, also in a replay.
-    const isChosen = !reason && !failure.is_retryable && (thrown instanceof TaskError || link.task.config.retryIf);
+    const isChosen = !reason && !failure.is_retryable;
     const mark = isPersistent && isChosen ? { is_final: true } : undefined;
     const fields = (raises && !reason && errorFields(thrown, raises, (message) => link.warn(message), mark)) || mark;
     return { outcome: "failed", ...failure, retry, error_fields: fields, is_persistent: isPersistent || undefined };

@@ -3,10 +3,11 @@
 import { invalid, TaskStoppedError } from "../base/errors.js";
 import { failureOf } from "../reports/failures.js";
 import { isBug } from "./bugs.js";
+import { fingerprintOf } from "./digests.js";
 import { checkName } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { Branch, type Call, Group, reaches } from "./machine/calls.js";
-import { stepFailure, withdrawal } from "./outcomes.js";
+import { stepOutcome, withdrawal } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { Scope } from "./places.js";
 import { Restarting } from "./restarts.js";
@@ -86,7 +87,17 @@ export class Undos {
       const value: unknown = await Reflect.apply(undo, undefined, args);
       if (value instanceof Response && !value.ok) throw new Error(`the undo has returned HTTP status ${value.status}`);
     };
-    return prepareStep(this.journal, name, body, how);
+    const prepare = () => prepareStep(this.journal, name, body, how);
+    prepare(); // checks the options
+    const fingerprint = fingerprintOf(how.args);
+    return () => {
+      const call = prepare();
+      if (fingerprintOf(how.args) !== fingerprint) {
+        const problem = `the block has changed the arguments of the undo '${name}', which gets their new values`;
+        this.journal.findInCode("mutated", `${problem}; pass a copy, or enter one block for each item`);
+      }
+      return call();
+    };
   }
 
   async #run(block: Block, code: () => unknown, undo: () => unknown): Promise<unknown> {
@@ -96,7 +107,7 @@ export class Undos {
     this.#open.add(block);
     try {
       const value = await block.run(code);
-      await this.#joinSteps(block);
+      await this.#join(block);
       this.#throwIfCanceled(block, isCleanup);
       return value;
     } catch (error) {
@@ -111,12 +122,12 @@ export class Undos {
     }
   }
 
-  /** Like a workflow's end, a block's end awaits the steps that nobody has awaited, and throws their first failure. */
-  async #joinSteps({ branch }: Block): Promise<void> {
+  /** Like a workflow's end, a block's end awaits the work that nobody has awaited, and throws its first failure. */
+  async #join({ branch }: Block): Promise<void> {
     const { waits } = this.journal.machine;
-    const steps = branch.calls.filter((call) => call.runsCode && !call.isWithdrawn && !waits.wasWatched(call));
-    if (steps.length > 0) await this.#waitFor(steps, { isAll: true });
-    for (const { entry } of steps) if (entry?.outcome === "failed") throw stepFailure(entry);
+    const calls = branch.calls.filter((call) => call.needsJoin && !waits.wasWatched(call));
+    if (calls.length > 0) await this.#waitFor(calls, { isAll: true });
+    for (const { entry } of calls) if (entry) stepOutcome(entry);
   }
 
   /** Any `catch` also catches a cancel, so a block that returns after one has not finished its work. */

@@ -109,6 +109,11 @@ export class Call {
     return this.key.kind === "step" || (this.key.kind === "call" && !this.spec.isDetached);
   }
 
+  /** Whether its failure would be lost if nobody awaited it. */
+  get needsJoin(): boolean {
+    return (this.isOwnWork || this.key.kind === "ask") && !this.isMarker && !this.isWithdrawn;
+  }
+
   get isAdmitted(): boolean {
     return this.key.ordinal !== 0;
   }

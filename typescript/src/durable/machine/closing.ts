@@ -168,7 +168,7 @@ export class Closing {
     return [...this.#unawaited]
       .filter((call) => !this.machine.waits.wasWatched(call))
       .flatMap((call) => this.#entryOf(call) ?? [])
-      .filter(({ outcome }) => outcome === "failed")
+      .filter(({ outcome }) => outcome === "failed" || outcome === "timed_out")
       .sort((left, right) => left.number - right.number);
   }
 
@@ -201,8 +201,7 @@ export class Closing {
     const { ledger, waits, policy } = this.machine;
     const hasReturned = this.exit.fate === "returned";
     for (const call of calls) {
-      const isOwned = policy.awaitsChildren ? call.isOwnWork : call.key.kind === "step";
-      if (!isOwned || call.isMarker || call.isWithdrawn) continue;
+      if (!call.needsJoin || (call.key.kind !== "step" && !policy.awaitsChildren)) continue;
       if (hasReturned && !waits.wasWatched(call)) {
         this.#unawaited.add(call);
         this.#duties.push(call);

@@ -25,7 +25,7 @@ const PLAIN = {
   ownsWork: false,
   /** Such an end also cancels and awaits the children, which would outlast the run's limits. */
   ownsChildren: false,
-  /** A return awaits the children that nobody has awaited, as it does such steps. */
+  /** A return awaits the children and requests that nobody has awaited, as it does such steps. */
   awaitsChildren: false,
   /** A canceled run counts as a failed cleanup if it has asked for more work outside a shield. */
   reportsSkippedCleanup: false,
