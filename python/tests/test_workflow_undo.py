@@ -123,7 +123,7 @@ def test_a_failing_undo_shows_as_parked_and_outlasts_a_cancel_under_one_key(scen
     assert "503" in scene.wait_parked(handle)
     handle.cancel()
     scene.note("bank is up")
-    assert scene.ended(handle).is_final
+    assert scene.ended(handle).state == "canceled"
     assert (scene.notes()[-1], len({note for note in scene.notes() if "#" in note})) == ("refund", 1)
 
 
@@ -259,7 +259,7 @@ async def plain_block(ctx):
 async def late_binding(ctx):
     async with AsyncExitStack() as stack:
         for seat in "AB":
-            await stack.enter_async_context(ctx.undo("release", lambda: seat))  # noqa: B023 - the mistake under test
+            await stack.enter_async_context(ctx.undo("release", lambda _: seat, ctx))  # noqa: B023 - the mistake
 
 
 async def steps_in_undo(ctx):
@@ -306,6 +306,7 @@ def test_a_thread_undoes_its_own_block_before_the_function_does(scene):
 
 @pytest.mark.parametrize("scene", ["plain-processes"], indirect=True)
 @pytest.mark.parametrize(("trouble", "end"), [("timeout", "canceled"), ("crash", "canceled"), ("crash", "completed")])
+@pytest.mark.long
 def test_a_run_without_attempts_waits_for_an_operator(scene, trouble, end):
     def ship():
         if "repaired" not in scene.notes():
@@ -388,3 +389,43 @@ def test_a_cleanup_that_the_cancel_refuses_is_listed_as_a_failure(scene, tmp_pat
     scene.note("fixed")
     scene.client.retry_task(handle.task_id)
     assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["fixed", "unlocked"])
+
+
+@pytest.mark.parametrize(
+    "start", [lambda ctx: ctx.start(ctx.step, "ship", decline), lambda ctx: ctx.start(ctx.ask, "999", "ship")]
+)
+def test_a_failure_that_the_block_has_not_awaited_undoes(scene, start):
+    order = order_of(scene, lambda ctx: [start(ctx), ctx.step("last", int)][1])
+    scene.work()
+    assert (scene.ended(order.submit()).state, scene.notes()) == ("failed", ["charge", "refund"])
+
+
+@only_async
+@pytest.mark.parametrize("cancels", [False, True])
+def test_only_a_swallowed_cancel_from_outside_the_block_undoes(scene, cancels):
+    @scene.workflow(edition=True)
+    async def trip(ctx):
+        async def book(canceler):
+            async with ctx.undo("release", scene.note, canceler):
+                wait = ctx.signal(canceler)
+                if canceler == "inside":
+                    wait.cancel()
+                with suppress(asyncio.CancelledError):
+                    await wait
+
+        await book("inside")
+        branch = asyncio.create_task(book("outside"))
+        await ctx.step("other", int)
+        if cancels:
+            branch.cancel()
+            await asyncio.wait([branch])
+
+    scene.work(replay_always=True)
+    assert (scene.ended(trip.submit()).state, scene.notes()) == ("completed", ["outside"])
+
+
+def test_a_local_block_that_changes_the_arguments_of_its_undo_gives_a_warning(capsys):
+    seats = ["A"]
+    with pytest.raises(TaskError), Context().undo("release", len, seats):
+        decline(seats.pop())
+    assert "changed the arguments of the undo 'release'" in capsys.readouterr().err

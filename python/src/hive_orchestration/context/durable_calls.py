@@ -73,7 +73,8 @@ class DurableCalls:
                 await ctx.call(ship, order_id)
 
         **It also runs if the effect never happened,** so it must check, by an id that both steps get. Expected
-        failures are TaskError, ``no_retry_on``, and the errors of journal calls. A bug undoes nothing.
+        failures are TaskError, ``no_retry_on``, and the errors of journal calls. A bug undoes nothing. The block's end
+        waits for the steps and children that it has started and not awaited.
 
         It first stops and awaits the block's work. No cancel interrupts it, and in an app it retries until it succeeds,
         unless it has ``max_attempts``. The exception then goes on, and the run is not retried automatically. Nested

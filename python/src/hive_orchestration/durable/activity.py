@@ -252,9 +252,8 @@ def _telling_class(base: Any) -> Any:
             activity = _activity_of(self, contextvars.copy_context())
             if activity is None or in_hook.get():
                 return base.create_task(self, coro, **options)
-            if isinstance(coro, asyncio.Future) and hasattr(
-                coro, "as_task"
-            ):  # a task factory would hide a journal call
+            is_journal_call = isinstance(coro, asyncio.Future) and hasattr(coro, "as_task")
+            if is_journal_call:  # a task factory's wrapper would hide it
                 if (task := coro.as_task(**options)) is coro:
                     return task
             else:

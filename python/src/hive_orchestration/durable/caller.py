@@ -20,7 +20,7 @@ from ..messages.entries import APPROVAL, ASK, STEP, TIMEOUT, Key
 from .blocking import Started, ThreadDriver
 from .digests import fingerprint
 from .function_end import FateOf, FunctionEnd
-from .handles import Handle, Member, Read
+from .handles import Handle, Member, Read, all_values
 from .journal import Journal
 from .looping import LoopDriver
 from .machine.calls import Call, CancelReached, Group, Wait
@@ -137,7 +137,7 @@ class Caller:
                 self._machine.submit(call, body, thread.agenda if kind == STEP else None, is_loose=False)
             return thread.result_of(call, read, call if runs_here else None)
         with journal.lock:
-            if journal.policy.owns_work and call.is_own_work:
+            if (journal.policy.owns_work or scope is not None) and call.needs_awaiting:
                 self._reads[call] = read
             self._machine.submit(call, body, None if driver is None else driver.agenda)
         if driver is None:
@@ -166,6 +166,13 @@ class Caller:
         group = Group([member.wait for member in members], is_all=is_all)
         read = functools.partial(outcome, members, group)
         return ThreadDriver(self.journal).result_of(group, read) if driver is None else _pending(driver, group, read)
+
+    def join_unawaited(self, calls: Sequence[Call]) -> Any:
+        """Waits for those that the function has left to themselves, and raises the first failure."""
+        with self.journal as machine:
+            left = [call for call in calls if call in self._reads and machine.waits.is_unawaited(call)]
+        handles = [Started(self.journal, call, self._reads[call]) for call in left]
+        return self.group(handles, functools.partial(all_values, False), is_all=True) if handles else None
 
     def restart(self, report: Mapping[str, Any], payload: Any, *, can_close: bool) -> NoReturn:
         """See :meth:`Machine.restart`."""
@@ -265,7 +272,7 @@ class Caller:
             )
 
     def _note_refusal(self, call: Call, handled: BaseException | None) -> None:
-        if handled is not None and self.journal.policy.refuses_traps and not self.skipped_cleanup:
+        if handled is not None and self.journal.policy.reports_skipped_cleanup and not self.skipped_cleanup:
             problem = f"the {named(call.key)} has not run, because the task was canceled"
             self.skipped_cleanup = f"{problem}; cleanup needs ctx.undo or ctx.shield"
 

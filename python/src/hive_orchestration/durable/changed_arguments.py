@@ -102,8 +102,10 @@ def copied(value: Any, copies: dict[int, Any]) -> Any:
         return copies[id(value)]
     if type(value) is tuple:
         return tuple(copied(part, copies) for part in value)
-    if type(value) is list:
-        copies.setdefault(id(value), []).extend(copied(part, copies) for part in value)
-    elif type(value) is dict:
-        copies.setdefault(id(value), {}).update((key, copied(part, copies)) for key, part in value.items())
+    if type(value) in (list, dict):
+        copy = copies[id(value)] = value.copy()
+        parts: Any = enumerate(value) if type(value) is list else value.items()
+        for key, part in parts:
+            if type(part) in (list, dict, tuple):
+                copy[key] = copied(part, copies)
     return copies.get(id(value), value)

@@ -145,7 +145,7 @@ class Runtime:
     @property
     def has_edition(self) -> bool:
         """Whether the function belongs to an app."""
-        return self._journal.policy.refuses_traps
+        return self._journal.policy.refuses_misuse
 
     @property
     def journal_level(self) -> int:

@@ -8,7 +8,6 @@ import json
 import uuid
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from types import FunctionType
 from typing import Any, Callable, NoReturn
 
 from ..authoring.signatures import Signature
@@ -60,7 +59,7 @@ from .shields import Shield
 from .step_options import StepOptions, misfit_of
 from .steps import Body, Step, step_here
 from .typed_errors import typed_outcome
-from .undo import Undo, Undos
+from .undo import Compensation, Undo, Undos
 from .values import Outcome
 
 _MESSAGE_MAX = 4096
@@ -81,7 +80,7 @@ class Front:
         self.journal = journal
         self.caller = Caller(journal, main, thread, is_direct=signature is None)
         self.runtime = Runtime(self.caller)
-        self.undos = Undos(journal, self.runtime)
+        self.undos = Undos(self.caller, self.runtime)
         self._signature = signature
         self._direct = DirectCalls(self.caller)
         self._options = StepOptions(journal)
@@ -155,18 +154,15 @@ class Front:
         self.journal.require_level("ctx.undo()", "1.3.0")
         self.caller.driver()  # it must see the tasks that the block starts
         check_name(name)
-        context = self.journal.context
+        context, keywords = self.journal.context, dict(kwargs)
         if getattr(function, "__self__", None) is context and function.__name__ in ("send", "ask", "call"):
-            return Undo(self.undos, name, functools.partial(function, *args, **kwargs))
-        keywords = dict(kwargs)
-        self._options.take(name, function, keywords)  # a mistake must show before the block has its effects
+            call = functools.partial(function, *args, **kwargs)
+        else:
+            self._options.take(name, function, keywords)  # a mistake must show before the block has its effects
+            call = functools.partial(self.step, name, function, args, kwargs, waits=True)
         if why := misfit_of(function, args, keywords):
             raise InvalidArgumentError(f"the undo {name!r} could not call its function: {why}", field="function")
-        is_bare = isinstance(function, FunctionType) and not (
-            args or keywords or function.__defaults__ or function.__kwdefaults__
-        )
-        step = functools.partial(self.step, name, function, args, kwargs, waits=True)
-        return Undo(self.undos, name, step, function if is_bare else None)
+        return Undo(self.undos, Compensation(name, function, args, keywords, call))
 
     def now(self, name: str) -> Any:
         """See :meth:`Context.now`. The node's clock also ends sleeps, so the two agree."""
@@ -204,7 +200,7 @@ class Front:
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:
         """See :meth:`Context.sleep`."""
         if isinstance(duration, datetime):
-            if self.journal.policy.refuses_traps and duration.utcoffset() is None:
+            if self.journal.policy.refuses_misuse and duration.utcoffset() is None:
                 advice = "pass a datetime with tzinfo, such as one from ctx.now()"
                 raise InvalidArgumentError("has no time zone", field="duration", next_step=advice)
             body: dict[str, Any] = {"until_at": _time_text(duration, "duration")}
@@ -281,7 +277,7 @@ class Front:
                 next_step="publish the step's result after it has returned, or use ctx.emit",
             )
         check_name(name)
-        if name == "state" and journal.policy.refuses_traps and type(value) is not values.Encoded:
+        if name == "state" and journal.policy.refuses_misuse and type(value) is not values.Encoded:
             problem = '"state" is reserved for ctx.serve, because it marks a run as an entity'
             raise InvalidArgumentError(problem, field="name", next_step='publish under another name, such as "status"')
         text = values.json_of(value)
@@ -309,7 +305,7 @@ class Front:
         journal, driver = self.journal, self.caller.driver()
         # A cluster that counts the attempts left has no member of release 1.1.0, which would refuse a module.
         has_modules = bool(journal.context._assignment.get("attempts_left"))
-        kwargs, expects_result = checked_options(target, kwargs) if journal.policy.refuses_traps else (kwargs, False)
+        kwargs, expects_result = checked_options(target, kwargs) if journal.policy.refuses_misuse else (kwargs, False)
         child = child_of(target, args, kwargs, has_modules=has_modules)
         outcome = functools.partial(values.call_outcome, child.codec)
         if isinstance(target, str):
@@ -428,7 +424,7 @@ class Front:
 
     def _check_keys(self, value: Any, subject: str, field: str = "value") -> None:
         try:
-            check_keys(value, field, subject, is_error=self.journal.policy.refuses_traps)
+            check_keys(value, field, subject, is_error=self.journal.policy.refuses_misuse)
         except InvalidArgumentError as failure:  # the receiver's annotation is unknown here
             failure._reword(next_step="use strings as keys")
             raise
@@ -490,7 +486,7 @@ class Front:
                 payload = signature.payload_of((payload,), {})
             elif isinstance(payload, Mapping):
                 payload = signature.payload_of((), payload)
-            if self.journal.policy.refuses_traps:
+            if self.journal.policy.refuses_misuse:
                 _check_restart(signature, self.journal.context.payload, payload)
         body: dict[str, Any] = {"content_type": "application/json"}
         _put_payload(body, payload)

@@ -13,7 +13,18 @@ from typing import Any, Callable
 from ..authoring.tasks import TaskFunction
 from ..base.running_loop import separate_loop
 from ..messages.answers import Task
-from ..messages.entries import APPROVAL, COMPLETED, FAILED, SIGNAL, STEP, TIMED_OUT, WITHDRAWN, Key, time_of
+from ..messages.entries import (
+    APPROVAL,
+    COMPLETED,
+    DEFAULT_ATTEMPTS,
+    FAILED,
+    SIGNAL,
+    STEP,
+    TIMED_OUT,
+    WITHDRAWN,
+    Key,
+    time_of,
+)
 from ..messages.exchange import QueryValue
 from ..messages.specs import Spec
 from .link import Answer, Item
@@ -21,7 +32,6 @@ from .outcomes import Approval
 from .places import in_step
 from .values import encoded
 
-_TRIES = 3  # the node's default
 _LAST_TIME = datetime(9000, 1, 1, tzinfo=timezone.utc)
 _KEPT_FIELDS = ("digest", "position", "is_marker", "is_inserted", "is_shielded", "undo")
 
@@ -45,7 +55,7 @@ class LocalLink:
         self._run_in_place = run_in_place
         self._lock = threading.RLock()
         self._approvals = {name: list(answers) for name, answers in (approvals or {}).items()}
-        self._tries_max = max_attempts or _TRIES
+        self._tries_max = max_attempts or DEFAULT_ATTEMPTS
         self._closed: list[dict[str, Any]] = []
         self._entries: dict[Key, dict[str, Any]] = {}
         self._timers: dict[Key, int] = {}

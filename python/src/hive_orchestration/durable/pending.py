@@ -171,6 +171,7 @@ class Pending(Handle, _Future):
         """Differs from ``wait`` once the future only waits for canceled work to end."""
         self._listeners = listeners
         self._is_question = is_question
+        self._scope = in_scope.get()
 
     def __bool__(self) -> bool:
         """Like any future it is true, so ``if ctx.approval(...)`` without ``await`` would approve everything."""
@@ -234,6 +235,8 @@ class Pending(Handle, _Future):
 
         In other functions it only stops waiting, and the work goes on."""
         self._listeners.last_canceler = in_scope.get()
+        if self._scope is not None:
+            self._scope.note_cancel(self.wait.calls(), in_scope.get())
         if self._listeners.is_spreading_cancel:
             return False  # asyncio then cancels the waiting task when the entry has closed
         with self.journal as machine:
@@ -252,6 +255,8 @@ class Pending(Handle, _Future):
     def cut_short(self) -> None:
         """The function has ended while a branch awaits this."""
         self._is_cut_short = True
+        if self._scope is not None:
+            self._scope.note_cancel(self.wait.calls(), None)
         with self.journal as machine:
             assert machine.closing is not None
             ending = machine.closing.cut_short(self.wait)

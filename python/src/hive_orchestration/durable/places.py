@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Callable
 
 from ..base.running_loop import running_loop
@@ -47,6 +47,7 @@ class Scope:
         self._undo_after = undo_after
         self.tasks: dict[asyncio.Task[Any], None] = {}
         self.calls: list[Call] = []
+        self.canceled_from_outside: set[Call] = set()
         self.earlier_cancels = cancel_count()
 
     def add_call(self, call: Call, context: object) -> None:
@@ -56,6 +57,12 @@ class Scope:
                 call.mark_as_undo(self._undo_after)
             for scope in self.outwards():
                 scope.calls.append(call)
+
+    def note_cancel(self, calls: Iterable[Call], canceler: Scope | None) -> None:
+        """Code in the scope ``canceler`` has canceled these calls of this scope."""
+        shared, canceled = set(canceler.outwards() if canceler else ()), list(calls)
+        for scope in set(self.outwards()) - shared:
+            scope.canceled_from_outside.update(canceled)
 
     def outwards(self) -> Iterator[Scope]:
         """This scope, and those around it."""

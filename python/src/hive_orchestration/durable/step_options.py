@@ -10,6 +10,7 @@ from typing import Any, Callable, NamedTuple
 
 from ..authoring.edition import check_options
 from ..errors import InvalidArgumentError
+from ..messages.entries import DEFAULT_ATTEMPTS
 from ..messages.exchange import milliseconds
 from ..messages.specs import _retry
 from ..values.hints import signature_of
@@ -17,7 +18,6 @@ from .journal import Journal
 from .places import scope_here
 from .typed_errors import Classes, classes_of
 
-_NODE_ATTEMPTS = 3  # the node writes this into the spec of a task whose sender has chosen no number
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
 # Release 1.1.0 passed these on to the step's function.
 _PASSED_ON = {
@@ -68,7 +68,7 @@ class StepOptions:
     def _take_retry(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> dict[str, int]:
         journal = self._journal
         given = {option: kwargs.pop(option) for option in _RETRY_OPTIONS if option in kwargs}
-        if journal.policy.refuses_traps:
+        if journal.policy.refuses_misuse:
             check_options(given)
         for option in () if journal.is_replaying else given:
             if _declares(function, option) and option not in getattr(function, "keywords", ()):
@@ -81,7 +81,7 @@ class StepOptions:
         journal = self._journal
         retry = dict(journal.declared_retry)
         sent = journal.context._assignment["spec"].get("retry", {}).get("max_attempts")
-        chosen = retry.pop("max_attempts", 0), 0 if sent == _NODE_ATTEMPTS else sent
+        chosen = retry.pop("max_attempts", 0), 0 if sent == DEFAULT_ATTEMPTS else sent
         if not (persists and journal.policy.has_node):  # local tries have no pause, and must end
             retry["max_attempts"] = min(filter(None, chosen), default=journal.policy.step_attempts)
         return retry

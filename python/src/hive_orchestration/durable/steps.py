@@ -345,7 +345,9 @@ class Step:
         try:
             if isinstance(value, (dict, list, tuple)):
                 rebuild = None if codec is None else codec.received
-                check_keys(value, "result", f"the step {self.key.name}", is_error=policy.refuses_traps, rebuild=rebuild)
+                check_keys(
+                    value, "result", f"the step {self.key.name}", is_error=policy.refuses_misuse, rebuild=rebuild
+                )
             end = {"outcome": COMPLETED, **encoded(value, codec)}
         except InvalidArgumentError as failure:
             return _final(f"the result does not fit its annotation: {failure}")
@@ -394,7 +396,7 @@ class Step:
         journal, context = self.journal, self.journal.context
         if not self._reasons and is_outer_timeout(failure):
             journal.refuse_timeout()
-        if type(failure) is TypeError and journal.policy.refuses_traps:
+        if type(failure) is TypeError and journal.policy.refuses_misuse:
             self._check_signature()
         if self._reasons or journal.machine.ending is not None:
             return _STOPPED

@@ -6,55 +6,80 @@ Entering a block records nothing. A replay meets the same results in the same or
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Callable, NamedTuple
+from collections.abc import Mapping, Sequence
+from types import FunctionType
+from typing import Any, Callable
 
 from ..base.interpreter import held_by
 from ..base.running_loop import running_loop
 from ..context import TaskStoppedError
-from ..messages.entries import CANCELED
+from ..messages.entries import CANCELED, WITHDRAWN
 from .bugs import is_bug, text_of
+from .caller import Caller
+from .digests import fingerprint
 from .extension import Runtime, Script, run_script
-from .journal import Journal
-from .machine.findings import USAGE
+from .machine.findings import MUTATED, USAGE
 from .machine.protocol import Phase
 from .outcomes import Suspended
 from .places import Scope, branch_here, in_scope
 
+_COMPARED_MAX = 20  # so that a long loop of blocks takes linear time
 
-class _Block(NamedTuple):
-    name: str
-    after_number: int
-    """The last result before it."""
-    closure: Any
-    """The undo's function, if it has no arguments or defaults to tell it from others of the same code."""
-    held: list[Any]
-    """The values of that function's variables when the block was entered."""
 
-    def has_become(self, later: _Block) -> bool:
-        """Whether a loop has rebound the closure's variables, so that it would repeat the later undo."""
-        if self.closure is None or later.closure is None or self.closure.__code__ is not later.closure.__code__:
-            return False
-        return list(map(id, self.held)) != list(map(id, held_by(self.closure))) == list(map(id, later.held))
+class Compensation:
+    """The arguments of one ``ctx.undo``, and the journal call that they stand for."""
+
+    def __init__(
+        self,
+        name: str,
+        function: Callable[..., Any],
+        args: Sequence[Any],
+        kwargs: Mapping[str, Any],
+        call: Callable[[], Any],
+    ) -> None:
+        self.name = name
+        self.call = call
+        self._function = function
+        self._arguments = args, kwargs
+        self._fingerprint = fingerprint(args, kwargs)
+        self._first_parts = self._parts()
+
+    def has_other_arguments(self) -> bool:
+        """Whether the block has modified them."""
+        return fingerprint(*self._arguments) != self._fingerprint
+
+    def has_become(self, later: Compensation) -> bool:
+        """Whether a loop has rebound the variables of its function, so that it would only repeat the later one."""
+        return list(map(id, self._first_parts)) != list(map(id, self._parts())) == list(map(id, later._first_parts))
+
+    def _parts(self) -> list[Any]:
+        function, (args, kwargs) = self._function, self._arguments
+        if not isinstance(function, FunctionType) or not function.__closure__:
+            return []
+        defaults = *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()
+        return [function.__code__, *held_by(function), *defaults, *args, *kwargs.values()]
 
 
 class Undos:
     """The undo blocks of one attempt."""
 
-    def __init__(self, journal: Journal, runtime: Runtime) -> None:
-        self.journal = journal
+    def __init__(self, caller: Caller, runtime: Runtime) -> None:
+        self.journal = caller.journal
         self.has_begun = False
         """An undo has begun, so a retry would build on effects that are gone."""
         self._runtime = runtime
-        self._open: dict[Scope, _Block] = {}
+        self._caller = caller
+        self._open: dict[Scope, tuple[Compensation, int]] = {}  # with the last result before the block
 
     def refuse_restart(self) -> None:
         """Ends the attempt if any branch is inside a block."""
-        for name, *_ in list(self._open.values()):
-            problem = f"ctx.restart was called inside ctx.undo({name!r}), which could then never run"
+        for undo, _ in list(self._open.values()):
+            problem = f"ctx.restart was called inside ctx.undo({undo.name!r}), which could then never run"
             self.journal.note(USAGE, f"{problem}; restart after the block")
 
-    def enter(self, name: str, closure: Any) -> Scope:
+    def enter(self, undo: Compensation) -> Scope:
         """The calling code enters a block."""
+        name = undo.name
         if not self.journal.policy.owns_work and self._runtime.main_task not in (None, branch_here()):
             self.journal.note(
                 USAGE, f"ctx.undo({name!r}) in a branch needs a workflow, whose end waits for its branches"
@@ -62,48 +87,58 @@ class Undos:
         self.journal.check_call(f"undo {name!r}")
         scope = Scope(self.journal.context, is_undoable=True)
         with self.journal as machine:
-            block = _Block(name, machine.progress.seen_number, closure, list(held_by(closure)))
-            if closure is not None and any(earlier.has_become(block) for earlier in list(self._open.values())):
+            if any(earlier.has_become(undo) for earlier, _ in list(self._open.values())[-_COMPARED_MAX:]):
                 problem = (
                     f"the functions of ctx.undo({name!r}) share a loop's variable, so all would undo its last value"
                 )
                 machine.note(USAGE, f"{problem}; pass it as an argument, as in ctx.undo(name, function, item)")
-            self._open[scope] = block
+            self._open[scope] = undo, machine.progress.seen_number
         in_scope.set(scope)
         return scope
 
-    def leave(self, scope: Scope, failure: BaseException | None, compensate: Callable[[], Any]) -> Script:
+    def leave(self, scope: Scope, failure: BaseException | None) -> Script:
         """The calling code leaves a block, by ``failure`` if there is one."""
-        journal, runtime = self.journal, self._runtime
-        name, after_number, *_ = self._open[scope]
         in_scope.set(scope.outer)
-        cancel = self._swallowed_cancel(scope) if failure is None else None
-        failure = failure if cancel is None else cancel
         try:
-            if failure is None or not self._is_due(name, scope, failure):
+            if failure is not None:
+                yield from self._undo_if_due(scope, failure)
                 return
-            self.has_begun = True
-            with journal.context._front().shield():
-                yield from runtime.stop(scope)
-                if unfinished := [call for call in scope.calls if call.is_own_work and not call.number]:
-                    yield runtime.all(unfinished)
-                in_scope.set(Scope(journal.context, persists=journal.policy.undo_persists, undo_after=after_number))
-                try:
-                    call = compensate()
-                finally:
-                    in_scope.set(scope.outer)
-                yield call
-            if cancel is not None:
-                raise cancel
+            try:
+                self._raise_swallowed_cancel(scope)
+                yield self._caller.join_unawaited(scope.calls)
+            except (Exception, asyncio.CancelledError) as late:
+                yield from self._undo_if_due(scope, late)
+                raise
         finally:
             del self._open[scope]
 
-    def _swallowed_cancel(self, scope: Scope) -> BaseException | None:
-        """The run ends as canceled even if the block has caught that, so the block must not count as done."""
-        is_canceled = self.journal.policy.cancel_is_final and self.journal.machine.progress.has_met_cancel
-        if not (is_canceled and any(call.entry and call.entry.outcome == CANCELED for call in scope.calls)):
-            return None
-        return TaskStoppedError() if running_loop() is None else asyncio.CancelledError()
+    def _undo_if_due(self, scope: Scope, failure: BaseException) -> Script:
+        journal, runtime = self.journal, self._runtime
+        undo, after_number = self._open[scope]
+        if not self._is_due(undo.name, scope, failure):
+            return
+        self.has_begun = True
+        with journal.context._front().shield():
+            yield from runtime.stop(scope)
+            if unfinished := [call for call in scope.calls if call.is_own_work and not call.number]:
+                yield runtime.all(unfinished)
+            if undo.has_other_arguments():
+                problem = f"the block has changed the arguments of the undo {undo.name!r}, which gets their new values"
+                journal.note(MUTATED, f"{problem}; pass a copy, or enter one block for each item")
+            in_scope.set(Scope(journal.context, persists=journal.policy.undo_persists, undo_after=after_number))
+            try:
+                call = undo.call()
+            finally:
+                in_scope.set(scope.outer)
+            yield call
+
+    def _raise_swallowed_cancel(self, scope: Scope) -> None:
+        """A block that has caught a cancel from outside was cut short, and must not count as done."""
+        is_cut = any(call.entry and call.entry.outcome == WITHDRAWN for call in scope.canceled_from_outside)
+        if self.journal.policy.cancel_is_final and self.journal.machine.progress.has_met_cancel:
+            is_cut |= any(call.entry and call.entry.outcome == CANCELED for call in scope.calls)
+        if is_cut:
+            raise TaskStoppedError if running_loop() is None else asyncio.CancelledError
 
     def _is_due(self, name: str, scope: Scope, failure: BaseException) -> bool:
         journal = self.journal
@@ -123,11 +158,9 @@ class Undo:
 
     _scope: Scope | None = None
 
-    def __init__(self, undos: Undos, name: str, compensate: Callable[[], Any], closure: Any = None) -> None:
-        self._closure = closure
+    def __init__(self, undos: Undos, compensation: Compensation) -> None:
         self._undos = undos
-        self._name = name
-        self._compensate = compensate
+        self._compensation = compensation
 
     def __enter__(self) -> None:
         if running_loop() is not None:
@@ -152,7 +185,7 @@ class Undo:
     def _enter(self) -> None:
         if self._scope is not None:
             self._refuse("is entered twice; call it once for each block")
-        self._scope = self._undos.enter(self._name, self._closure)
+        self._scope = self._undos.enter(self._compensation)
 
     def _needs_leaving(self) -> bool:
         """After the attempt, the garbage collector may close the function in any thread and context."""
@@ -160,7 +193,7 @@ class Undo:
 
     def _leave(self, failure: BaseException | None) -> Script:
         assert self._scope is not None
-        return self._undos.leave(self._scope, failure, self._compensate)
+        return self._undos.leave(self._scope, failure)
 
     def _refuse(self, problem: str) -> None:
-        self._undos.journal.note(USAGE, f"ctx.undo({self._name!r}) {problem}")
+        self._undos.journal.note(USAGE, f"ctx.undo({self._compensation.name!r}) {problem}")

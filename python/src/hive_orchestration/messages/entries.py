@@ -19,6 +19,8 @@ JOURNAL_LEVEL = 22
 """The journal protocol that this package implements."""
 WORKFLOW_LEVEL = 21
 """The first level with digests, shields and parking."""
+DEFAULT_ATTEMPTS = 3
+"""The node writes this into the spec of a task whose sender has chosen no number."""
 
 _NAME = re.compile(r"[^#\x00-\x1f\x7f\ud800-\udfff]+")
 _NAME_BYTES_MAX = 128

@@ -501,7 +501,7 @@ class Run(Context):
             return self._bad_result(
                 "the function returned a coroutine: declare it as async def, or await what it calls"
             )
-        if type(value) is Approval and self.policy().refuses_traps and self.function.signature.result_codec is None:
+        if type(value) is Approval and self.policy().refuses_misuse and self.function.signature.result_codec is None:
             return self._bad_result("an Approval would arrive as a dict, which is always true: return its .approved")
         try:
             if value is None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from ...messages.entries import CALL, STEP, TIMEOUT, Entry, Key
+from ...messages.entries import ASK, CALL, STEP, TIMEOUT, Entry, Key
 
 
 class CancelReached(BaseException):
@@ -85,6 +85,11 @@ class Call(Wait):
     def is_own_work(self) -> bool:
         """Whether it is a step, or a child that ends with its parent."""
         return self.key.kind in (STEP, CALL) and not self.is_detached
+
+    @property
+    def needs_awaiting(self) -> bool:
+        """Whether it is own work or a request, whose failure would go unnoticed if nobody awaited it."""
+        return self.is_own_work or self.key.kind == ASK
 
     def place(self, shield: int, position: int, seen_number: int, passed_number: int = 0) -> None:
         """Notes where the function stood when it made the call."""

@@ -33,7 +33,7 @@ class Closing:
         cancels_work = policy.owns_work and self._fate is not Fate.RETRIED
         for call in calls:
             is_step = call.key.kind == STEP
-            is_kept = call.is_own_work if policy.awaits_children else is_step
+            is_kept = call.needs_awaiting if policy.awaits_children else is_step
             if policy.owns_work and self._fate is Fate.RETURNED and is_kept and is_unawaited(call):
                 self._unawaited[call] = None
                 duties.append(call)

@@ -91,7 +91,7 @@ class Policy(NamedTuple):
 
     allows_calls: bool = True
     """Otherwise any journal call is a bug."""
-    refuses_traps: bool = False
+    refuses_misuse: bool = False
     """A value that would not mean what it says is an error, such as a time without a zone."""
     signal_timeout_raises: bool = False
     """A wait for a signal raises at its timeout, unless it has a default."""
@@ -103,6 +103,8 @@ class Policy(NamedTuple):
     """Each try of a step gets its own copies of plain lists and dicts."""
     step_attempts: int = 0
     """The tries of a step if nobody has chosen a number; 0: the node decides."""
+    reports_skipped_cleanup: bool = False
+    """A call in an exception handler that the task's cancel refuses counts as a failed cleanup."""
     runs_single_once: bool = False
     """A step with one try fails instead of running if an earlier attempt has left it open."""
     undo_persists: bool = False
@@ -151,7 +153,8 @@ _ROWS: dict[str, dict[str, Any]] = {
         "drops_stopped_values": True,
         "joins_raise": True,
         "keeps_lost_signals": True,
-        "refuses_traps": True,
+        "refuses_misuse": True,
+        "reports_skipped_cleanup": True,
         "runs_single_once": True,
         "signal_timeout_raises": True,
         "spares_other_loops": False,
