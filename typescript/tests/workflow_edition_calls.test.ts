@@ -6,6 +6,7 @@ import {
   type DirectMessage,
   type DirectOptions,
   Hive,
+  type Schema,
   type StepFailed,
   task,
   workflow,
@@ -345,4 +346,30 @@ test("a restart must pass on every field that the run was given", async () => {
   const sync = newApp().workflow("sync", async ({ round }: Input, ctx) => round || ctx.restart({ round: 1 }));
   expect(await sync.invoke({ round: 0 })).toBe(1);
   await expect(sync.invoke({ round: 0, dryRun: true })).rejects.toThrow("given dryRun, which the restart leaves out");
+});
+
+function schemaOf<Value>(parse: (value: Value) => Value): Schema<Value, Value> {
+  return { "~standard": { validate: (value) => ({ value: parse(value as Value) }) } };
+}
+
+test("an input schema must give the same value each time", async () => {
+  let count = 0;
+  const flow = newApp().workflow("flow", { input: schemaOf<number>(() => ++count) }, (id) => id);
+  await expect(flow.invoke(0)).rejects.toThrow("the schema gives another value each time");
+});
+
+test("a restart must not pass on a value that its schema would transform again", async () => {
+  const input = schemaOf<{ price: number; round: number }>((given) => ({ ...given, price: given.price * 100 }));
+  const bill = (divisor: number) =>
+    newApp().workflow("bill", { input }, async ({ price, round }, ctx) =>
+      round ? price : ctx.restart({ price: price / divisor, round: 1 }),
+    );
+  expect(await bill(100).invoke({ price: 5, round: 0 })).toBe(500);
+  await expect(bill(1).invoke({ price: 5, round: 0 })).rejects.toThrow("would transform price a second time");
+});
+
+test("a return names a step that it cancels because only a catch was waiting for it", async () => {
+  const logs: string[] = [];
+  await invoke((ctx) => void ctx.step("mail", () => 1).catch(nameOf), { onLog: (text) => logs.push(text) });
+  expect(logs).toEqual([expect.stringContaining("the step mail is canceled")]);
 });

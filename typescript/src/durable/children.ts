@@ -14,11 +14,12 @@ import {
   taskSpec,
 } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
-import { outputOf, roundTrip, type Schema, validate } from "../base/values.js";
+import { validate } from "../base/values.js";
 import { withoutSourceHashes } from "../client/cache.js";
 import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
 import type * as Api from "../generated/api.js";
 import type { Entry } from "./entries.js";
+import { checkInput } from "./inputs.js";
 import type { RecordBody } from "./machine/calls.js";
 import { callOutcome } from "./outcomes.js";
 
@@ -117,13 +118,6 @@ const DEFINITION = optionsOf<Exclude<ChildPlan, PlanLike>>()(["definition", "par
 export function childParameters(target: unknown): Parameter[] {
   if (isPlan(target)) return ["definition" in target ? DEFINITION : "plan", CHILD_OPTIONS];
   return isArray(target) ? [ARRAY, CHILD_ARRAY_OPTIONS] : ["target", "input", CHILD_TASK_OPTIONS];
-}
-
-/** A call cannot wait for an async schema, which is left to the child's worker. */
-export function checkInput(schema: Schema, input: unknown): void {
-  const verdict = schema["~standard"].validate(roundTrip(input, "payload"));
-  if (verdict instanceof Promise) verdict.catch(() => {});
-  else outputOf(verdict, "payload");
 }
 
 /** The arguments of `ctx.call`. */

@@ -19,6 +19,7 @@ import {
 import { fingerprintOf, MARKER_FINGERPRINT } from "./digests.js";
 import { checkName, type Entry, type Kind } from "./entries.js";
 import { batches, Started, startBranch, startPromise } from "./handles.js";
+import { checkNextInput, type RunInput } from "./inputs.js";
 import type { Journal } from "./journal.js";
 import { type Call, type CallSpec, Group, MARK, type RecordBody } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
@@ -27,7 +28,7 @@ import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, th
 import { Pending } from "./pending.js";
 import { type Activity, currentScope, type StepTry } from "./places.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
-import { checkNextInput, Restarting, type RunInput } from "./restarts.js";
+import { Restarting } from "./restarts.js";
 import { requireLevel } from "./rules.js";
 import { runShielded } from "./shields.js";
 import {
@@ -464,7 +465,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
    *
    * Write `return ctx.restart(input)`. In a workflow, the `finally` blocks around it run first, and awaiting it throws
    * {@link Restarting}. From the call on, only shielded waits take signals. In a plain task it never settles, and later
-   * calls start nothing. In an app, `input` must have every field that this run was given.
+   * calls start nothing. In an app, `input` must have every field that this run was given; `undefined` drops one.
    */
   restart(input?: unknown): Promise<never> {
     const { value, contentType = JSON_TYPE } = encode(input, "payload");

@@ -1,6 +1,4 @@
 // The way from `ctx.restart` to the end of a structured function, on which its `finally` blocks run.
-import { invalid } from "../base/errors.js";
-import { isRecord } from "../base/json.js";
 import type { Body } from "../reports/reporter.js";
 import { type Machine, restartExit } from "./machine/core.js";
 import type { Exit } from "./machine/protocol.js";
@@ -19,20 +17,6 @@ interface RestartJournal {
 /** Awaiting `ctx.restart` in a workflow throws this, so that `finally` blocks run. If you catch it, throw it again. */
 export class Restarting extends Error {
   override name = "Restarting";
-}
-
-/** A run's input as it is stored, and as its schema has given it to the function. */
-export interface RunInput {
-  readonly stored: unknown;
-  readonly parsed: unknown;
-}
-
-/** Throws if a restart would reset a part of the input to its default. An explicit `undefined` asks for that. */
-export function checkNextInput({ stored, parsed }: RunInput, next: unknown): void {
-  const fields = isRecord(stored) && !ArrayBuffer.isView(stored) ? Object.keys(stored) : undefined;
-  const missing = fields?.filter((name) => name in Object(parsed) && !(name in Object(next))).join(", ");
-  const lost = missing ?? (stored !== undefined && stored !== null && next === undefined ? "an input" : "");
-  if (lost) throw invalid("input", `this run was given ${lost}, which the restart leaves out`, "pass it again");
 }
 
 /** The restart of one call of a function. */

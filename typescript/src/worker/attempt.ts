@@ -10,6 +10,7 @@ import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.
 import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
 import { attemptsCeiling, missingOptions } from "../durable/declared.js";
 import { hasHistory } from "../durable/entries.js";
+import { parseForReplays } from "../durable/inputs.js";
 import { Journal } from "../durable/journal.js";
 import type { Link } from "../durable/link.js";
 import type { Machine } from "../durable/machine/core.js";
@@ -468,7 +469,8 @@ export class Attempt implements Link {
     let [stored, input]: unknown[] = [];
     try {
       stored = inputOf(this);
-      input = task.config.input ? await validate(task.config.input, stored, "payload") : stored;
+      const parse = hasEdition(task) && isWorkflow(task) ? parseForReplays : validate;
+      input = task.config.input ? await parse(task.config.input, stored, "payload") : stored;
     } catch (error) {
       throw hasCode(error, "invalid_argument") ? new UnfitPayload(error.message) : error;
     }
