@@ -216,7 +216,7 @@ export class Runtime {
 
   /** Whether the function belongs to an app. */
   get hasEdition(): boolean {
-    return this.#machine.policy.refusesTraps;
+    return this.#machine.policy.refusesMisuse;
   }
 
   /** Whether the run is pinned to a version that waits for its last runs to leave. */

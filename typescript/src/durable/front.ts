@@ -117,7 +117,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   }
 
   get [EDITION](): boolean {
-    return this.#source.policy.refusesTraps;
+    return this.#source.policy.refusesMisuse;
   }
 
   get #journal(): Journal {
@@ -217,7 +217,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
 
   /** Waits for a duration or until a time, without holding a slot. */
   sleep(name: string, time: Time | Date): Promise<void> {
-    if (this.#source.policy.refusesTraps) requireUnit(time, "time");
+    if (this.#source.policy.refusesMisuse) requireUnit(time, "time");
     if (time === undefined && this.#source.policy.needsSleepTime)
       throw invalid("time", "must be a duration or a Date, got undefined");
     const wait =
@@ -292,7 +292,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     }
     checkName(name);
     // The node knows an entity by this name. Only ctx.serve can pass a Raw.
-    if (name === "state" && policy.refusesTraps && !(value instanceof Raw)) {
+    if (name === "state" && policy.refusesMisuse && !(value instanceof Raw)) {
       throw invalid("name", '"state" is reserved for ctx.serve', 'publish under another name, such as "status"');
     }
     const text = stringify(value, "value");
@@ -325,7 +325,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     name: string,
     how: { prompt?: string; by?: readonly string[]; timeout?: Time; allowRejection?: boolean } = {},
   ): Promise<Approval> {
-    const { prompt, by, timeout, allowRejection = !this.#source.policy.refusesTraps } = how;
+    const { prompt, by, timeout, allowRejection = !this.#source.policy.refusesMisuse } = how;
     const duration_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
     const call = this.#wait("approval", name, wait, prompt ?? "");
@@ -472,7 +472,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const journal = this.#journal;
     const report = { restarted: { payload: value, content_type: contentType } };
     journal.scopeFor("restart");
-    if (this.#source.policy.refusesTraps) checkNextInput(this.#source.payload, input);
+    if (this.#source.policy.refusesMisuse) checkNextInput(this.#source.payload, input);
     this.#source.undos.checkRestart();
     journal.races.noteAction();
     journal.races.check({ isRestart: true });
@@ -480,7 +480,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   }
 
   #call([target, second, how]: ChildArguments): Promise<unknown> {
-    const { name, call, args, outcome, task } = childOf(target, second, how, this.#source.policy.refusesTraps);
+    const { name, call, args, outcome, task } = childOf(target, second, how, this.#source.policy.refusesMisuse);
     const { link } = this.#journal;
     if (task?.handler) link.noteChild?.(task);
     const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;

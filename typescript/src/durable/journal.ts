@@ -74,7 +74,7 @@ export class Journal {
   /** The scope of the running code. A step's body must not use the journal, because a replay would skip that call. */
   scopeFor(what: string): Scope {
     const { activity, policy, task } = this.link;
-    if (policy.refusesTraps && !isWorkflow(task)) {
+    if (policy.refusesMisuse && !isWorkflow(task)) {
       this.refuse(`the task calls ${what}, but only a workflow can use the journal; declare it with app.workflow`);
     }
     const { scope } = activity;

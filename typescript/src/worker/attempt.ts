@@ -459,7 +459,7 @@ export class Attempt implements Link {
 
   /** Whether a durable function has let its cancel pass. `Promise.any` wraps it. */
   #isCancel(error: unknown): boolean {
-    const isWrapped = error instanceof AggregateError && this.policy.refusesTraps && !isBug(error, undefined);
+    const isWrapped = error instanceof AggregateError && this.policy.refusesMisuse && !isBug(error, undefined);
     const parts: unknown[] = isWrapped ? error.errors : [error];
     return parts.some((part) => part instanceof TaskStoppedError) && (this.#machine?.ledger.canceledNumber ?? 0) > 0;
   }

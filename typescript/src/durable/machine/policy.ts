@@ -47,7 +47,7 @@ const PLAIN = {
   /** A sleep without a time is an error. */
   needsSleepTime: false,
   /** A call that would silently do something else than it seems to is an error. */
-  refusesTraps: false,
+  refusesMisuse: false,
   /** `ctx.signal` throws at its timeout, unless it has a default. */
   signalTimeoutRaises: false,
   /** The journal began outside an app, so its code may have gone on where an app's calls throw. */
@@ -113,7 +113,7 @@ const ROWS = {
     awaitsChildren: true,
     dropsStoppedValues: true,
     heedsDeclared: true,
-    refusesTraps: true,
+    refusesMisuse: true,
     reportsSkippedCleanup: true,
     runsSingleOnce: true,
     signalTimeoutRaises: true,

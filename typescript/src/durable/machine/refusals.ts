@@ -23,7 +23,7 @@ interface Parts {
 
 function warningOf(call: Call, cause: DropCause, policy: Policy): string {
   if (cause === "restart") return `the wait for ${call.title} was canceled by the function; ${SIGNAL_ADVICE}`;
-  const means = policy.refusesTraps ? "ctx.undo or ctx.shield" : "ctx.shield";
+  const means = policy.refusesMisuse ? "ctx.undo or ctx.shield" : "ctx.shield";
   return `${call.title} does not start, because ${WHY[cause]}; cleanup needs ${means}`;
 }
 
