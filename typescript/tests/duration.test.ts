@@ -16,3 +16,7 @@ test.each<[Duration, number]>([
 test.each(["", "30", "30s1m", "1s1s", "1m30", "-1s", "1s ", "1.2.3s", "5min"])("%j is no duration", (text) => {
   expect(() => milliseconds(text as Duration, "delay")).toThrow("delay: must be milliseconds");
 });
+
+test("the error for a negative duration says how to avoid it", () => {
+  expect(() => milliseconds("-5ms", "timeout")).toThrow("use Math.max(0, ...)");
+});

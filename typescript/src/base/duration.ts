@@ -40,7 +40,9 @@ export function milliseconds(duration: Duration | undefined, field: string): num
   if (duration === undefined) return undefined;
   const ms = typeof duration === "string" ? parse(duration) : duration;
   if (!(typeof ms === "number" && ms >= 0 && ms <= Number.MAX_SAFE_INTEGER)) {
-    throw invalid(field, `must be milliseconds from 0, or a text such as "30s" or "1h30m", got ${inspect(duration)}`);
+    const problem = `must be milliseconds from 0, or a text such as "30s" or "1h30m", got ${inspect(duration)}`;
+    const isNegative = typeof duration === "string" && duration.startsWith("-");
+    throw invalid(field, problem, isNegative ? "for a time that may have passed, use Math.max(0, ...)" : undefined);
   }
   return Math.max(Math.ceil(ms - 1e-6), 0); // 1.1 * 1000 is slightly more than 1100
 }
