@@ -422,3 +422,24 @@ def test_a_return_awaits_a_forgotten_child_and_takes_its_failure(scene):
     scene.work()
     assert [scene.ended(function.submit(divisor)).state for divisor in (1, 0)] == ["completed", "failed"]
     assert scene.notes() == ["1"]
+
+
+@only_async
+@pytest.mark.parametrize(("guarded", "outcomes"), [("a", ["bug"]), ("b", []), ("ab", [])])
+def test_a_guard_that_reorders_equal_calls_is_a_bug(scene, guarded, outcomes):
+    deployed = ""
+
+    @scene.workflow(edition=True)
+    async def function(ctx):
+        async def charge(who):
+            if who in deployed:
+                await ctx.changed("vip")
+            await ctx.step("charge", lambda: who)
+
+        await asyncio.gather(charge("a"), charge("b"))
+        await ctx.signal("go")
+
+    scene.work()
+    scene.wait_suspended(function.submit())
+    deployed = guarded
+    assert [run.outcome for run in Worker(tasks=[function], url=scene.server.url).rehearse()] == outcomes

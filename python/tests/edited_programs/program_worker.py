@@ -151,7 +151,8 @@ class Run:
         return await settled(self.ctx.ask(target, "count", node["id"]))
 
     async def do_stamp(self, node):
-        note(self.seed, "won", node["id"], f"{await settled(self.ctx.now())} {await settled(self.ctx.uuid())}")
+        time = await settled(self.ctx.now(f"time of {node['id']}"))
+        note(self.seed, "won", node["id"], f"{time} {await settled(self.ctx.uuid(node['id']))}")
         return node["id"]
 
     async def do_guard(self, node):

@@ -26,6 +26,7 @@ from .looping import LoopDriver
 from .machine.calls import Call, CancelReached, Group, Wait
 from .machine.core import WARNINGS_MAX
 from .machine.findings import ORDER, USAGE, named
+from .machine.guards import GuardOrder
 from .machine.protocol import Phase
 from .outcomes import Restarted, Suspended
 from .pending import PendingCall
@@ -55,6 +56,7 @@ class Caller:
         self._reads: dict[Call, Read] = {}
         self._late_calls: Counter[object] = Counter()
         self._skipped_calls = 0
+        self._guards = GuardOrder()
         journal.before_unwinding(self._prepare_unwinding)
 
     def driver(self) -> LoopDriver | None:
@@ -109,6 +111,13 @@ class Caller:
             if Phase.CLOSING <= machine.phase < Phase.ENDED and journal.policy.owns_work:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
+        if (
+            driver is not None
+            and (call.is_marker or self._guards.is_used)
+            and self._guards.is_overtaken(call, branch_here())
+        ):
+            problem = f"ctx.changed has put one branch behind another, which swaps the results of the {named(call.key)}"
+            journal.note(ORDER, f"{problem}; await the guard in every branch")
         if driver is not None and driver.listeners.awaited:
             self._check_order(driver, call)
         journal.raise_if_over()

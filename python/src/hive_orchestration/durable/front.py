@@ -512,7 +512,9 @@ def _check_restart(signature: Signature, given: Any, payload: Any) -> None:
         missing = [name for name in given or () if not isinstance(payload, Mapping) or name not in payload]
     if missing:
         problem = f"this run was given {', '.join(missing)}, which the restart leaves out"
-        raise InvalidArgumentError(problem, field=missing[0], next_step="pass it again")
+        raise InvalidArgumentError(
+            problem, field=missing[0], next_step="pass it again, or pass its default to reset it"
+        )
 
 
 def _milliseconds(duration: Duration, field: str) -> int:

@@ -175,6 +175,7 @@ class Matcher:
         is_bug = kind in self._owner.policy.bugs
         if is_bug and kind == ARGUMENTS:
             message += '; to accept the difference, use on_change="fail" until these runs have ended'
+            message += "; a field's changed default, a default_factory and a new keyword count as differences too"
         elif not is_bug and kind == SWAPPED:
             message = f"error: {message} (work may be repeated or lost; {_STRICT_ADVICE})"
         elif not is_bug:
