@@ -258,6 +258,24 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     expect(await run.result()).toBe("now");
   });
 
+  test("a guard that reorders equal calls is a bug", async () => {
+    let guarded = "";
+    const run = await start(async (ctx) => {
+      const charge = async (who: string) => {
+        if (guarded.includes(who)) await ctx.changed("vip");
+        return ctx.step("charge", () => who);
+      };
+      return Promise.all([charge("a"), charge("b")]);
+    });
+    await run.result();
+    const replayWith = async (branches: string) => {
+      guarded = branches;
+      return (await replay(flow, await run.journal(), codes.length - 1)).result;
+    };
+    await expect(replayWith("a")).rejects.toThrow("swaps the results of the step charge");
+    for (const branches of ["b", "ab"]) expect(await replayWith(branches)).toEqual(["a", "b"]);
+  });
+
   test("steps with arguments keep their results when their order changes", async () => {
     const people = ["Ada", "Bob"];
     const run = await start(async (ctx) => {

@@ -205,14 +205,14 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     return askFor(this.#journal, { target, name, value }, how);
   }
 
-  /** The current time, by the node's clock. It is recorded, so a replay gets the same. */
-  now(): Promise<Date> {
-    return recordValue(this.#journal, "ctx.now", undefined, (entry) => new Date(entry.closed_at as string));
+  /** The current time, by the node's clock. It is recorded, so a replay gets the same. `name` is as for `uuid`. */
+  now(name = "now"): Promise<Date> {
+    return recordValue(this.#journal, "now", name, undefined, (entry) => new Date(entry.closed_at as string));
   }
 
-  /** A new random UUID. It is recorded, so a replay gets the same. */
-  uuid(): Promise<string> {
-    return recordValue(this.#journal, "ctx.uuid", randomUUID(), stepOutcome);
+  /** A new random UUID. It is recorded, so a replay gets the same. `name` tells concurrent branches apart. */
+  uuid(name = "uuid"): Promise<string> {
+    return recordValue(this.#journal, "uuid", name, randomUUID(), stepOutcome);
   }
 
   /** Waits for a duration or until a time, without holding a slot. */
@@ -563,8 +563,8 @@ checkMethods("ctx", Front, {
   undo: takes("name", "undo", "block", STEP_OPTIONS),
   send: takes("target", "name", "value", SEND_OPTIONS),
   ask: takes("target", "name", "value", RECEIVE_OPTIONS),
-  now: takes(),
-  uuid: takes(),
+  now: takes("name"),
+  uuid: takes("name"),
   sleep: takes("name", "time"),
   signal: takes("name", SIGNAL_OPTIONS),
   request: takes("name", RECEIVE_OPTIONS),

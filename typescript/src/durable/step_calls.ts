@@ -7,7 +7,7 @@ import { RETRY_OPTIONS, type RetryOptions, splitRetry } from "../base/options.js
 import { encodeJson } from "../base/values.js";
 import { stepRetry } from "./declared.js";
 import { fingerprintOf, STEP_FINGERPRINT } from "./digests.js";
-import type { Entry } from "./entries.js";
+import { checkName, cutName, type Entry } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { RUN } from "./machine/calls.js";
 import { stepOutcome } from "./outcomes.js";
@@ -81,11 +81,19 @@ export function prepareStep(journal: Journal, name: string, code: StepFunction, 
   };
 }
 
-/** A step without a body, whose one record keeps a value for replays. `name` is that of the context's method. */
-export function recordValue<Value>(journal: Journal, name: string, value: unknown, outcome: (entry: Entry) => unknown) {
-  const call = journal.call({ kind: "step", name, body: { step: { outcome: "completed", value } }, fingerprint: name });
+/** A step without a body, whose one record keeps a value for replays. */
+export function recordValue<Value>(
+  journal: Journal,
+  method: "now" | "uuid",
+  name: string,
+  value: unknown,
+  outcome: (entry: Entry) => unknown,
+): Promise<Value> {
+  checkName(name);
+  const body = { step: { outcome: "completed" as const, value } };
+  const call = journal.call({ kind: "step", name: cutName(`ctx.${name}`), body, fingerprint: method });
   // As text, every promise is the same "[object Promise]".
-  const refuse = () => journal.refuse(`${name}() is used without await; write await ${name}()`);
+  const refuse = () => journal.refuse(`ctx.${method}() is used without await; write await ctx.${method}()`);
   const pending: Promise<Value> = Pending.of(journal, call, outcome);
   return Object.defineProperties(pending, { [Symbol.toPrimitive]: { value: refuse }, toJSON: { value: refuse } });
 }

@@ -11,9 +11,10 @@ import { Branch, Call, type Place, reaches, type StepEnd, type Wait } from "./ca
 import { Changes } from "./changes.js";
 import { Closing } from "./closing.js";
 import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
+import { GuardOrder } from "./guards.js";
 import { Ledger, type Page } from "./ledger.js";
 import { Matcher } from "./matching.js";
-import { bugReport, type Policy } from "./policy.js";
+import { bugReport, findingOf, type Policy } from "./policy.js";
 import { Progress } from "./progress.js";
 import type { Action, Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
 import { Phase, TAKE_BRANCH_ERROR, WAKE } from "./protocol.js";
@@ -61,6 +62,7 @@ export class Machine {
   readonly waits: Waits;
   readonly work: Work;
   readonly published = new Published();
+  readonly #guards = new GuardOrder();
   readonly #records: Records;
   readonly #refusals = new Refusals(this, () => this.#endInPlace({ fate: "final", report: { canceled: {} } }));
 
@@ -103,6 +105,10 @@ export class Machine {
     for (const branch of branches) branch.add(call);
     if (call.spec.child) this.work.need(call.spec.child);
     this.matcher.match(call);
+    if (this.#guards.isOvertaken(call)) {
+      const problem = `ctx.changed has put one branch behind another, which swaps the results of ${call.title}`;
+      this.found(findingOf(this.policy, "order", `${problem}; await the guard in every branch`));
+    }
     if (!call.isDeferred) this.work.add(call);
     this.actions.push(WAKE);
   }
@@ -388,6 +394,7 @@ export class Machine {
       const waits = this.waits.deliver();
       const last = waits.at(-1);
       if (!last) continue;
+      this.#guards.noteDelivery(last);
       this.closing?.leftovers?.noteDelivery(last);
       if (this.#phase >= Phase.CLOSING) this.closing?.skipCalls(); // the code after the shield must start nothing
       return { type: "deliver", waits };

@@ -10,7 +10,7 @@ const REMARKS = [
   "leftover", // the function's end drops a signal, a cancel or unfinished work
   "lost_signal", // a wait that the function has left behind has taken a signal
   "mutated", // a block has changed the arguments of its undo
-  "order", // outside work has decided which of two equal steps came first
+  "order", // outside work or a guard has decided which of two equal calls came first
   "overrun", // a step has finished after its timeout
   "partial", // a step that was asked to stop has returned a value
   "repeated", // ctx.first has started a thenable twice
