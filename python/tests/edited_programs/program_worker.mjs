@@ -135,7 +135,8 @@ class Run {
   }
 
   async stamp({ id }) {
-    note(this.seed, "won", id, `${(await this.ctx.now()).toISOString()} ${await this.ctx.uuid()}`);
+    const time = await this.ctx.now(`time of ${id}`);
+    note(this.seed, "won", id, `${time.toISOString()} ${await this.ctx.uuid(id)}`);
     return id;
   }
 
