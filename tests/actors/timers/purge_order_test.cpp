@@ -105,10 +105,9 @@ TEST_CASE_METHOD(purge_order_fixture, "completed tasks are purged first, then fa
   unique.mutable_unique()->set_key("once");
   unique.mutable_unique()->set_lasting(v1::Unique::ALWAYS);
   v1::TaskSpec chosen;
-  chosen.set_idempotency_key("invoice-17");
+  chosen.set_idempotency_key(GENERATE("invoice-17", "0123456789abcdef0123456789abcdef"));
   v1::TaskSpec generated;
-  generated.set_idempotency_key(
-      GENERATE("0123456789abcdef0123456789abcdef", "0123456789abcdef0123-41", "call/0123456789abcdef/7"));
+  generated.set_idempotency_key(GENERATE("0123456789abcdef0123-41", "call/0123456789abcdef/7"));
   const std::vector<std::uint64_t> oldest_first{
       finished(v1::TASK_STATE_COMPLETED, unique), finished(v1::TASK_STATE_COMPLETED, chosen),
       finished(v1::TASK_STATE_FAILED), finished(v1::TASK_STATE_COMPLETED, generated),
