@@ -121,6 +121,8 @@ def places(api):
     files = ({"file": file}, post("/plan_files"))
     reports = ({"reports": [{**held, "started": {}}]}, post(session + "/reports"))
     report = ({**held, "started": {}}, inside(reports, "reports", is_list=True))
+    record = inside((held, report[1]), "record")
+    message = {"unique_key": "function", "name": "go"}
     note = ({}, inside(({**held, "record": {}}, report[1]), "journal"))
     event = ({}, post("/events"))
     with closing(Receiver()) as receiver:
@@ -181,6 +183,8 @@ def places(api):
                 {"kind": "sleep", "name": "nap", "count": 1},
                 inside(({"wait": {"duration_ms": 1}}, inside((held, report[1]), "record")), "key"),
             ),
+            "Deliver": (message, inside(({"key": entry_key("step", "send")}, record), "deliver")),
+            "Deliver.timeout_ms": (message, inside(({"key": entry_key("ask", "go")}, record), "deliver")),
             "JournalNote": note,
             "PublishedValue": ({"name": "n", "value": 1}, inside(note, "published", is_list=True)),
             "StreamEmit": ({"step": entry_key("step", "emitting"), "values": [1]}, inside((held, report[1]), "emit")),

@@ -24,8 +24,8 @@ SET_BY_THE_NODE = ("plan_id", "step_index", "made_for", "required_worker_id", "p
 SPELLINGS = ("fan_out.range_digits", "fan_out.number_spellings")
 # These need stored files, or a plan: see test_files.py, test_file_values.py and test_step_cache.py.
 OF_FILES = ("files.", "input_files.", "outputs.", "cache.")
-# Only a call of a task function sets this: see test_type_modules.py.
-OF_FUNCTIONS = ("type_module",)
+# Only a call of a task function sets these: see test_type_modules.py and test_app_requests.py.
+OF_FUNCTIONS = ("type_module", "unique.is_type_checked")
 # These need an earlier step, or follow from other fields: see pipelines/test_python_pipelines.py.
 OF_PIPELINES = ("fan_out.items_of", "worker_features")
 # A step shares these with its plan, which takes them when it is submitted.
