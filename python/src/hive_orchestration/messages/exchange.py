@@ -184,8 +184,8 @@ def with_milliseconds(fields: Mapping[str, Any]) -> Dict[str, Any]:
     text with a unit."""
     converted = dict(fields)
     for name, value in converted.items():
-        has_unit = isinstance(value, timedelta) or (isinstance(value, str) and value[-1:].isalpha())
-        if has_unit and name.endswith("_ms") and not name.endswith("_unix_ms"):
+        is_duration = name.endswith("_ms") and not name.endswith("_unix_ms")
+        if is_duration and (isinstance(value, timedelta) or (isinstance(value, str) and value[-1:].isalpha())):
             converted[name] = milliseconds(value, name)
     return converted
 
