@@ -104,9 +104,9 @@ def test_a_refusal_says_what_to_do(send, case):
 
 
 def test_a_refused_retry_option_of_a_step_is_named(send):
-    step = {"outcome": "failed", "is_retryable": True, "retry": {"max_attempts": 1001}}
+    step = {"outcome": "failed", "is_retryable": True, "retry": {"jitter_permille": 1001}}
     (refused,) = send({"record": {"key": STEP, "step": step}}).json()["items"]
-    message = "the node rejected the step's retry option max_attempts: is more than 1000"
+    message = "the node rejected the step's retry option jitter_permille: is more than 1000"
     assert refused["advice"] == {"action": "fail_step", "is_retryable": False, "message": message}
 
 
