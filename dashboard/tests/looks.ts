@@ -12,7 +12,7 @@ export async function checkLooks(page: Page, name: string) {
     await page.setViewportSize({ width, height: 900 });
     await until(`the tables of ${name} to fit, ${look}`, () => page.evaluate(() => [...document.querySelectorAll(".table")].every((one) => one.scrollWidth <= one.clientWidth)));
     if (process.env.HIVE_SCREENSHOTS) await page.screenshot({ path: `${process.env.HIVE_SCREENSHOTS}/${name}-${look}.png` });
-    if (look === "phone") expect(await page.evaluate(() => document.documentElement.scrollWidth), `${name} on a phone`).toBeLessThanOrEqual(width);
+    if (look === "phone") await until(`${name} to fit on a phone`, () => page.evaluate((most) => document.documentElement.scrollWidth <= most, width));
     else if (!isShort) expect(await findBarriers(page), `${name}, ${look}`).toEqual([]);
   }
 }
