@@ -99,8 +99,8 @@ std::uint64_t random_number() {
 
 std::string unique_key() {
   static const std::string start = to_hex(random_number(), 16) + to_hex(random_number(), 4);
-  static std::atomic<std::uint64_t> count{10'000'000'000};  // so that all counts have the same width
-  return start + "-" + std::to_string(count.fetch_add(1, std::memory_order_relaxed));
+  static std::atomic<std::uint64_t> count{0};
+  return start + to_hex(count.fetch_add(1, std::memory_order_relaxed), 12);
 }
 
 }  // namespace hive

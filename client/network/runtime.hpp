@@ -64,7 +64,7 @@ class runtime {
 /// Runs `job` on a thread that all connections share. An exception is logged, because it would end that thread.
 void run_callback(const std::function<void()>& job);
 
-/// An idempotency key: 20 random hex digits of this process, a dash and a count. Keys of one process grow,
+/// An idempotency key: 80 random bits of this process and a 48-bit count, as 32 hex digits. Keys of one process grow,
 /// so that the node's index of them grows at one place instead of touching a page a key.
 std::string unique_key();
 std::uint64_t random_number();

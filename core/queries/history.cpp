@@ -82,7 +82,7 @@ std::int64_t retention_ms_of(const table_reader& tables, const v1::TaskSpec& spe
 bool is_chosen_key(std::string_view name) {
   if (read_call_key(name)) return false;
   const std::size_t digits = std::min(name.size(), name.find_first_not_of("0123456789abcdef"));
-  // Up to release 1.2.0, the C++ client wrote its count as 12 hex digits, without the dash.
+  // The C++ client writes its count as 12 hex digits, without the dash. Its leading zeros tell it from a UUID.
   if (digits == name.size()) return digits != 0 && (digits != 32 || name.substr(20, 5) != "00000");
   return digits != 20 || name[digits] != '-' ||
          name.find_first_not_of("0123456789", digits + 1) != std::string_view::npos;
