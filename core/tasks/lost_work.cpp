@@ -13,12 +13,16 @@ void note_lost_work(context& on, task_id id, v1::TaskStatus& status, v1::Reason 
     arm_timer(on, due_after(on.now, retention_of(on, status)), timer_kind::journal_purge, id.value);
   }
   v1::LostWork& lost = *status.mutable_lost_work();
-  lost.set_reason(reason);
+  const stored_text message = text.cut(message_bytes_max);
   lost.set_count(lost.count() + 1);
-  lost.set_time_unix_ms(on.now);
-  set_message(lost, text.cut(message_bytes_max));
+  // A dropped signal must not hide a failed cleanup.
+  if (reason == v1::REASON_CLEANUP_FAILED || lost.reason() != v1::REASON_CLEANUP_FAILED) {
+    lost.set_reason(reason);
+    lost.set_time_unix_ms(on.now);
+    set_message(lost, message);
+  }
   emit_task(on, reason == v1::REASON_CLEANUP_FAILED ? "task.cleanup_failed" : "task.message_dropped", id, status,
-            {.message = message_of(lost)});
+            {.message = message});
 }
 
 void forget_lost_work(context& on, task_id id, v1::TaskStatus& status) {

@@ -54,6 +54,16 @@ TEST_CASE_METHOD(undo_fixture, "a failing undo stays open and parked until it su
   CHECK(failures().empty());
 }
 
+TEST_CASE_METHOD(undo_fixture, "a dropped signal does not hide a failed undo") {
+  charge(run());
+  fail_refund(1, 1);
+  v1::TaskReport made = step_report(id, step_named("say.state:1"));
+  made.mutable_record()->mutable_step()->set_dropped_message("signal say: sold out");
+  sent(id, made);
+  CHECK(failures() == entry_texts{"REASON_CLEANUP_FAILED"});
+  CHECK(count_events(id, "task.message_dropped") == 1);
+}
+
 TEST_CASE_METHOD(undo_fixture, "a cleanup that has failed for good is a failure until a retry repeats it") {
   charge(run());
   meet_cancel();
