@@ -36,6 +36,7 @@ void break_deadlock(context& on, task_id id) {
     reject_untaken(
         receiver, request, sender_state::rejected,
         "deadlock: " + to_string(wait.awaited) + " waits for the run that asks it; replace one ask with a send");
+    arm_timer(on, on.now, timer_kind::ask_check, id.value);  // it may be in another cycle too
     return store_status(on, wait.awaited, status);
   }
 }

@@ -127,6 +127,30 @@ TEST_CASE_METHOD(deliveries_fixture, "the checker notices an ask that no reply w
   CHECK(check(tables.inner).violations_size() == 1);
 }
 
+TEST_CASE_METHOD(deliveries_fixture, "a run that waits for all of its asks is freed from each deadlock") {
+  const auto asker = run();
+  const auto left = run();
+  const auto right = run();
+  v1::JournalKey second_ask = ask_named();
+  second_ask.set_count(2);
+  const auto ask_back = [&](std::uint64_t from) {
+    sent(from, message(from, ask_named(), asker));
+    suspend(from, {ask_named()});
+  };
+  const bool has_two_cycles = GENERATE(false, true);
+  ask_back(left);
+  if (has_two_cycles) ask_back(right);
+  pass(1);
+  sent(asker, message(asker, ask_named(), left));
+  sent(asker, message(asker, second_ask, right));
+  suspend(asker, {ask_named(), second_ask}, /*needs_all=*/true);
+  pass(0);
+  if (!has_two_cycles) reply(right, 1, "8");
+  pass(1);
+  CHECK(task(asker).state() == v1::TASK_STATE_QUEUED);
+  CHECK_THAT(require_entry(tables.inner, {asker, 0}, ask_named()).message(), Catch::StartsWith("deadlock"));
+}
+
 TEST_CASE_METHOD(deliveries_fixture, "the newest request of a deadlock is rejected, and its receiver skips it") {
   const auto first = run();
   const auto second = run();
