@@ -182,12 +182,6 @@ void bench_cluster::stop_workers() {
 latency_histogram bench_cluster::take_dispatch_latencies() { return std::exchange(dispatch_latencies_, {}); }
 
 void bench_cluster::start_subscribers(unsigned count, unsigned processes, const std::string& name) {
-  const auto connection = connect();
-  const auto subscriber_count = [&] {
-    const auto status = connection->status();
-    return status ? status->subscribers() : 0;
-  };
-  const auto others = subscriber_count();
   counter_file_ = next_file("counters");
   std::ofstream{counter_file_} << std::string(4096, '\0');
   processes = std::min(processes, count);
@@ -202,7 +196,11 @@ void bench_cluster::start_subscribers(unsigned count, unsigned processes, const 
                                                          counter_file_.string(), "--index", std::to_string(index)},
                                 log.string()));
   }
-  if (!poll_until([&] { return subscriber_count() >= others + count; }, cluster_start_patience))
+  // A node counts only its own subscribers, and these may have reached any member.
+  const auto is_ready = [](const std::filesystem::path& file) {
+    return std::filesystem::exists(file.string() + ".ready");
+  };
+  if (!poll_until([&] { return std::ranges::all_of(subscriber_files_, is_ready); }, cluster_start_patience))
     throw std::runtime_error("the subscribers did not start: " + read_whole_file(log));
 }
 

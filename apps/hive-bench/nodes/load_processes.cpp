@@ -7,6 +7,7 @@
 #include <atomic>
 #include <csignal>
 #include <cstdlib>
+#include <fstream>
 #include <latch>
 #include <memory>
 #include <mutex>
@@ -176,6 +177,7 @@ int run_subscribers(const load_process& told) {
     if (!made) throw std::runtime_error(to_string(made.failure()));
     subscriptions.push_back(std::move(*made));
   }
+  std::ofstream{std::string{told.latencies} + ".ready"}.close();  // bench_cluster waits for this file
   wait_for_end(signals);
   subscriptions.clear();
   latencies.save(told.latencies);
