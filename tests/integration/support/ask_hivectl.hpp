@@ -15,7 +15,9 @@ inline nlohmann::json ask(const node& server, std::vector<std::string> arguments
   const auto done = server.ctl(arguments);
   INFO(done.output);
   REQUIRE(done.status == 0);
-  return nlohmann::json::parse(done.output);
+  // The output includes stderr, and some tests use a limit that is not set.
+  const std::size_t start = done.output.starts_with("warning: the limit ") ? done.output.find('\n') : 0;
+  return nlohmann::json::parse(done.output.substr(start));
 }
 
 /// `hivectl task create OPTIONS -- sh -c SCRIPT`; the task's id.

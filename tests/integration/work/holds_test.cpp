@@ -64,7 +64,6 @@ TEST_CASE("what is held starts nothing until it is released, also after a kill, 
 TEST_CASE("plans take turns at a limit, each as a whole, and a killed node loses none") {
   node server;
   REQUIRE(server.ctl({"limit", "set", "deploy", "--max-running", "1"}).status == 0);
-  REQUIRE(server.ctl({"limit", "set", "other", "--max-running", "2"}).status == 0);
   const auto mark = (server.folder() / "mark").string();
   const std::string text = "limits: [deploy]\nsteps:\n  - {name: a, run: 'mkdir " + mark +
                            "'}\n  - {name: b, needs: [a], limits: [deploy], run: 'rmdir " + mark + "'}\n";
