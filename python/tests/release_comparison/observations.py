@@ -4,9 +4,9 @@ import json
 import re
 
 FINAL_STATES = ("completed", "failed", "canceled")
-_UNSTABLE_FIELDS = {"at", "due_at", "opened_at", "closed_at", "worker_id", "attempt", "by", "traceback", "$file"}
+_UNSTABLE_FIELDS = {"id", "at", "due_at", "opened_at", "closed_at", "worker_id", "attempt", "by", "traceback", "$file"}
 _END = re.compile(r"(\S+) (completed|failed|canceled) (\{.*)")
-_NEW_WARNING = "hive: the function has not awaited these children"  # release 1.2.0 was silent
+_NEW_WARNING = re.compile("has not awaited these children|which counts as its result")  # release 1.2.0 was silent
 _JOURNAL_FIELDS = ("generation", "untaken_signals", "needed")
 
 
@@ -81,7 +81,7 @@ class Observation:
         if self.status.get("log_bytes"):
             log = self._api.raw("GET", f"/tasks/{self.id}/logs").decode(errors="replace")
             warnings = {line for line in log.splitlines() if line.startswith("hive: ")}
-            yield from sorted(f"log {line}" for line in warnings if not line.startswith(_NEW_WARNING))
+            yield from sorted(f"log {line}" for line in warnings if not _NEW_WARNING.search(line))
 
 
 def have_same_outcome(lines, others):
