@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 
 import pytest
-from durable_scene import editions, only_async, only_plain, scene, stop  # noqa: F401
+from durable_scene import as_async, as_plain, editions, only_async, only_plain, scene, stop  # noqa: F401
 from waiting_for import SECONDS
 
 from hive_orchestration import (
@@ -443,3 +443,72 @@ def test_a_guard_that_reorders_equal_calls_is_a_bug(scene, guarded, outcomes):
     scene.wait_suspended(function.submit())
     deployed = guarded
     assert [run.outcome for run in Worker(tasks=[function], url=scene.server.url).rehearse()] == outcomes
+
+
+def test_a_step_that_moves_behind_a_wait_runs_once_in_old_and_new_runs(scene):
+    is_deployed = False
+
+    @scene.workflow(edition=True)
+    def function(ctx, who):
+        if not (is_deployed and (yield ctx.changed("late"))):
+            yield ctx.step("charge", scene.note, f"{who} early")
+        yield ctx.signal("go")
+        if (yield ctx.changed("late")):
+            yield ctx.step("charge", scene.note, f"{who} late")
+
+    scene.work()
+    scene.wait_suspended(old := function.submit("old"))
+    is_deployed = True
+    for handle in (old, function.submit("new")):
+        handle.signal("go")
+        handle.result(SECONDS)
+    assert scene.notes() == ["old early", "new late"]
+
+
+def test_an_entity_takes_the_new_branch_with_its_next_message(scene):
+    is_deployed = False
+    form = as_async if scene.mode == "async" else as_plain
+
+    def order(ctx, state, _):
+        before = is_deployed and (yield ctx.changed("late"))
+        yield ctx.signal("go")
+        state.append([before, (yield ctx.changed("late"))])
+        return state
+
+    @scene.workflow(edition=True)
+    def function(ctx, state=None):
+        yield ctx.serve(state or [], {"order": form(order)})
+
+    (handle := function.submit()).signal("order")
+    scene.work()
+    scene.wait_suspended(handle)
+    is_deployed = True
+    for _ in range(2):
+        handle.signal("go")
+    assert handle.request("order", timeout=SECONDS) == [[False, False], [True, True]]
+
+
+@only_plain
+def test_threads_can_share_a_guard(scene):
+    is_deployed = False
+
+    @scene.workflow(edition=True)
+    def function(ctx):
+        both = threading.Barrier(2)
+
+        def load(row):
+            both.wait(SECONDS)
+            return ctx.step(row, bool, is_deployed and ctx.changed("check"))
+
+        with ThreadPoolExecutor(2) as pool:
+            answers = list(pool.map(load, "ab"))
+        ctx.signal("go")
+        return answers
+
+    scene.work(slots=2)
+    scene.wait_suspended(old := function.submit())
+    is_deployed = True
+    scene.wait_suspended(new := function.submit())
+    for handle, answer in ((old, False), (new, True)):
+        handle.signal("go")
+        assert handle.result(SECONDS) == [answer, answer]

@@ -38,10 +38,11 @@ export function isReplyTo(step: JournalEntry, request: JournalEntry): boolean {
 export function remarksOn(entry: JournalEntry): { short: string; long: string }[] {
   const { is_marker, is_inserted, about_call } = entry;
   const child = about_call && nameOf(about_call);
-  // A marker is inserted exactly if its answer is false.
+  // The first marker of a name is inserted exactly if its answer is false. A later one may repeat an earlier answer.
+  const isFirstMarker = is_marker && entry.key.count === 1;
   const remarks: [unknown, string, string][] = [
-    [is_marker && !is_inserted, "took the new branch", "The run came to this guard after the code had changed, and took the new branch."],
-    [is_marker && is_inserted, "kept the old branch", "The run had passed this point before the guard was added, and keeps the old branch."],
+    [isFirstMarker && !is_inserted, "took the new branch", "The run came to this guard after the code had changed, and took the new branch."],
+    [isFirstMarker && is_inserted, "kept the old branch", "The run had passed this point before the guard was added, and keeps the old branch."],
     [!is_marker && is_inserted, "inserted", "Changed code added this entry behind the point that the run had reached."],
     [entry.undo, "undo", "This entry undoes earlier work, which a retry or rerun therefore cannot reuse."],
     [entry.is_shielded, "shielded", "This entry is shielded: the task's cancel and total timeout do not reach it."],

@@ -93,6 +93,7 @@ class Conversation:
             is_detached="detached" in flags,
             tries_max=int("single" in flags),
             prompt=prompt,
+            message=flags.get("message"),
         )
         if "undo" in flags:
             call.mark_as_undo(0)

@@ -234,7 +234,10 @@ class DurableCalls:
         return self._front().shield()
 
     def changed(self, name: str) -> Any:
-        """False in runs that had passed this point before the call was added. True in all others."""
+        """False in runs that had passed this point before the call was added. True in all others.
+
+        In an app, later calls with this name give the same answer until the run restarts. An entity's handlers get a
+        new answer for each message."""
         return self._front().changed(name)
 
     def restart(self, payload: Any = None, /, **arguments: Any) -> NoReturn:

@@ -53,6 +53,7 @@ from .machine.findings import USAGE, described
 from .machine.work import MARK, RUN
 from .messages import Receiver, reply_outcome, sent_outcome
 from .pending import Pending
+from .places import scope_here
 from .renames import checked_outcome
 from .requests import Request
 from .shields import Shield
@@ -355,8 +356,8 @@ class Front:
 
     def changed(self, name: str) -> Any:
         """See :meth:`Context.changed`."""
-        driver = self.caller.driver()
-        call = Call(STEP, name, is_marker=True)
+        driver, scope = self.caller.driver(), scope_here(self.journal.context)
+        call = Call(STEP, name, is_marker=True, message=scope and scope.message)
         self.caller.begin(driver, call)
         return self.caller.give(driver, call, MARK, values.plain_outcome, waits=True)
 

@@ -32,6 +32,7 @@ class Scope:
         context: object,
         *,
         persists: bool = False,
+        is_message: bool = False,
         is_undoable: bool = False,
         undo_after: int | None = None,
         expects: Callable[[BaseException], bool] = lambda _: False,
@@ -43,6 +44,8 @@ class Scope:
         self.persists: bool = persists or (self.outer is not None and self.outer.persists)
         self.is_undoable: bool = is_undoable or (self.outer is not None and self.outer.is_undoable)
         """It is an undo block, or lies in one."""
+        self.message: object = object() if is_message else self.outer and self.outer.message
+        """Identifies the call of an entity's handler that it is, or lies in; otherwise None."""
         self.expects = expects
         self._undo_after = undo_after
         self.tasks: dict[asyncio.Task[Any], None] = {}

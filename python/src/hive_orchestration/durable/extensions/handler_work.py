@@ -28,7 +28,7 @@ class HandlerWork:
         """The scope for one call of a handler. ``persists``: its steps retry without a limit. ``must_keep``: an invalid
         state is a bug, and so undoes nothing."""
         expects = (lambda _: False) if must_keep else is_refused_assignment
-        self._scopes.append(scope := Scope(self._runtime.context, persists=persists, expects=expects))
+        self._scopes.append(scope := Scope(self._runtime.context, persists=persists, is_message=True, expects=expects))
         return scope
 
     def review(self) -> None:

@@ -53,6 +53,7 @@ class Call(Wait):
         mismatch: str = "",
         tries_max: int = 0,
         prompt: str = "",
+        message: object = None,
     ) -> None:
         self.key = Key(kind, name, 0)
         self.fingerprint = fingerprint
@@ -72,6 +73,8 @@ class Call(Wait):
         """Of a step; 0 if the node decides, or if there is no limit."""
         self.prompt = prompt
         """Of an approval."""
+        self.message = message
+        """For a guard in an entity's handler: identifies the message that is being handled."""
 
     def calls(self) -> Iterator[Call]:
         yield self

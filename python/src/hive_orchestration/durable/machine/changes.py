@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ...messages.entries import COMPLETED, SIGNAL, Entry, Key
+from .calls import Call
 from .findings import LOST_TIMER, MARKER, PROMPT, UNASKED, UNCHANGED_ADVICE, USAGE, WITHDRAWAL, Finding, described
 from .ledger import Ledger
 from .policy import HasPolicy
@@ -26,6 +27,7 @@ class Changes:
         """The function has met a withdrawal that it has not made."""
         self._has_lost_timer = False
         self._markers: list[Key] = []  # those that were started, and may not have closed
+        self._answers: dict[tuple[str, object], bool] = {}  # of guards, by name and message
         self._ignores_copies = False
         self._ledger = ledger
         self._unasked = unasked
@@ -46,6 +48,17 @@ class Changes:
         if not self._unasked:
             return False
         return self._highest(of_markers=False) >= position or (is_marker and self._highest(of_markers=True) >= position)
+
+    def note_guard(self, guard: Call) -> None:
+        """The function has called a guard, whose answer may be recorded."""
+        if (entry := self._ledger.closed.get(guard.key)) is not None and entry.outcome == COMPLETED:
+            self._answers[guard.key.name, guard.message] = bool(entry.fields.get("value"))
+
+    def answer(self, guard: Call, *, is_inserted: bool) -> bool:
+        """Decides the value of a new marker."""
+        if not self._owner.policy.keeps_guard_answers:
+            return not is_inserted
+        return self._answers.setdefault((guard.key.name, guard.message), not is_inserted)
 
     def is_overtaking(self, number: int) -> bool:
         """Whether an earlier attempt had made a call that is still unasked when it received this result."""

@@ -99,7 +99,7 @@ class Machine:
         is_own_name = self.matcher.claim_name(key, thread)
         if not shield and (self.phase >= Phase.CLOSING or progress.has_met_cancel):
             self._admit(named(key))
-        if not is_own_name:
+        if not is_own_name and not (call.is_marker and self.policy.keeps_guard_answers):
             name = f"{kind_text(key.kind)} name {key.name!r}"
             self.note(USAGE, f"two threads use the {name}, so a replay could swap their results")
         if self.ending is not None:
@@ -111,6 +111,8 @@ class Machine:
         passed_number = 0 if self.policy.cancel_is_final or lags_behind else progress.passed_number
         call.place(shield, progress.position, progress.seen_by_call(), passed_number)
         self.matcher.match(call)
+        if call.is_marker:
+            self.changes.note_guard(call)
         if key.kind == APPROVAL or call.child is not None:
             self.changes.note_repeatable(call.key)
         if key.kind == APPROVAL and (finding := self.changes.judge_prompt(call.key, call.prompt)):

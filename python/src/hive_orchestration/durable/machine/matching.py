@@ -88,8 +88,8 @@ class Matcher:
             name = self._names.setdefault(key[:2], _Namesakes())
         if name.thread is None:
             name.thread = thread
-            self.is_threaded |= thread != 0
             self.has_waits |= key.kind != STEP
+        self.is_threaded |= thread != 0
         return name.thread == thread
 
     def thread_of(self, call: Call) -> int:

@@ -46,6 +46,8 @@ class Policy(NamedTuple):
     """Recorded results are checked for renamed fields."""
     follows_changed_arguments: bool = True
     """Calls that differ only by what a step did to an argument are matched by their count."""
+    keeps_guard_answers: bool = False
+    """All guards of one name have one answer in a journal, or in one message of an entity."""
     opens_steps: bool = False
     """Each step has an entry before its body runs, so that changed code cannot overlook a lost one."""
 
@@ -152,6 +154,7 @@ _ROWS: dict[str, dict[str, Any]] = {
         "copies_arguments": True,
         "drops_stopped_values": True,
         "joins_raise": True,
+        "keeps_guard_answers": True,
         "keeps_lost_signals": True,
         "refuses_misuse": True,
         "reports_skipped_cleanup": True,

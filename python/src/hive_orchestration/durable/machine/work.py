@@ -23,7 +23,7 @@ from .waits import Agenda
 RUN: Mapping[str, Any] = {"step": "run"}
 """The body of a step whose function the driver runs."""
 MARK: Mapping[str, Any] = {"step": "mark"}
-"""The body of a marker. Its value is false if it is inserted before recorded work."""
+"""The body of a marker. Its value is decided when the job starts."""
 _OPEN: Mapping[str, Any] = {"open": {}}
 _WITHDRAW: Mapping[str, Any] = {"withdraw": {}}
 _OUTCOME_UNKNOWN: Mapping[str, Any] = {
@@ -183,7 +183,7 @@ class Work:
             self._begin_try(job, now, update)
             return
         if body is MARK:
-            body = {"step": {"outcome": COMPLETED, "value": not job.is_inserted}}
+            body = {"step": {"outcome": COMPLETED, "value": self._changes.answer(call, is_inserted=job.is_inserted)}}
         elif call.is_withdrawn:
             body = _WITHDRAW
         elif call.child is not None:
