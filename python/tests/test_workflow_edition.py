@@ -512,3 +512,33 @@ def test_threads_can_share_a_guard(scene):
     for handle, answer in ((old, False), (new, True)):
         handle.signal("go")
         assert handle.result(SECONDS) == [answer, answer]
+
+
+@only_plain
+@pytest.mark.parametrize("is_child", [False, True])
+def test_an_argument_can_change_between_position_and_keyword(scene, is_child):
+    args, kwargs = [1], {"fee": 2}
+
+    def charge(cents, fee):
+        return scene.note(cents - fee)
+
+    child = scene.task(charge)
+
+    @scene.workflow(edition=True)
+    def function(ctx):
+        for _ in range(2):
+            ctx.call(child, *args, **kwargs) if is_child else ctx.step("charge", charge, *args, **kwargs)
+        ctx.signal("go")
+
+    def rehearse():
+        return [run.outcome for run in Worker(tasks=[function], url=scene.server.url).rehearse()]
+
+    scene.work()
+    scene.wait_open(handle := function.submit(), "go")
+    args, kwargs = [], {"fee": 1, "cents": 2}
+    assert rehearse() == ["bug"]
+    args, kwargs = [], {"fee": 2, "cents": 1}
+    assert rehearse() == []
+    args, kwargs = [1, 2], {}
+    handle.signal("go")
+    assert (scene.ended(handle).state, scene.notes()) == ("completed", ["-1", "-1"])

@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Callable, NoReturn
 
@@ -89,7 +89,7 @@ class Caller:
             return b""
         return fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
 
-    def begin(self, driver: LoopDriver | None, call: Call) -> bool:
+    def begin(self, driver: LoopDriver | None, call: Call, spellings: Iterable[bytes] = ()) -> bool:
         """Finds the call's entry. Returns whether :meth:`give` needs its body. Raises if the call comes too late."""
         journal, machine = self.journal, self._machine
         shield = None
@@ -98,14 +98,14 @@ class Caller:
             if driver is not None and shield is None and driver.branches.held_cancels.take():
                 self._note_refusal(call, sys.exc_info()[1])
                 raise asyncio.CancelledError
-        thread = threading.get_ident()
-        if machine.ending is not None and driver is None and thread == self._thread and sys.exc_info()[1] is None:
+        thread = 0 if threading.get_ident() == self._thread else threading.get_ident()
+        if machine.ending is not None and driver is None and not thread and sys.exc_info()[1] is None:
             self._warn_of_missed_suspension()
         try:
             with journal:
                 if machine.ending or journal.restart or in_step.get() or not machine.policy.allows_calls:
                     self._check_call(named(call.key))
-                needs_body = machine.call(call, shield.id if shield else 0, 0 if thread == self._thread else thread)
+                needs_body = machine.call(call, shield.id if shield else 0, thread, spellings)
         except CancelReached as refusal:
             self._note_refusal(call, refusal.__context__)
             if Phase.CLOSING <= machine.phase < Phase.ENDED and journal.policy.owns_work:

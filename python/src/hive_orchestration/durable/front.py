@@ -57,6 +57,7 @@ from .places import scope_here
 from .renames import checked_outcome
 from .requests import Request
 from .shields import Shield
+from .spellings import spellings_of
 from .step_options import StepOptions, misfit_of
 from .steps import Body, Step, step_here
 from .typed_errors import typed_outcome
@@ -140,7 +141,7 @@ class Front:
             outcome = functools.partial(typed_outcome, raises, outcome)
         arguments, records_digest, mutable = self._identify(STEP, name, args, kwargs)
         call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch, tries_max=tries_max)
-        if not self.caller.begin(driver, call):
+        if not self.caller.begin(driver, call, spellings_of(function, args, kwargs)):
             return self.caller.give(driver, call, None, outcome, waits=waits)
         is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
@@ -316,7 +317,7 @@ class Front:
         arguments, records_digest, _ = self._identify(CALL, child.name, *child.arguments)
         call = Call(CALL, child.name, arguments, is_detached=child.is_detached, records_digest=records_digest)
         body = None
-        if self.caller.begin(driver, call):
+        if self.caller.begin(driver, call, spellings_of(target, *child.arguments)):
             try:
                 body = {"call": _snapshot(child.call(), journal)}
             except Exception:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Container, Mapping
+from collections.abc import Container, Iterable, Mapping
 from typing import Any
 
 from ...messages.entries import APPROVAL, CALL, COMPLETED, FAILED, STEP, Key
@@ -90,11 +90,11 @@ class Machine:
 
     # ---- what the function does
 
-    def call(self, call: Call, shield: int = 0, thread: int = 0) -> bool:
+    def call(self, call: Call, shield: int = 0, thread: int = 0, spellings: Iterable[bytes] = ()) -> bool:
         """Finds the entry of a new call. Returns whether :meth:`submit` needs its body.
 
         ``thread``: 0 for the function's own. Raises CancelReached if the call comes too late, or InvalidArgumentError
-        for a bad name."""
+        for a bad name. ``spellings``: see :meth:`Matcher.match`."""
         progress, key = self.progress, call.key
         is_own_name = self.matcher.claim_name(key, thread)
         if not shield and (self.phase >= Phase.CLOSING or progress.has_met_cancel):
@@ -110,7 +110,7 @@ class Machine:
         lags_behind = call.is_signal and self.signals.note_wait(call) and self.matcher.is_threaded
         passed_number = 0 if self.policy.cancel_is_final or lags_behind else progress.passed_number
         call.place(shield, progress.position, progress.seen_by_call(), passed_number)
-        self.matcher.match(call)
+        self.matcher.match(call, spellings)
         if call.is_marker:
             self.changes.note_guard(call)
         if key.kind == APPROVAL or call.child is not None:

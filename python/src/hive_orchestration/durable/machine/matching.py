@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Iterable
 from typing import Callable
 
 from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
@@ -96,8 +97,10 @@ class Matcher:
         """The thread that has made the call."""
         return self._names[call.key[:2]].thread or 0
 
-    def match(self, call: Call) -> None:
-        """Counts the call, and gives it its key or defers it. Call :meth:`claim_name` first."""
+    def match(self, call: Call, spellings: Iterable[bytes] = ()) -> None:
+        """Counts the call, and gives it its key or defers it. Call :meth:`claim_name` first.
+
+        ``spellings``: the fingerprints of other ways to pass its arguments, read only if no entry has its own."""
         self.call_count += 1
         key, text = call.key, ""
         name = self._names[key[:2]]
@@ -111,6 +114,11 @@ class Matcher:
             name.equal[call.fingerprint] = earlier + 1
             text = digest(call.fingerprint, earlier)
             count = self._by_digest(key, text, name) if name.digests else 0
+            if not count and name.unasked and self._owner.policy.matches_keywords:
+                for other in (digest(spelling, earlier) for spelling in spellings):
+                    if count := self._by_digest(key, other, name):
+                        self._give(call, name, count, other)
+                        return
             if not count and (name.unasked or name.deferred or (call.child and call.child.is_deferred)):
                 name.deferred += 1
                 call.match(-own, text)

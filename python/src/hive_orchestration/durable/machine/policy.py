@@ -46,6 +46,8 @@ class Policy(NamedTuple):
     """Recorded results are checked for renamed fields."""
     follows_changed_arguments: bool = True
     """Calls that differ only by what a step did to an argument are matched by their count."""
+    matches_keywords: bool = False
+    """A call finds its entry whether an argument was passed by position or by keyword."""
     keeps_guard_answers: bool = False
     """All guards of one name have one answer in a journal, or in one message of an entity."""
     opens_steps: bool = False
@@ -156,6 +158,7 @@ _ROWS: dict[str, dict[str, Any]] = {
         "joins_raise": True,
         "keeps_guard_answers": True,
         "keeps_lost_signals": True,
+        "matches_keywords": True,
         "refuses_misuse": True,
         "reports_skipped_cleanup": True,
         "runs_single_once": True,
