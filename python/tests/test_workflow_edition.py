@@ -4,7 +4,7 @@ import asyncio
 import dataclasses
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime
+from datetime import datetime, timedelta
 
 import pytest
 from durable_scene import as_async, as_plain, editions, only_async, only_plain, scene, stop  # noqa: F401
@@ -542,3 +542,19 @@ def test_an_argument_can_change_between_position_and_keyword(scene, is_child):
     args, kwargs = [1, 2], {}
     handle.signal("go")
     assert (scene.ended(handle).state, scene.notes()) == ("completed", ["-1", "-1"])
+
+
+@only_plain
+@pytest.mark.parametrize("left", [-5, timedelta(seconds=-5), "-1h"])
+def test_a_wait_whose_time_has_passed_is_due(scene, left):
+    @scene.workflow(edition=True)
+    def function(ctx):
+        ctx.sleep("nap", left)
+        return [
+            ctx.signal("paid", timeout=left, default="late"),
+            ctx.approval("pay", timeout=left).approved,
+            ctx.batch("edit", max_wait=left, quiet=left, timeout=left),
+        ]
+
+    scene.work()
+    assert function.submit().result(SECONDS) == ["late", False, []]

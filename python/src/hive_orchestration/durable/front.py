@@ -33,7 +33,7 @@ from ..messages.entries import (
     reply_name,
     time_of,
 )
-from ..messages.exchange import encode, milliseconds
+from ..messages.exchange import encode, signed_milliseconds
 from ..messages.specs import _names, _put_payload, _time_text
 from ..reports.failures import sendable
 from ..values.dict_keys import check_keys
@@ -520,7 +520,8 @@ def _check_restart(signature: Signature, given: Any, payload: Any) -> None:
 
 
 def _milliseconds(duration: Duration, field: str) -> int:
-    return max(milliseconds(duration, field), 0)
+    """A wait whose computed duration is negative is due at once."""
+    return max(signed_milliseconds(duration, field), 0)
 
 
 def _timeout_of(timeout: Duration | None) -> Mapping[str, Any] | None:

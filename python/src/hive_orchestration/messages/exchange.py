@@ -179,6 +179,13 @@ def milliseconds(seconds: Duration, field: str) -> int:
     return math.ceil(seconds * 1000 - _ROUNDING)
 
 
+def signed_milliseconds(duration: Duration, field: str) -> int:
+    """The same, but a text can be negative too."""
+    if isinstance(duration, str) and duration.startswith("-"):
+        return -milliseconds(duration[1:], field)
+    return milliseconds(duration, field)
+
+
 def with_milliseconds(fields: Mapping[str, Any]) -> Dict[str, Any]:
     """A copy of fields in the API's own form, in which durations such as ``every_ms`` may be a ``timedelta`` or a
     text with a unit."""

@@ -15,7 +15,7 @@ from ...context import Context
 from ...errors import InvalidArgumentError
 from ...messages.durations import Duration
 from ...messages.entries import check_name, suffixed_name
-from ...messages.exchange import milliseconds
+from ...messages.exchange import signed_milliseconds
 from ..extension import Claim, Runtime, Script, described, flaw_of, misfit_signal, run_script
 
 _NONE_CAME: Any = object()
@@ -41,7 +41,7 @@ def batch(
             "is required, so that steady signals cannot delay a batch for ever", field="max_wait"
         )
     for field, duration in (("max_wait", max_wait), ("quiet", quiet), ("timeout", timeout)):
-        if duration is not None and milliseconds(duration, field) < 0:
+        if duration is not None and signed_milliseconds(duration, field) < 0 and not runtime.has_edition:
             raise InvalidArgumentError(f"must not be negative, got {duration!r}", field=field)
     collecting = run_script(_Batch(runtime, name, result_type).run(max_wait, quiet, max_size, timeout))
     if inspect.iscoroutine(collecting):
