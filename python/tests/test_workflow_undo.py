@@ -63,6 +63,7 @@ def test_a_cancel_undoes_but_a_suspension_and_a_return_do_not(scene, edition):
     assert (kept.result(SECONDS), scene.notes()) == ("Oslo", ["charge"] * 2)
     canceled.cancel()
     assert (scene.ended(canceled).state, scene.notes()[2:]) == ("canceled", ["refund"])
+    assert "without any cleanup step" not in scene.log(canceled)
 
 
 @pytest.mark.parametrize(

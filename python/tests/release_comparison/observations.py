@@ -6,7 +6,8 @@ import re
 FINAL_STATES = ("completed", "failed", "canceled")
 _UNSTABLE_FIELDS = {"id", "at", "due_at", "opened_at", "closed_at", "worker_id", "attempt", "by", "traceback", "$file"}
 _END = re.compile(r"(\S+) (completed|failed|canceled) (\{.*)")
-_NEW_WARNING = re.compile("has not awaited these children|which counts as its result")  # release 1.2.0 was silent
+# Release 1.2.0 was silent in these cases.
+_NEW_WARNING = re.compile("has not awaited these children|which counts as its result|without any cleanup step")
 _JOURNAL_FIELDS = ("generation", "untaken_signals", "needed")
 
 

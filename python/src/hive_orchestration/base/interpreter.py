@@ -11,7 +11,6 @@ import functools
 import gc
 import inspect
 import sys
-import traceback
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from types import FrameType
@@ -149,11 +148,6 @@ def module_of(frame: FrameType) -> str:
 def method_of(frame: FrameType) -> str:
     """The class of the frame's ``self`` and the name of its function, as in ``Lock.acquire``."""
     return f"{type(frame.f_locals.get('self')).__name__}.{frame.f_code.co_name}"
-
-
-def names_on_way_of(failure: BaseException) -> Iterator[Sequence[str]]:
-    """For each function that an exception has passed through, the globals and attributes that its code names."""
-    return (frame.f_code.co_names for frame, _ in traceback.walk_tb(failure.__traceback__))
 
 
 def calling_module() -> str:

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from typing import Callable
 
-from ..base.interpreter import names_on_way_of
 from ..context import TaskError
 from .bugs import text_of
 from .handles import Read
@@ -83,14 +82,11 @@ class FunctionEnd:
     def outcome(self) -> BaseException | None:
         """The exception to report, once all work has ended."""
         journal, withdrawn = self._journal, self._last_withdrawn
-        if (
-            journal.machine.ledger.canceled_number
-            and not journal.machine.shield_count
-            and _has_missed_handler(self.failure)
-        ):
+        is_canceled = isinstance(self.failure, asyncio.CancelledError) and journal.machine.ledger.canceled_number
+        if is_canceled and journal.policy.cancel_is_final and not journal.machine.shield_count:
             journal.warn(
-                "an async function gets a cancel as CancelledError, so its handler of TaskStoppedError has not run;"
-                " use ctx.undo for cleanup"
+                "the run is canceled without any cleanup step; if it needs one, use ctx.undo, because an async function"
+                " gets a cancel as CancelledError, and not as TaskStoppedError"
             )
         journal.log_warnings()
         failure = self.failure if journal.failure is None else journal.failure
@@ -112,10 +108,3 @@ class FunctionEnd:
         if failed_number(failure, with_causes=False):
             return True
         return self._journal.policy.parks and not self._journal.machine.ledger.canceled_number and is_final
-
-
-def _has_missed_handler(failure: BaseException | None) -> bool:
-    """Whether an async function's cancel has passed through code that names only the cancel of plain functions."""
-    if not isinstance(failure, asyncio.CancelledError):
-        return False
-    return any("TaskStoppedError" in used and "CancelledError" not in used for used in names_on_way_of(failure))
