@@ -6,6 +6,7 @@ Entering a block records nothing. A replay meets the same results in the same or
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections.abc import Mapping, Sequence
 from types import FunctionType
 from typing import Any, Callable
@@ -23,7 +24,7 @@ from .machine.protocol import Phase
 from .outcomes import Suspended
 from .places import Scope, branch_here, in_scope
 
-_COMPARED_MAX = 20  # so that a long loop of blocks takes linear time
+_COMPARED_MAX = 20  # so that entering a block takes constant time
 
 
 class Compensation:
@@ -87,7 +88,8 @@ class Undos:
         self.journal.check_call(f"undo {name!r}")
         scope = Scope(self.journal.context, is_undoable=True)
         with self.journal as machine:
-            if any(earlier.has_become(undo) for earlier, _ in list(self._open.values())[-_COMPARED_MAX:]):
+            latest = itertools.islice(reversed(self._open.values()), _COMPARED_MAX)
+            if any(earlier.has_become(undo) for earlier, _ in latest):
                 problem = (
                     f"the functions of ctx.undo({name!r}) share a loop's variable, so all would undo its last value"
                 )
@@ -110,7 +112,8 @@ class Undos:
                 yield from self._undo_if_due(scope, late)
                 raise
         finally:
-            del self._open[scope]
+            with self.journal.lock:
+                del self._open[scope]
 
     def _undo_if_due(self, scope: Scope, failure: BaseException) -> Script:
         journal, runtime = self.journal, self._runtime
