@@ -17,6 +17,7 @@ from hive_orchestration import (
     Hive,
     HiveError,
     InvalidArgumentError,
+    RequestTimeoutError,
     StepFailed,
     TaskError,
     testing,
@@ -199,3 +200,9 @@ def test_local_messages_need_a_target_and_eager_mode():
         order()
     with testing.eager():
         assert order.submit().result() == 4
+
+
+def test_an_eager_request_to_a_run_on_a_node_keeps_its_timeout(hive_server):
+    silent = hive_server.client.create_task("unserved")
+    with testing.eager(), pytest.raises(RequestTimeoutError):
+        Context().ask(silent, "add", timeout="50ms")

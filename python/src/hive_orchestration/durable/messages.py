@@ -54,7 +54,9 @@ class Receiver:
         handle = Handle(self._target, get_client()) if isinstance(self._target, str) else self._target
         try:
             if kind == ASK:
-                return {"outcome": COMPLETED, **encoded(handle.request(record["name"], record["value"]), None)}
+                timeout = record["timeout_ms"] / 1000 if "timeout_ms" in record else None
+                reply = handle.request(record["name"], record["value"], timeout=timeout)
+                return {"outcome": COMPLETED, **encoded(reply, None)}
             handle.signal(record["name"], record["value"])
         except RequestTimeoutError:
             return {"outcome": TIMED_OUT}
