@@ -271,7 +271,7 @@ class Caller:
 
     def _check_order(self, driver: LoopDriver, call: Call) -> None:
         """Equal calls are told apart only by their order."""
-        if call.is_marker or not call.is_own_work:
+        if call.is_marker or not call.is_own_work or not self._machine.matcher.is_repeated(call):
             return
         if (driver.is_idle or driver.branches.is_caller_unordered()) and driver.listeners.has_twin(call):
             self.journal.note(

@@ -97,6 +97,11 @@ class Matcher:
         """The thread that has made the call."""
         return self._names[call.key[:2]].thread or 0
 
+    def is_repeated(self, call: Call) -> bool:
+        """Whether another call has had the kind, name and arguments of this matched one."""
+        name = self._names[call.key[:2]]
+        return name.equal.get(call.fingerprint, name.calls) > 1
+
     def match(self, call: Call, spellings: Iterable[bytes] = ()) -> None:
         """Counts the call, and gives it its key or defers it. Call :meth:`claim_name` first.
 
