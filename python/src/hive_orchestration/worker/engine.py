@@ -5,7 +5,6 @@ The answer to a task's end brings the next tasks, so a step of a chain costs one
 
 from __future__ import annotations
 
-import json
 import logging
 import sys
 import threading
@@ -444,9 +443,8 @@ class Engine:
         if report.answer is not None:
             if "warning" in item and item["journal"]["entry"]["key"]["count"] == 1:
                 name = item["journal"]["entry"]["key"]["name"]
-                call = json.loads(report.text)["record"].get("call")
-                may_need_resources = call and ("task" not in call or call["task"].get("resources"))
-                subject = "a call may never start" if may_need_resources else "a call has a warning"
+                lacks_worker = "no known worker" in item["warning"]  # see base/released_words.hpp
+                subject = "a call may never start" if lacks_worker else "a call has a warning"
                 _log.warning("%s %s call=%s: %s", subject, run.describe(), name, item["warning"])
             report.answer.set_result(item)
         elif advice and advice["action"] != DROP:
