@@ -10,7 +10,7 @@ from contextlib import AsyncExitStack, ExitStack, suppress
 import pytest
 from durable_scene import editions, in_all_modes, only_async, only_plain, scene  # noqa: F401
 from file_rig import Rig
-from waiting_for import SECONDS
+from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     Context,
@@ -22,7 +22,7 @@ from hive_orchestration import (
     testing,
     workflow,
 )
-from hive_orchestration.durable import steps
+from hive_orchestration.durable import stalls, steps
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -213,6 +213,26 @@ def test_a_handler_that_an_async_cancel_misses_gives_a_warning(scene):
     handle.cancel()
     assert scene.ended(handle).state == "canceled"
     assert "use ctx.undo" in scene.log(handle)
+
+
+@only_async
+def test_a_run_that_a_cancel_cannot_reach_parks_and_undoes_after_a_fix(scene, monkeypatch):
+    waiting = []
+
+    def block(ctx):
+        waiting.append(ctx._front().journal.machine.ledger)
+        return asyncio.Event().wait() if len(waiting) == 1 else ctx.signal("go")
+
+    handle = order_of(scene, block).submit()
+    scene.work()
+    eventually(lambda: waiting, "the function waits")
+    handle.cancel()
+    eventually(lambda: waiting[0].is_cancel_pending, "the worker knows of the cancel")
+    with monkeypatch.context() as patch:
+        patch.setattr(stalls, "STRICT_WAIT_SECONDS", 0)
+        assert "cancel reaches it only at a journal call" in scene.wait_parked(handle)
+    scene.client.retry_task(handle.task_id)
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund"])
 
 
 def test_local_blocks_of_a_loop_undo_in_reverse_order_even_if_one_undo_fails():

@@ -422,6 +422,8 @@ class Front:
             causes = [driver.branches.cause_of_stall() for driver in self.caller.drivers.values()]
         if causes and self.journal.machine.progress.has_met_cancel:
             causes.append("the task was canceled, and the function may wait for a branch that the cancel has ended")
+        if self.journal.machine.ledger.is_cancel_pending:
+            causes.append("the task's cancel reaches it only at a journal call, so wait with ctx.signal or in a step")
         return next(filter(None, causes), "")
 
     def _check_keys(self, value: Any, subject: str, field: str = "value") -> None:
