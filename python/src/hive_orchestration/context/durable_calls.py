@@ -99,8 +99,9 @@ class DurableCalls:
         """Sends a signal to a run or an entity, exactly once. ``target`` is a task's id, its handle, or
         ``function.keyed(key)``, which starts a run if none holds the key.
 
-        Raises StepFailed if the target cannot take it. With a ``delay`` this returns at once, and the node delivers
-        the signal later, even if this run has ended."""
+        Waits while the target is full, is stopping, or needs an operator. Raises StepFailed if it can never take the
+        signal. With a ``delay`` this returns at once, and the node delivers the signal later, even if this run has
+        ended."""
         return self._front().send(target, name, value, delay=delay, waits=True)
 
     def ask(
