@@ -103,11 +103,9 @@ describe("ctx.undo", () => {
     expect(undos).toBe(1);
   });
 
-  test("ignores its value, except for a response that has failed", async () => {
-    const statuses = [200, 503];
-    const run = invoke((ctx) => ctx.undo("refund", () => new Response("", { status: statuses.pop() }), decline));
-    await expect(run).rejects.toThrow(/^declined$/);
-    expect(statuses).toEqual([]);
+  test("like any step, fails with a value that cannot be stored", async () => {
+    const run = invoke((ctx) => ctx.undo("refund", () => new Response("", { status: 503 }), decline));
+    await expect(run).rejects.toThrow(/the step refund failed.*JSON cannot hold a Response/);
   });
 
   test("gets the arguments as the block has left them, and ignores the function's retryIf", async () => {
@@ -246,6 +244,21 @@ test("a signal's default, an empty signal and an allowed rejection are values", 
   };
   const given = { signals: { empty: [undefined] }, approvals: { ship: [false] } };
   expect(await invoke(code, given)).toEqual([true, null, false]);
+});
+
+test("a wait with a negative duration is due at once", async () => {
+  const timeout = "-1.5s";
+  const run = invoke(async (ctx) => {
+    const before = await ctx.now();
+    await ctx.sleep("nap", timeout);
+    await ctx.send(ctx.taskId, "go", 7, { delay: timeout });
+    const waits = [ctx.signal("a", { timeout }), ctx.approval("b", { timeout }), ctx.ask(ctx.taskId, "c", 0, { timeout })];
+    const errors = await Promise.all(waits.map((wait) => wait.catch(nameOf)));
+    return [await ctx.signal("go"), ...errors, +(await ctx.now()) - +before];
+  });
+  expect(await run).toEqual([7, "SignalTimeoutError", "ApprovalRejectedError", "RequestTimeoutError", 1]);
+  await expect(invoke((ctx) => ctx.sleep("nap", "-soon" as never))).rejects.toThrow("time: must be");
+  await expect(workflow("old", (_, ctx) => ctx.sleep("nap", timeout)).invoke()).rejects.toThrow("time: must be");
 });
 
 test("a step gets ten tries, each with its own copy of the arguments", async () => {

@@ -258,6 +258,30 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     expect(await run.result()).toBe("now");
   });
 
+  test("a guard keeps its answer, so a step that has moved runs once", async () => {
+    let isNew = false;
+    const run = await start(async (ctx) => {
+      const isLate = () => isNew && ctx.changed("late");
+      if (!(await isLate())) await ctx.step("charge", () => {});
+      await ctx.signal("shipped");
+      if (await isLate()) await ctx.step("charge", decline);
+    });
+    await run.waitUntilAsked("shipped");
+    isNew = true;
+    await run.signal("shipped");
+    expect(await stateOf(run)).toBe("completed");
+  });
+
+  test("an entity's next message gets a new answer from a guard", async () => {
+    let isNew = false;
+    const run = await start((ctx) => ctx.serve({}, { look: () => isNew && ctx.changed("late") }, { idle: "1h" }));
+    await run.request("look");
+    await reaches(run, "suspended");
+    isNew = true;
+    expect(await run.request("look")).toBe(true);
+    await run.cancel({ now: true });
+  });
+
   test("a guard that reorders equal calls is a bug", async () => {
     let guarded = "";
     const run = await start(async (ctx) => {
@@ -361,14 +385,14 @@ longTest("an undo waits for a step that ignores its cancel, also after others ar
   expect(events).toEqual(["charge", "refund"]);
 });
 
-longTest("an undo waits for a try that was abandoned after its timeout", async () => {
+longTest("an undo waits for a try that ignores its timeout", async () => {
   const events: string[] = [];
   const waiting = gate();
-  const charge = () => waiting.opened.then(() => events.push("charge"));
+  const charge = () => waiting.opened.then(() => events.push("charge")).then(decline);
   const order = workflow("slow", (_, ctx) =>
     ctx.undo("refund", () => events.push("refund"), () => ctx.step("charge", charge, { timeout: 1, maxAttempts: 1 })),
   );
-  const onLog = (text: string) => text.includes("the undo waits for") && setImmediate(waiting.open);
+  const onLog = (text: string) => text.includes("the undo wait for it") && setImmediate(waiting.open);
   await expect(order.invoke(undefined, { onLog })).rejects.toThrow("StepTimeout");
   expect(events).toEqual(["charge", "refund"]);
 });

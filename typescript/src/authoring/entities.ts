@@ -167,7 +167,7 @@ class Entity {
     let text: string;
     // The sender of a request learns of its failure, but that of a signal relies on the entity.
     const persists = runtime.hasEdition && !request.expectsReply;
-    const branch = new Branch({ sparesDetached: true, persists });
+    const branch = new Branch({ isMessage: true, sparesDetached: true, persists });
     try {
       const [state, result] = await runtime.runIn("ctx.serve", [this.work.branch, branch], () => this.#run(request));
       reply = request.expectsReply ? encodeReply(result) : undefined;

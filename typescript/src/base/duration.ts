@@ -41,10 +41,14 @@ export function milliseconds(duration: Duration | undefined, field: string): num
   const ms = typeof duration === "string" ? parse(duration) : duration;
   if (!(typeof ms === "number" && ms >= 0 && ms <= Number.MAX_SAFE_INTEGER)) {
     const problem = `must be milliseconds from 0, or a text such as "30s" or "1h30m", got ${inspect(duration)}`;
-    const isNegative = typeof duration === "string" && duration.startsWith("-");
-    throw invalid(field, problem, isNegative ? "for a time that may have passed, use Math.max(0, ...)" : undefined);
+    throw invalid(field, problem);
   }
   return Math.max(Math.ceil(ms - 1e-6), 0); // 1.1 * 1000 is slightly more than 1100
+}
+
+/** Turns a negative duration into 0, and returns anything else as it is. */
+export function atLeastZero<Given>(duration: Given): Given | 0 {
+  return typeof duration === "string" && duration.startsWith("-") && parse(duration.slice(1)) >= 0 ? 0 : duration;
 }
 
 /** An app refuses a bare number, because it means milliseconds here and seconds in Python. */

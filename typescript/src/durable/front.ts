@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { checkMethods, EDITION, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../base/arguments.js";
-import { type Duration, milliseconds, requireUnit, type WithUnits } from "../base/duration.js";
+import { type Duration, requireUnit, type WithUnits } from "../base/duration.js";
 import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../base/errors.js";
 import { Raw, stringify } from "../base/json.js";
 import * as options from "../base/options.js";
@@ -29,7 +29,7 @@ import { Pending } from "./pending.js";
 import { type Activity, currentScope, type StepTry } from "./places.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
 import { Restarting } from "./restarts.js";
-import { requireLevel } from "./rules.js";
+import { requireLevel, waitMs } from "./rules.js";
 import { runShielded } from "./shields.js";
 import {
   type DurableStepOptions,
@@ -160,6 +160,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
    *
    * `undo` also runs if the effect has never happened, as after a declined card, so it must check that. In an app it is
    * retried until it succeeds, unless `how` sets `maxAttempts`. To undo with a message or a child, pass `{ calls }`.
+   * As in any step, its value must be JSON or bytes, and it reports a failure by throwing.
    *
    *     await ctx.undo("refund", () => refundIfCharged(id), async () => {
    *       await ctx.step("charge", () => charge(id));
@@ -215,13 +216,14 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     return recordValue(this.#journal, "uuid", name, randomUUID(), stepOutcome);
   }
 
-  /** Waits for a duration or until a time, without holding a slot. */
+  /** Waits for a duration or until a time, without holding a slot. In an app, a negative duration is due at once. */
   sleep(name: string, time: Time | Date): Promise<void> {
-    if (this.#source.policy.refusesMisuse) requireUnit(time, "time");
-    if (time === undefined && this.#source.policy.needsSleepTime)
+    const { policy } = this.#source;
+    if (policy.refusesMisuse) requireUnit(time, "time");
+    if (time === undefined && policy.needsSleepTime)
       throw invalid("time", "must be a duration or a Date, got undefined");
-    const wait =
-      time instanceof Date ? { until_at: options.timeText(time, "time") } : { duration_ms: milliseconds(time, "time") };
+    const isDate = time instanceof Date;
+    const wait = isDate ? { until_at: options.timeText(time, "time") } : { duration_ms: waitMs(policy, time, "time") };
     return Pending.of(this.#journal, this.#wait("sleep", name, wait), () => undefined);
   }
 
@@ -326,7 +328,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     how: { prompt?: string; by?: readonly string[]; timeout?: Time; allowRejection?: boolean } = {},
   ): Promise<Approval> {
     const { prompt, by, timeout, allowRejection = !this.#source.policy.refusesMisuse } = how;
-    const duration_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
+    const duration_ms = waitMs(this.#source.policy, timeout, "timeout", 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
     const call = this.#wait("approval", name, wait, prompt ?? "");
     return Pending.of(this.#journal, call, (entry) => {
@@ -454,7 +456,10 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     }).then(decide);
   }
 
-  /** Guards new code: false in runs that had passed this point before the call was added, and true in all others. */
+  /**
+   * Guards new code: false in runs that had passed this point before the call was added, and true in all others. In an
+   * app, a name keeps its first answer until the run restarts. Each message of an entity gets its own answer.
+   */
   changed(name: string): Promise<boolean> {
     const call = this.#journal.call({ kind: "step", name, body: MARK, fingerprint: MARKER_FINGERPRINT });
     return Pending.of(this.#journal, call, stepOutcome);
@@ -506,7 +511,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   }
 
   #waitForSignal(name: string, timeout: Duration | undefined): Call {
-    const duration_ms = milliseconds(timeout, "timeout");
+    const duration_ms = waitMs(this.#source.policy, timeout, "timeout");
     return this.#wait("timeout", name, duration_ms === undefined ? undefined : { duration_ms });
   }
 

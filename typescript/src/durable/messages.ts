@@ -1,5 +1,5 @@
 // The messages that a function sends to other runs. The node delivers each in the command that records it.
-import { type Duration, milliseconds } from "../base/duration.js";
+import type { Duration } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import { encodeJson, type Schema, validate } from "../base/values.js";
 import type { Handle } from "../client/handle.js";
@@ -12,7 +12,7 @@ import type { Journal } from "./journal.js";
 import type { Call, RecordBody } from "./machine/calls.js";
 import { stepOutcome } from "./outcomes.js";
 import { Pending } from "./pending.js";
-import { requireUndoLevel } from "./rules.js";
+import { requireUndoLevel, waitMs } from "./rules.js";
 
 /** Where a message goes: a task's id or handle, or a keyed handle, which starts its run or entity if there is none. */
 export type MessageTarget = string | Handle | KeyedHandle;
@@ -53,7 +53,7 @@ function deliver(journal: Journal, verb: "send" | "ask", { target, name, value }
 }
 
 export function sendMessage(journal: Journal, message: Message, { delay }: { delay?: Duration }): Promise<void> {
-  const call = deliver(journal, "send", message, { delay_ms: milliseconds(delay, "delay") });
+  const call = deliver(journal, "send", message, { delay_ms: waitMs(journal.link.policy, delay, "delay") });
   return Pending.of(journal, call, (entry) => void stepOutcome(entry));
 }
 
@@ -62,7 +62,7 @@ export function askFor<Reply>(
   message: Message,
   { timeout, schema }: { timeout?: Duration; schema?: Schema },
 ): Promise<Reply> {
-  const timeout_ms = timeout === undefined ? undefined : Math.max(milliseconds(timeout, "timeout"), 1);
+  const timeout_ms = waitMs(journal.link.policy, timeout, "timeout", 1);
   return Pending.of(journal, deliver(journal, "ask", message, { timeout_ms }), (entry) => {
     const reply = stepOutcome(entry);
     return schema ? validate(schema, reply, "reply") : reply;

@@ -1,4 +1,5 @@
 // Chooses the policy of one attempt: some of its traits come from the run, and the others from the code.
+import { atLeastZero, type Duration, milliseconds } from "../base/duration.js";
 import { HiveError } from "../base/errors.js";
 import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
@@ -18,6 +19,12 @@ export function requireLevel(policy: Policy, what: string): void {
 export function requireUndoLevel(policy: Policy, what: string): void {
   if (policy.hasUndo) return;
   throw new HiveError("failed_precondition", `${what} needs a cluster in which all members run release 1.3.0 or later`);
+}
+
+/** The length of a journal wait, which may have been computed from a deadline that has passed. */
+export function waitMs(policy: Policy, duration: Duration | undefined, field: string, least = 0): number | undefined {
+  if (duration === undefined) return undefined;
+  return Math.max(milliseconds(policy.allowsOverdue ? atLeastZero(duration) : duration, field), least);
 }
 
 /** Where an attempt runs: on a worker, which may replay always, in a direct call, or in a dry run. */

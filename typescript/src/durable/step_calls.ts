@@ -19,7 +19,7 @@ import { classesByName, type ErrorClass, typedOutcome } from "./typed_errors.js"
 export interface DurableStepOptions extends RetryOptions {
   /**
    * Limits each try. It aborts the step's `ctx.abortSignal`, and the try fails with the error type `StepTimeout`. A
-   * body that goes on for 5 s more is abandoned, but an undo around the step still waits for it.
+   * body that goes on for 5 s more is abandoned, except in an undo block, where its retry and the undo wait for it.
    */
   timeout?: Duration;
   /**

@@ -20,9 +20,6 @@ import { type ErrorClass, errorFields } from "./typed_errors.js";
 const ABANDON_MS = 5000;
 const KEY_ADVICE = "a queued callback can get a wrong key, so read the key once, at the start of the step's function";
 
-/** The running bodies of the steps in undo blocks, with their step keys. One can outlive its try, and its attempt. */
-const undoableBodies = new Map<Promise<unknown>, string>();
-
 /** How a body has ended. Undefined if it was abandoned. */
 type Outcome = { value: unknown } | Thrown | undefined;
 
@@ -40,7 +37,7 @@ export interface Body {
   retry: Api.RetryPolicy | undefined;
   /** It is retried without limit, unless `retry` has one. */
   isPersistent: boolean;
-  /** It is in the block of an undo, so only its timeout can abandon it. */
+  /** It is in the block of an undo, which must not overtake it, so it is never abandoned. */
   isUndoable: boolean;
   /** Of each try. 0: none. */
   timeoutMs: number;
@@ -121,7 +118,7 @@ class Step implements StepTry {
     if (this.#abort) unscoped(() => this.abortSignal);
   }
 
-  /** Also gives up on a body that goes on. */
+  /** Also gives up on a body that goes on, unless an undo may follow. */
   interruptFirmly(reason: Error): void {
     if (this.#isOver) return;
     this.#abandonTimer ??= unscoped(() => setTimeout(() => this.#onAbandon(), ABANDON_MS));
@@ -129,7 +126,7 @@ class Step implements StepTry {
   }
 
   /** A body that is abandoned keeps its scope, and so its key. */
-  run(body: () => unknown): Promise<Outcome> {
+  run({ run, isUndoable }: Body): Promise<Outcome> {
     holdScopes();
     return new Promise((resolve) => {
       const end = (outcome: Outcome) => {
@@ -140,12 +137,14 @@ class Step implements StepTry {
         resolve(outcome);
       };
       this.#onAbandon = () => {
+        const problem = `the step ${this.name} has ignored ctx.abortSignal for ${ABANDON_MS / 1000} s`;
+        if (isUndoable) return this.steps.link.log(`${problem}; its retry and the undo wait for it`);
         this.#isOver = true;
         resolve(undefined);
       };
       const { activity } = this.steps.link;
       new Scope(activity, undefined, { step: this })
-        .run(async () => body())
+        .run(async () => run())
         .then(
           (value) => end({ value }),
           (error) => end({ error }),
@@ -185,12 +184,12 @@ export class Steps {
   async run({ call, tryNumber }: RunStep): Promise<void> {
     const { body, context } = this.#bodies.get(call) as { body: Body; context: AsyncResource };
     if (this.#isUnwanted(call)) return this.#report(call, { outcome: "canceled" }); // an earlier body has met a bug
-    const { run, timeoutMs } = body;
+    const { timeoutMs } = body;
     const one = new Step(call, tryNumber, this.#stepKeyOf(call.key), this);
     const onTimeout = () => one.interruptFirmly(new StepTimeout(`the try has exceeded its timeout of ${timeoutMs} ms`));
     const clearTimer = timeoutMs > 0 ? startTimer(timeoutMs, onTimeout) : undefined;
     this.#running.set(call, one);
-    const outcome = await context.runInAsyncScope(() => one.run(body.isUndoable ? () => follow(one, run) : run));
+    const outcome = await context.runInAsyncScope(() => one.run(body));
     clearTimer?.();
     const { hasNoticed, reason } = one; // a cancel during the wait below comes too late
     if (one.output) await one.output.drain();
@@ -235,9 +234,7 @@ export class Steps {
     const one = this.#running.get(call);
     if (!one) return; // it has never begun
     if (isWithdrawal) {
-      const reason = withdrawal(`the step ${call.key}`);
-      if (this.#bodies.get(call)?.body.isUndoable) one.interrupt(reason);
-      else one.interruptFirmly(reason);
+      one.interruptFirmly(withdrawal(`the step ${call.key}`));
       return;
     }
     this.#stopReason ??= new TaskStoppedError("the task was canceled, or has timed out");
@@ -245,16 +242,6 @@ export class Steps {
     one.isStopped = true;
     one.interrupt(this.#stopReason);
     this.link.interrupt();
-  }
-
-  /** Waits for the abandoned bodies of these calls that still run in this process. */
-  async outlast(calls: readonly Call[]): Promise<void> {
-    const keys = new Map(calls.filter((call) => call.runsCode).map(({ key }) => [this.#stepKeyOf(key), key]));
-    for (const [running, stepKey] of undoableBodies) {
-      if (!keys.has(stepKey)) continue;
-      this.link.log(`the undo waits for an abandoned try of the step ${keys.get(stepKey)}, which is still running`);
-      await Promise.allSettled([running]);
-    }
   }
 
   /** The attempt is over. That also reaches whatever earlier steps have left running. */
@@ -313,12 +300,6 @@ export class Steps {
   #report(call: Call, end: StepEnd): void {
     this.journal.tell((machine) => machine.stepEnded(call, end, performance.now()));
   }
-}
-
-async function follow({ stepKey }: Step, run: () => unknown): Promise<unknown> {
-  const running = Promise.resolve(run());
-  undoableBodies.set(running, stepKey);
-  return running.finally(() => undoableBodies.delete(running));
 }
 
 function completed(result: unknown): StepEnd {

@@ -26,6 +26,8 @@ export interface UndoCalls {
 /** A block, from its entry to the end of its undo. */
 class Block {
   readonly branch = new Branch({ sparesDetached: true, isUndoable: true });
+  /** The open blocks inside it, at any depth. */
+  readonly inner = new Set<Block>();
   /** Leaves the block with this error, whatever its code is waiting for. */
   abort: (error: Error) => void = () => {};
   noteEnd = () => {};
@@ -49,7 +51,7 @@ class Block {
 
 /** The blocks of one attempt. */
 export class Undos {
-  readonly #open = new Set<Block>();
+  readonly #open = new Map<Branch, Block>();
   /** Whether a block has begun to undo. A retry would then reuse steps whose effects are gone. */
   hasBegun = false;
 
@@ -63,31 +65,25 @@ export class Undos {
     checkName(name);
     if (typeof code !== "function") throw invalid("block", "must be a function", USAGE);
     const block = new Block(name, outer);
-    if (typeof undo === "function") return this.#run(block, code, this.#prepare(block, undo, how));
+    if (typeof undo === "function") return this.#run(block, code, this.#prepare(name, undo, how));
     if (typeof undo?.calls !== "function") throw invalid("undo", "must be a function, or { calls }", USAGE);
     const [option] = Object.keys(how);
     if (option) throw invalid(option, "is an option of a step", "pass it to the call inside calls");
     // The same entry as that of a plain undo, so that a parked run can go on after its code has changed to this form.
-    const begin = this.#prepare(block, () => {}, {});
+    const begin = this.#prepare(name, () => {}, {});
     return this.#run(block, code, () => begin().then(() => undo.calls()));
   }
 
   /** Throws if a block is open. */
   checkRestart(): void {
-    for (const { name } of this.#open) {
+    for (const { name } of this.#open.values()) {
       const problem = `ctx.restart was called inside ctx.undo(${name}), which could then never run`;
       this.journal.refuse(`${problem}; restart after the block`);
     }
   }
 
-  /** Nobody can read an undo's value, so it need not be JSON. But `fetch` reports most failures only in its value. */
-  #prepare({ name, branch }: Block, undo: StepFunction, how: GivenStepOptions): () => Promise<unknown> {
-    const body = async (...args: unknown[]) => {
-      await this.journal.steps.outlast(branch.calls);
-      const value: unknown = await Reflect.apply(undo, undefined, args);
-      if (value instanceof Response && !value.ok) throw new Error(`the undo has returned HTTP status ${value.status}`);
-    };
-    const prepare = () => prepareStep(this.journal, name, body, how);
+  #prepare(name: string, undo: StepFunction, how: GivenStepOptions): () => Promise<unknown> {
+    const prepare = () => prepareStep(this.journal, name, undo, how);
     prepare(); // checks the options
     const fingerprint = fingerprintOf(how.args);
     return () => {
@@ -104,7 +100,9 @@ export class Undos {
     const { machine, link } = this.journal;
     const traits = { undoAfter: machine.progress.seenNumber, persists: link.policy.undoPersists };
     const isCleanup = machine.progress.hasMetCancel;
-    this.#open.add(block);
+    const around = block.outer.branches.flatMap((branch) => this.#open.get(branch) ?? []);
+    for (const { inner } of around) inner.add(block);
+    this.#open.set(block.branch, block);
     try {
       const value = await block.run(code);
       await this.#join(block);
@@ -117,7 +115,8 @@ export class Undos {
       await scope.run(() => runShielded(this.journal, () => this.#stop(block).then(undo)));
       throw error;
     } finally {
-      this.#open.delete(block);
+      for (const { inner } of around) inner.delete(block);
+      this.#open.delete(block.branch);
       block.noteEnd();
     }
   }
@@ -151,12 +150,11 @@ export class Undos {
   }
 
   /** Cancels the block's work, and waits for that, for its shielded work, and for the undos of the blocks inside it. */
-  async #stop({ branch, outer }: Block): Promise<void> {
+  async #stop({ branch, outer, inner }: Block): Promise<void> {
     const { waits } = this.journal.machine;
     this.journal.tell((machine) => machine.cancel(branch, outer.shields));
     for (;;) {
       await this.#waitFor([], { isAll: true }); // the block's branches make their next calls
-      const inner = [...this.#open].filter((other) => other.outer.branches.includes(branch));
       for (const other of inner) {
         const isReached = reaches(outer.shields, other.outer.shields.at(-1) ?? 0);
         if (isReached) other.abort(withdrawal(`the block of the undo ${other.name}`));
@@ -164,7 +162,7 @@ export class Undos {
       const unfinished = branch.calls.filter((call) => !call.number && !call.spec.isDetached);
       const work = unfinished.filter((call) => call.isOwnWork || call.isWithdrawn);
       const awaited = unfinished.filter((call) => waits.isWatched(call));
-      if (inner.length > 0) await Promise.all(inner.map(({ ended }) => ended));
+      if (inner.size > 0) await Promise.all(Array.from(inner, ({ ended }) => ended));
       else if (work.length > 0) await this.#waitFor(work, { isAll: true });
       else if (awaited.length > 0) await this.#waitFor(awaited, { isAll: false }); // the others may lose a race
       else return;

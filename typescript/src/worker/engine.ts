@@ -355,13 +355,6 @@ export class Engine implements Services {
     const query = { claim: takesTasks ? CLAIM_MAX : undefined };
     const { items, tasks } = await session.report(body, { query, isLarge });
     if (tasks) this.#accept(session, tasks);
-    for (const [index, { warning, journal, task_id }] of items.entries()) {
-      if (!warning || journal?.entry?.key?.count !== 1) continue;
-      const { call } = JSON.parse((batch[index] as Report).text).record;
-      const mayNeedResources = call && (!call.task || call.task.resources);
-      const subject = mayNeedResources ? "a call may never start" : "a call has a warning";
-      this.connection.logger.warn(`${subject} task=${task_id} call=${journal.entry.key.name}: ${warning}`);
-    }
     return items;
   }
 }

@@ -72,6 +72,7 @@ function hostOf({ free, draining, outside }: Options = {}): Host {
 
 export class Conversation {
   readonly #node = new ModelNode();
+  readonly #messages: Record<string, Branch> = {};
   readonly #handles = new Map<string, Wait>();
   readonly #outputs: string[] = [];
   #machine = new Machine({}, policyOf({}), 0);
@@ -150,11 +151,15 @@ export class Conversation {
   }
 
   #call(kind: Kind, body: RecordBody | undefined, handle: string, options: Options): void {
-    const { name = handle, args = "none", shield, detached, single, undo, prompt } = options;
+    const { name = handle, args = "none", shield, detached, single, undo, prompt, message } = options;
     const fingerprint = ["call", "step", "ask"].includes(kind) ? args : undefined;
     const flags = { isDetached: Boolean(detached), isSingle: Boolean(single), isQuiet: kind !== "step" };
     const call = new Call({ kind, name, body, fingerprint, prompt, ...flags });
     const branches = undo ? [new Branch({ undoAfter: 0 })] : [];
+    if (message) {
+      this.#messages[message] ??= new Branch({ isMessage: true });
+      branches.push(this.#messages[message]);
+    }
     this.#handles.set(handle, call);
     this.#machine.call(call, { shields: shield ? [Number(shield)] : [], branches });
     if (!call.isAdmitted && call.droppedBy !== "restart") this.#print("refused");

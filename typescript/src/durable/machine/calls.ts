@@ -69,6 +69,8 @@ export class Call {
   origin = START;
   /** Set if it is a part of an undo. See {@link BranchTraits}. */
   undoAfter: number | undefined;
+  /** The branch of the entity's handler that has made it. */
+  message: Branch | undefined;
   /** Set once the function has canceled it. */
   withdrawnAt: Origin | undefined;
   /** The result's place in the journal; 0 until it has been delivered. */
@@ -133,6 +135,7 @@ export class Call {
 
   place(shield: number, origin: Origin, branches: readonly Branch[]): void {
     this.undoAfter = branches.find(({ traits }) => traits.undoAfter !== undefined)?.traits.undoAfter;
+    this.message = branches.findLast(({ traits }) => traits.isMessage);
     this.shield = shield;
     this.origin = origin;
   }
@@ -186,6 +189,8 @@ export function reaches(shields: readonly number[], shield: number): boolean {
 export interface BranchTraits {
   /** The branch's cancel leaves its detached children running. */
   readonly sparesDetached?: boolean;
+  /** It handles one message of an entity. */
+  readonly isMessage?: boolean;
   /** An undo may follow, which must not overtake the effects of its steps. */
   readonly isUndoable?: boolean;
   /** Its steps are retried without limit, unless they have one of their own. */

@@ -1,5 +1,6 @@
 // Compares the code with its journal: what lies ahead of a call, and whether the two have diverged.
 import { type Entry, Key } from "../entries.js";
+import type { Branch, Call } from "./calls.js";
 import { type Finding, misuse } from "./findings.js";
 import type { Page } from "./ledger.js";
 import { ADVICE, type Matcher } from "./matching.js";
@@ -34,6 +35,8 @@ export class Changes {
   readonly #lastWork: Entry | undefined;
   /** The true markers after which an attempt was lost before it had recorded anything else. */
   #lastOfLost: Entry[];
+  /** The latest answers of guards, by message and name. */
+  readonly #answers = new Map<Branch | undefined, Map<string, boolean>>();
 
   constructor(
     private readonly policy: Policy,
@@ -66,6 +69,23 @@ export class Changes {
     const entries = isMarker ? this.#byPosition : this.#workByPosition;
     while (entries.length > 0 && !this.matcher.unasked.has(entries.at(-1) as Entry)) entries.pop();
     return entries.length > 0 && positionOf(entries.at(-1)) >= position;
+  }
+
+  /** The function has called a guard, whose answer may be recorded. */
+  noteGuard(guard: Call, entry: Entry | undefined): void {
+    if (entry?.outcome === "completed") this.#keepAnswer(guard, entry.value === true);
+  }
+
+  /** Decides the value of a new marker. */
+  answer(guard: Call, isInserted: boolean): boolean {
+    const answer = this.#answers.get(guard.message)?.get(guard.key.name) ?? !isInserted;
+    this.#keepAnswer(guard, answer);
+    return answer;
+  }
+
+  #keepAnswer({ key, message }: Call, answer: boolean): void {
+    if (!this.policy.keepsGuardAnswers) return;
+    this.#answers.set(message, (this.#answers.get(message) ?? new Map()).set(key.name, answer));
   }
 
   /** Whether an earlier attempt had made a call that is still unasked when it received this result. */

@@ -105,6 +105,7 @@ export class Machine {
     for (const branch of branches) branch.add(call);
     if (call.spec.child) this.work.need(call.spec.child);
     this.matcher.match(call);
+    if (call.isMarker) this.changes.noteGuard(call, this.ledger.closed.get(call.key.id));
     if (this.#guards.isOvertaken(call)) {
       const problem = `ctx.changed has put one branch behind another, which swaps the results of ${call.title}`;
       this.found(findingOf(this.policy, "order", `${problem}; await the guard in every branch`));

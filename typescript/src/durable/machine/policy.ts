@@ -18,6 +18,8 @@ const PLAIN = {
   checksEnd: false,
   /** Each step has an entry before its body runs, so that changed code cannot overlook a lost one. */
   opensSteps: false,
+  /** All guards of one name have one answer in a journal, or in one message of an entity. */
+  keepsGuardAnswers: false,
 
   /** After the task's cancel only shielded calls start, and the run ends as canceled. */
   cancelIsFinal: false,
@@ -46,6 +48,8 @@ const PLAIN = {
   needsStepForCreates: false,
   /** A sleep without a time is an error. */
   needsSleepTime: false,
+  /** A wait with a negative duration is due at once. Otherwise it is an error. */
+  allowsOverdue: false,
   /** A call that would silently do something else than it seems to is an error. */
   refusesMisuse: false,
   /** `ctx.signal` throws at its timeout, unless it has a default. */
@@ -110,9 +114,11 @@ const ROWS = {
   },
   edition: {
     bugs: ["foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "order", "prompt", "uncalled", "withdrawal"],
+    allowsOverdue: true,
     awaitsChildren: true,
     dropsStoppedValues: true,
     heedsDeclared: true,
+    keepsGuardAnswers: true,
     refusesMisuse: true,
     reportsSkippedCleanup: true,
     runsSingleOnce: true,

@@ -211,8 +211,9 @@ export class Work {
     this.#busy.add(call);
     this.#hasStarted = true;
     job.isInserted ??= this.changes.isInserted(job.origin.position, job.isMarker);
+    const value = job.isMarker && this.changes.answer(call, job.isInserted);
     if (job.runsCode) this.#beginTry(job, now);
-    else if (job.isMarker) this.#send(job, { step: { outcome: "completed", value: !job.isInserted } });
+    else if (job.isMarker) this.#send(job, { step: { outcome: "completed", value } });
     else if (body.send) this.#send(job, { send: { ...body.send, call: call.spec.child?.key.toJSON() } });
     else this.#send(job, body);
   }
