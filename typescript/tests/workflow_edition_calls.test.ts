@@ -182,6 +182,7 @@ describe("messages", () => {
 describe("a signal and a race", () => {
   type Round = (ctx: Context) => Promise<unknown>;
   const month = (ctx: Context) => ctx.sleep("month", "30d");
+  const wrapped: Round = (ctx) => Promise.race([(async () => await ctx.signal("stop"))(), month(ctx)]);
   const native: Round = (ctx) => Promise.race([ctx.signal("stop"), month(ctx)]);
 
   /** The signal comes during the second race, or else between the first two. */
@@ -194,10 +195,51 @@ describe("a signal and a race", () => {
 
   test.each<[string, Round]>([
     ["Promise.race", native],
-    ["Promise.any", (ctx) => Promise.any([ctx.request("stop"), month(ctx)])],
-    ["an async function", (ctx) => Promise.race([(async () => await ctx.signal("stop"))(), month(ctx)])],
+    ["Promise.any", (ctx) => Promise.any(new Set([ctx.signal("stop"), month(ctx)]))],
+    ["a group", (ctx) => Promise.race([ctx.all([ctx.signal("stop")]), month(ctx)])],
+  ])("a call that loses in %s leaves its signal", async (_, round) => {
+    for (const delay of ["45d", "31d"] as const) {
+      expect(String(await invoke((ctx) => subscribe(ctx, round, delay)))).toBe("true");
+    }
+  });
+
+  const losers: [string, Round][] = [
+    ["an async function", wrapped],
     ["then", (ctx) => ctx.first([ctx.signal("stop").then(Boolean), month(ctx)])],
-    ["a group", (ctx) => Promise.race([ctx.first([ctx.signal("stop"), ctx.signal("pause")]), month(ctx)])],
+    ["Promise.all", (ctx) => Promise.race([Promise.all([ctx.signal("stop"), ctx.signal("pause")]), month(ctx)])],
+  ];
+
+  test.each<[string, Round]>([
+    ...losers,
+    ["a later wait", (ctx) => Promise.race([ctx.sleep("late", "30d1h").then(() => ctx.signal("stop")), month(ctx)])],
+  ])("a loser in %s that takes the signal before the return is a bug", async (_, round) => {
+    const rounds: Round[] = [round, async () => {}];
+    const run = invoke((ctx) => subscribe(ctx, () => (rounds.shift() as Round)(ctx), "31d"));
+    await expect(run).rejects.toThrow("the signal stop may be lost");
+  });
+
+  test.each(["45d", "31d"] as const)("a loser that is awaited later has not lost a signal after %s", async (delay) => {
+    const run = invoke(async (ctx) => {
+      const stop = ctx.signal("stop").then(String);
+      const rounds = [Promise.race([stop, month(ctx)]), stop];
+      return subscribe(ctx, async () => await rounds.shift(), delay);
+    });
+    expect(await run).toBe("true");
+  });
+
+  test("a listener may keep its signal in a variable", async () => {
+    const run = invoke(async (ctx) => {
+      const seen: unknown[] = [];
+      void ctx.signal("stop").then((value) => seen.push(value));
+      await subscribe(ctx, () => Promise.race([ctx.signal("other"), month(ctx)]), "31d");
+      return seen;
+    });
+    expect(await run).toEqual([true]);
+  });
+
+  test.each<[string, Round]>([
+    ...losers,
+    ["a race by hand", (ctx) => new Promise((end) => [ctx.signal("stop"), month(ctx)].map((one) => one.then(end)))],
   ])("a loser in %s that takes the signal is a bug", async (_, round) => {
     for (const delay of ["45d", "31d"] as const) {
       await expect(invoke((ctx) => subscribe(ctx, round, delay))).rejects.toThrow("the signal stop may be lost");
@@ -205,7 +247,7 @@ describe("a signal and a race", () => {
   });
 
   test("also before a restart", async () => {
-    const rounds: Round[] = [native, (ctx) => ctx.restart()];
+    const rounds: Round[] = [wrapped, (ctx) => ctx.restart()];
     const run = invoke((ctx) => subscribe(ctx, () => (rounds.shift() as Round)(ctx), "31d"));
     await expect(run).rejects.toThrow("the signal stop may be lost");
   });
@@ -225,10 +267,14 @@ describe("a signal and a race", () => {
     expect(await run).toEqual([true, "none"]);
   });
 
-  test("branches of ctx.all may wait for one name", async () => {
+  test.each<[string, (ctx: Context, branches: Promise<unknown>[]) => unknown]>([
+    ["ctx.all", (ctx, branches) => ctx.all(branches)],
+    ["Promise.all", (_, branches) => Promise.all(branches)],
+    ["Promise.allSettled", (_, branches) => Promise.allSettled(branches).then(() => Promise.all(branches))],
+  ])("branches of %s may wait for one name", async (_, join) => {
     const run = invoke(async (ctx) => {
       for (const value of [1, 2]) await ctx.send(ctx.taskId, "done", value, { delay: "9d" });
-      return ctx.all([1, 2].map((days) => ctx.sleep("work", `${days}d`).then(() => ctx.signal("done"))));
+      return join(ctx, [1, 2].map((days) => ctx.sleep("work", `${days}d`).then(() => ctx.signal("done"))));
     });
     expect(await run).toEqual([1, 2]);
   });
@@ -381,8 +427,47 @@ test("a restart must not pass on a value that its schema would transform again",
   await expect(bill(1).invoke({ price: 5, round: 0 })).rejects.toThrow("would transform price a second time");
 });
 
-test("a return names a step that it cancels because only a catch was waiting for it", async () => {
-  const logs: string[] = [];
-  await invoke((ctx) => void ctx.step("mail", () => 1).catch(nameOf), { onLog: (text) => logs.push(text) });
-  expect(logs).toEqual([expect.stringContaining("the step mail is canceled")]);
+describe("a return beside a branch", () => {
+  const ship = async (ctx: Context) => {
+    await ctx.sleep("pack", "1d");
+    await ctx.step("ship", () => {});
+  };
+  const soon = (ctx: Context) => ctx.sleep("soon", "1s");
+
+  test.each<[string, Code]>([
+    ["forEach", (ctx) => [ctx, ctx].forEach(ship)],
+    ["a catch", (ctx) => void ctx.step("mail", () => 1).catch(nameOf)],
+    ["a branch that has ended", (ctx) => ctx.start(() => void ship(ctx)).result()],
+    ["a race that nobody awaits", (ctx) => void Promise.race([ctx.signal("go"), soon(ctx)])],
+    ["code after a race", (ctx) => Promise.race([ctx.signal("go"), soon(ctx)]).then(() => void ship(ctx))],
+    ["code that restarts", (ctx) => void ship(ctx) ?? ctx.restart()],
+  ])("is a bug if it comes from %s", async (_, code) => {
+    await expect(invoke(code)).rejects.toThrow("the function ends while a branch still awaits");
+  });
+
+  function awaitInBranch(ctx: Context): void {
+    const call = soon(ctx);
+    ctx.start(async () => await call);
+  }
+
+  test.each<[string, Code, number]>([
+    ["a started function", (ctx) => void ctx.start(() => ship(ctx)), 0],
+    ["one that awaits an earlier call", awaitInBranch, 0],
+    ["a shield", (ctx) => void ctx.shield(() => ship(ctx)), 0],
+    ["a losing call", (ctx) => Promise.race([ctx.sleep("late", "1d"), soon(ctx)]), 0],
+    ["a started promise", (ctx) => void ctx.start(ship(ctx)), 1],
+    ["a losing promise", (ctx) => Promise.race([ship(ctx), soon(ctx)]), 1],
+    ["a loser of ctx.first", (ctx) => ctx.first([ship(ctx), soon(ctx)]), 1],
+    ["the rest of a failed Promise.all", (ctx) => Promise.all([ship(ctx), soon(ctx).then(decline)]).catch(nameOf), 1],
+    ["a listener", (ctx) => void ctx.signal("stop").then(decline), 1],
+  ])("is allowed for %s", async (_, code, warnings) => {
+    const logs: string[] = [];
+    await invoke(code, { onLog: (text) => logs.push(text) });
+    expect(logs).toEqual(Array(warnings).fill(expect.stringContaining("a branch still awaits")));
+  });
+});
+
+test("the native joins keep their names, and still reject what is no list", async () => {
+  const run = invoke(async () => [Promise.race.name, await Promise.all(7 as never).catch(nameOf)]);
+  expect(await run).toEqual(["race", "TypeError"]);
 });

@@ -244,8 +244,8 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
   test("a run that has parked for a lost signal gets it after the fix", async () => {
     let isFixed = false;
     const run = await start(async (ctx) => {
-      const waits = [ctx.signal("stop"), ctx.sleep("month", 0)];
-      await (isFixed ? ctx.first(waits) : Promise.race(waits));
+      const stop = ctx.signal("stop");
+      await Promise.race([isFixed ? stop : stop.then(String), ctx.sleep("month", 0)]);
       await ctx.approval("next");
       return ctx.signal("stop");
     });
@@ -256,6 +256,35 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     isFixed = true;
     await run.retry();
     expect(await run.result()).toBe("now");
+  });
+
+  test("a run that has parked for a forgotten branch finishes it after the fix", async () => {
+    let isFixed = false;
+    const run = await start(async (ctx) => {
+      const shipped = ctx.approval("pack").then(() => ctx.step("ship", () => "shipped"));
+      await ctx.step("bill", () => {});
+      return isFixed && shipped;
+    });
+    expect(await bugOf(run)).toContain("a branch still awaits the approval pack");
+    isFixed = true;
+    await run.retry();
+    await run.approve("pack");
+    expect(await run.result()).toBe("shipped");
+  });
+
+  test("a signal outlasts a native race and a suspension, and a cancel reaches such a race", async () => {
+    const run = await start(async (ctx) => {
+      await Promise.race([ctx.signal("stop"), ctx.sleep("month", 0)]);
+      await ctx.approval("next");
+      const name = await ctx.signal<string>("stop");
+      await ctx.undo("refund", () => {}, () => Promise.race([ctx.signal(name), ctx.sleep("year", "365d")]));
+    });
+    await run.waitUntilAsked("next");
+    await run.signal("stop", "last");
+    await run.approve("next");
+    await run.waitUntilAsked("last");
+    await run.cancel();
+    expect([await stateOf(run), (await outcomes(run)).at(-1)]).toEqual(["canceled", "refund completed"]);
   });
 
   test("a guard keeps its answer, so a step that has moved runs once", async () => {

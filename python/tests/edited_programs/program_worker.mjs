@@ -105,10 +105,13 @@ class Run {
   }
 
   leftover(node) {
-    this.sequence([{ ...node, op: node.wait }]).catch((error) => {
-      if (error instanceof TaskCanceledError || error instanceof TaskStoppedError) return this.shield(node);
-      throw error;
-    });
+    const branch = () =>
+      this.sequence([{ ...node, op: node.wait }]).catch((error) => {
+        if (error instanceof TaskCanceledError || error instanceof TaskStoppedError) return this.shield(node);
+        throw error;
+      });
+    if (this.ctx.taskType === "app") this.ctx.start(branch);
+    else void branch();
     return true;
   }
 

@@ -92,3 +92,13 @@ export function watchWrites(onWrite: (socket: Socket) => void): void {
 export function isFetching(request: Resource): boolean {
   return request.completed === false && !request.aborted;
 }
+
+/** Reports each later `await` or `then` of a promise. The language makes both read its constructor. */
+export function watchAwaits(promise: object, onAwait: () => void): void {
+  const kind = promise.constructor;
+  const get = () => {
+    onAwait();
+    return kind;
+  };
+  Reflect.defineProperty(promise, "constructor", { get, configurable: true });
+}

@@ -26,7 +26,7 @@ import type { Policy } from "./machine/policy.js";
 import { askFor, type MessageTarget, sendMessage } from "./messages.js";
 import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, throwFor } from "./outcomes.js";
 import { Pending } from "./pending.js";
-import { type Activity, currentScope, type StepTry } from "./places.js";
+import { type Activity, currentScope, type StepTry, unscoped } from "./places.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
 import { Restarting } from "./restarts.js";
 import { requireLevel, waitMs } from "./rules.js";
@@ -367,8 +367,9 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   start(...args: ChildArguments): Started {
     const [call] = args;
     if (typeof call === "function") return startBranch(this.#journal, call as () => unknown);
-    if (call instanceof Promise) return startPromise(this.#source.activity, call);
-    return new Started(call instanceof Pending ? call : this.#call(args));
+    if (!(call instanceof Promise)) return new Started(call instanceof Pending ? call : this.#call(args));
+    if (this.#source.policy.followsJoins) this.#source.journal.strays.noteStart(call, undefined);
+    return startPromise(this.#source.activity, call);
   }
 
   /**
@@ -427,7 +428,11 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
       return won(promises.indexOf(winner), winner.value);
     });
     if (calls.length === promises.length) return race;
-    for (const promise of promises) if (promise instanceof Promise) this.#source.activity.watchCleanup(promise);
+    const branches = promises.filter((promise) => promise instanceof Promise);
+    for (const branch of branches) {
+      this.#source.activity.watchCleanup(branch);
+      journal.races.noteMember(branch);
+    }
     // The group is given up when another promise wins. In a journal that release 1.1.0 began, its signals were taken.
     const isGrouped = calls.length > 0 && this.#source.policy.hasDigests;
     const callsBefore = journal.callCount;
@@ -441,18 +446,20 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
         // A lazy thenable starts again here. Stored journals have the calls of both starts, so that must stay.
         return this.#warnOfRepeat(won(index, () => promise));
       };
-      return [Promise.allSettled([member]).then(() => outcome)];
+      return [unscoped(() => Promise.allSettled([member])).then(() => outcome)];
     });
+    const firstEnd = unscoped(() => Promise.race(ends));
     const decide = (outcome: () => unknown) => {
+      if (journal.link.policy.followsJoins) for (const branch of branches) journal.races.noteLoser(branch);
       if (!journal.machine.progress.hasMetCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
-    if (!isGrouped) return Promise.race(ends).then(decide);
+    if (!isGrouped) return firstEnd.then(decide);
     journal.scopeFor("for the result of another entry");
     return new Promise<() => unknown>((resolve) => {
       const giveUp = () => journal.unwatch(group);
       journal.watch(group, () => resolve(() => race.receive()));
-      void Promise.race(ends).then(resolve).then(giveUp);
+      void firstEnd.then(resolve).then(giveUp);
     }).then(decide);
   }
 
@@ -479,8 +486,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     journal.scopeFor("restart");
     if (this.#source.policy.refusesMisuse) checkNextInput(this.#source.payload, input);
     this.#source.undos.checkRestart();
-    journal.races.noteAction();
-    journal.races.check({ isRestart: true });
+    journal.races.check("restart");
     return journal.restart.begin(report) ?? Pending.never(journal);
   }
 

@@ -95,5 +95,6 @@ export function startBranch(journal: Journal, run: () => unknown): Started {
   const parent = journal.scopeFor("ctx.start");
   const branch = new Branch();
   const promise = new Scope(parent.activity, parent, { branches: [branch] }).run(async () => run());
+  journal.strays.noteStart(promise, branch);
   return startPromise(parent.activity, promise, () => journal.cancel(branch));
 }

@@ -13,7 +13,7 @@ import { Machine } from "./machine/core.js";
 import type { FindingKind } from "./machine/findings.js";
 import type { Page } from "./machine/ledger.js";
 import { findingOf } from "./machine/policy.js";
-import type { Action, End, Exit, Host, Idle, Send } from "./machine/protocol.js";
+import { type Action, type End, type Exit, type Host, type Idle, Phase, type Send } from "./machine/protocol.js";
 import type { Thrown } from "./outcomes.js";
 import { OutsideWork } from "./outside.js";
 import { type Scope, unscoped } from "./places.js";
@@ -21,6 +21,7 @@ import { Races } from "./races.js";
 import { Restart } from "./restarts.js";
 import { requireLevel } from "./rules.js";
 import { Steps } from "./steps.js";
+import { Strays } from "./strays.js";
 
 const LOOK_MS_MAX = 60_000;
 const POLL_PAUSE_MS = 20;
@@ -33,6 +34,7 @@ export class Journal {
   readonly outside: OutsideWork;
   readonly restart = new Restart(this);
   readonly races = new Races((message) => this.findInCode("lost_signal", message));
+  readonly strays = new Strays();
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
   readonly #resumers = new Map<Wait, () => void>();
@@ -101,6 +103,7 @@ export class Journal {
     if (this.#isSuspended) this.outside.noteLateCall(call.title);
     this.tell((machine) => machine.call(call, scope));
     this.races.noteCall(call);
+    this.strays.noteWait(call, scope.branches);
     if (call.isAdmitted) this.outside.noteCall(call, { followsOutsideWork: this.#isWaiting });
     return call;
   }
@@ -109,6 +112,7 @@ export class Journal {
   watch(wait: Wait, resume: () => void): void {
     this.#resumers.set(wait, resume);
     this.races.noteWatch(wait);
+    this.strays.noteWait(wait, this.link.activity.scope.branches);
     this.tell((machine) => machine.watch(wait));
   }
 
@@ -288,12 +292,23 @@ export class Journal {
   #turn(): void {
     this.#isScheduled = false;
     clearTimeout(this.#timer);
+    if (this.#onEnd && this.machine.phase === Phase.EXITED) this.#checkReturn();
     this.tell((machine) => machine.beginClosing(this.#host));
     if (!this.functionEnd.raiseMisfit()) this.#rest();
   }
 
+  /** This comes before the end cancels anything, so that fixed code can go on. An error or a cancel goes first. */
+  #checkReturn(): void {
+    const { policy, closing, ledger } = this.machine;
+    const hasReturned = closing?.exit.fate === "returned" && !ledger.hasCancel && !this.functionEnd.branchExit();
+    if (!policy.followsJoins || !hasReturned) return;
+    this.races.check("return");
+    const finding = this.strays.judge(this.machine, this.races.losers);
+    if (finding) this.tell((machine) => machine.found(finding));
+  }
+
   #rest(): void {
-    if (!this.machine.closing) this.races.check();
+    if (!this.machine.closing) this.races.check("rest");
     const verdict = this.tell((machine) => machine.atRest(performance.now(), this.#host));
     this.#isWaiting = verdict.type === "idle" && this.machine.waits.roots.size > 0;
     switch (verdict.type) {

@@ -5,7 +5,7 @@
 // are enabled only while they are needed.
 import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { FETCH_CHANNEL, watchWrites } from "../base/interpreter.js";
+import { FETCH_CHANNEL, watchAwaits, watchWrites } from "../base/interpreter.js";
 import type { Logger } from "../base/logger.js";
 import type { Branch, Call, Place } from "./machine/calls.js";
 import type { Policy } from "./machine/policy.js";
@@ -110,15 +110,9 @@ export function adopt(promise: object, error?: unknown): Scope | undefined {
   return scopeOf(promise);
 }
 
-/** Bun emits no `rejectionHandled`. But the language makes `await` and `then` read a promise's constructor. */
+/** Bun emits no `rejectionHandled`. */
 export function watchHandling(promise: object): void {
-  if (isHookWorking) return;
-  const kind = promise.constructor;
-  const get = () => {
-    scopeOf(promise)?.activity.noteHandled(promise);
-    return kind;
-  };
-  Reflect.defineProperty(promise, "constructor", { get, configurable: true });
+  if (!isHookWorking) watchAwaits(promise, () => scopeOf(promise)?.activity.noteHandled(promise));
 }
 
 /** Runs code of the SDK that function code has called. What it starts belongs to no scope. */

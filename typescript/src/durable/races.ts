@@ -1,15 +1,16 @@
 // Finds the signals that the loser of a race has taken.
 //
-// `Promise.race` does not tell its losers, so their waits go on and take signals that later waits were meant to get.
-// Promises do not show who receives a value. But a signal can be lost in that way only if all of these hold:
+// The waits inside a losing promise go on, and take signals that later waits were meant to get. Promises do not show
+// who receives a value. But a signal can be lost in that way only if all of these hold:
 //
-// 1. The function has gone on after another result, while the wait was pending.
-// 2. The function does nothing on getting the signal, and does not await that wait again.
-// 3. It has a later wait for the same name, or it restarts.
+// 1. The function has gone on after another result while the wait was pending, or the signal ends a known loser.
+// 2. The function does nothing on getting the signal, no join collects it, and it is not awaited again.
+// 3. The function has a later wait for the same name, or it restarts. With a known loser, a return counts too.
+import { watchAwaits } from "../base/interpreter.js";
 import { Call, type Wait } from "./machine/calls.js";
 
 const ADVICE =
-  "pass ctx.signal(...) itself to ctx.first, because the loser of Promise.race, or one with .then, goes on waiting; " +
+  "pass ctx.signal(...) itself to ctx.first, because a promise that has lost a race goes on waiting; " +
   "if no race is meant, use ctx.all";
 
 /** The names of the signals that a delivered wait has taken. */
@@ -20,6 +21,10 @@ function signalsOf(wait: Wait): string[] {
 
 /** Follows one attempt. A turn lasts from one delivery to the next, so a replay finds the same. */
 export class Races {
+  /** The unfinished promises that a join has ended without. */
+  readonly losers = new Set<object>();
+  /** Whether there were any at the start of this turn. */
+  #hasLosers = false;
   #turn = 0;
   /** The last turn in which the function has done something. */
   #actedAt = 0;
@@ -27,7 +32,7 @@ export class Races {
   /** The latest wait for each name. */
   readonly #latest = new Map<string, { call: Call; turn: number }>();
   /** The waits for which 1 and 2 hold so far. */
-  readonly #ignored = new Map<Wait, { names: string[]; watchedAt: number }>();
+  readonly #ignored = new Map<Wait, { names: string[]; watchedAt: number; hasLosers: boolean }>();
   #delivered: readonly Wait[] = [];
 
   constructor(private readonly onLoss: (message: string) => void) {}
@@ -53,11 +58,34 @@ export class Races {
     this.#ignored.delete(wait);
   }
 
+  /** A join awaits this promise, which may have lost an earlier one. */
+  noteMember(promise: object): void {
+    this.losers.delete(promise);
+  }
+
+  /** A join has collected a result. That proves nothing if the join may be a part of a loser. */
+  noteJoined(): void {
+    if (!this.#hasLosers) for (const wait of this.#delivered) this.noteRead(wait);
+  }
+
+  /** A join has ended, and this member may not have. */
+  noteLoser(promise: Promise<unknown>): void {
+    const lostAt = this.#turn;
+    const onEnd = () => {
+      if (!this.losers.delete(promise) || this.#turn === lostAt || this.#turn === this.#actedAt) return;
+      for (const wait of this.#delivered) {
+        if (this.#ignore(wait, signalsOf(wait), 0)) watchAwaits(promise, () => this.noteRead(wait));
+      }
+    };
+    this.losers.add(promise);
+    promise.then(onEnd, onEnd);
+  }
+
   noteDelivery(waits: readonly Wait[]): void {
+    this.#hasLosers = this.losers.size > 0;
     for (const wait of waits) {
       const watchedAt = this.#watchedAt.get(wait) ?? this.#turn;
-      const names = this.#actedAt > watchedAt ? signalsOf(wait) : [];
-      if (names.length > 0) this.#ignored.set(wait, { names, watchedAt });
+      if (this.#actedAt > watchedAt) this.#ignore(wait, signalsOf(wait), watchedAt);
       this.#watchedAt.delete(wait);
     }
     this.#delivered = waits;
@@ -66,17 +94,24 @@ export class Races {
 
   /** The function does nothing on getting the batch that has ended with this wait. */
   noteIgnored(call: Call): void {
-    this.#ignored.set(call, { names: [call.key.name], watchedAt: 0 });
+    this.#ignore(call, [call.key.name], 0);
   }
 
-  /** Call this at rest, and before a restart. */
-  check({ isRestart } = { isRestart: false }): void {
-    for (const [wait, { names, watchedAt }] of this.#ignored) {
-      const name = names.find((one) => isRestart || this.#isAwaitedAgain(one, watchedAt));
+  check(when: "rest" | "restart" | "return"): void {
+    if (when !== "rest") this.noteAction();
+    for (const [wait, { names, watchedAt, hasLosers }] of this.#ignored) {
+      const isLastChance = when === "restart" || (when === "return" && hasLosers);
+      const name = names.find((one) => isLastChance || this.#isAwaitedAgain(one, watchedAt));
       if (!name) continue;
       this.#ignored.delete(wait);
       this.onLoss(`the signal ${name} may be lost: a wait that the function has left behind has taken it; ${ADVICE}`);
     }
+  }
+
+  /** Returns whether the wait has taken any signal. */
+  #ignore(wait: Wait, names: string[], watchedAt: number): boolean {
+    if (names.length > 0) this.#ignored.set(wait, { names, watchedAt, hasLosers: this.#hasLosers });
+    return names.length > 0;
   }
 
   #isAwaitedAgain(name: string, after: number): boolean {

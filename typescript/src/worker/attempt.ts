@@ -11,6 +11,7 @@ import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
 import { attemptsCeiling, missingOptions } from "../durable/declared.js";
 import { hasHistory } from "../durable/entries.js";
 import { parseForReplays } from "../durable/inputs.js";
+import { followJoins } from "../durable/joins.js";
 import { Journal } from "../durable/journal.js";
 import type { Link } from "../durable/link.js";
 import type { Machine } from "../durable/machine/core.js";
@@ -490,6 +491,7 @@ export class Attempt implements Link {
     // An entity restarts with the input as it was, even if the function changes it.
     this.payload = { stored: isFollowed ? copyOf(stored) : stored, parsed: input, schema: task.config.input };
     if (isDurable) void this.journal; // it silences the log from the first line on
+    if (isDurable && this.policy.followsJoins) followJoins(this.journal);
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns.
     return isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);

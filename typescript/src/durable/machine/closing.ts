@@ -1,6 +1,6 @@
 // Which unfinished calls a function's end awaits, and which it cancels.
 import type { Entry, Key } from "../entries.js";
-import { type Call, Group, type Wait } from "./calls.js";
+import type { Call, Wait } from "./calls.js";
 import type { Finding } from "./findings.js";
 import type { Ledger } from "./ledger.js";
 import type { Matcher } from "./matching.js";
@@ -68,16 +68,11 @@ class Leftovers {
   /** Cancels the unshielded calls that branches are awaiting. Gives up on a branch that cannot end. */
   cutShort(): void {
     for (const root of this.#fresh.splice(0)) {
-      const calls = this.#unfinishedCalls(root);
+      const calls = this.machine.waits.unfinishedCalls(root);
       for (const call of calls) this.#cutShort(call);
       const isEndless = (this.#depths.get(root) ?? 0) > REFUSALS_MAX || calls.some((call) => !call.isAdmitted);
       if (isEndless) this.machine.waits.unwatch(root);
     }
-  }
-
-  #unfinishedCalls(wait: Wait): Call[] {
-    if (!(wait instanceof Group)) return wait.number ? [] : [wait];
-    return this.machine.waits.membersLeft(wait).flatMap((member) => this.#unfinishedCalls(member));
   }
 
   #cutShort(call: Call): void {

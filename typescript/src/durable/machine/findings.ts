@@ -31,6 +31,7 @@ export type FindingKind =
   | "shared_key"
   | "skipped"
   | "stall"
+  | "stray"
   | "usage";
 
 /** These only warn once the task is canceled, so that the cancel reaches the function's cleanup. */

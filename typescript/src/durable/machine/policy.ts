@@ -29,6 +29,8 @@ const PLAIN = {
   ownsChildren: false,
   /** A return awaits the children and requests that nobody has awaited, as it does such steps. */
   awaitsChildren: false,
+  /** The runtime sees `Promise.race` and its relatives, and so knows which branches the function has given up. */
+  followsJoins: false,
   /** A canceled run counts as a failed cleanup if it has asked for more work outside a shield. */
   reportsSkippedCleanup: false,
   /** Calls go on during a restart, but only shielded waits take signals. */
@@ -113,10 +115,13 @@ const ROWS = {
     outsideMs: 60_000,
   },
   edition: {
-    bugs: ["foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "order", "prompt", "uncalled", "withdrawal"],
+    bugs: [
+      "foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "order", "prompt", "stray", "uncalled", "withdrawal",
+    ],
     allowsOverdue: true,
     awaitsChildren: true,
     dropsStoppedValues: true,
+    followsJoins: true,
     heedsDeclared: true,
     keepsGuardAnswers: true,
     refusesMisuse: true,

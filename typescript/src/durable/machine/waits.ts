@@ -79,6 +79,12 @@ export class Waits {
     return [...(this.#membersLeft.get(group) ?? [])];
   }
 
+  /** The calls behind a wait whose results have not been delivered. */
+  unfinishedCalls(wait: Wait): Call[] {
+    if (wait instanceof Call) return wait.number ? [] : [wait];
+    return this.membersLeft(wait).flatMap((member) => this.unfinishedCalls(member));
+  }
+
   #addWatcher(wait: Wait, watcher: Watcher): void {
     this.#watchers.set(wait, (this.#watchers.get(wait) ?? new Set<Watcher>()).add(watcher));
     this.#everWatched.add(wait);

@@ -1,0 +1,89 @@
+// Follows `Promise.race`, `any`, `all` and `allSettled` in a function's own code.
+//
+// They do not tell their members when they have ended, so they are wrapped. Steps and all other code of the process get
+// the native behavior. No hook is needed, so this works in every runtime.
+import { batches } from "./handles.js";
+import type { Journal } from "./journal.js";
+import { Group } from "./machine/calls.js";
+import { Pending } from "./pending.js";
+import { type Activity, currentScope } from "./places.js";
+
+/** Whether one member's value or error ends a join. */
+interface Kind {
+  readonly endsAtValue: boolean;
+  readonly endsAtError: boolean;
+}
+
+const KINDS: Record<string, Kind> = {
+  race: { endsAtValue: true, endsAtError: true },
+  any: { endsAtValue: true, endsAtError: false },
+  all: { endsAtValue: false, endsAtError: true },
+  allSettled: { endsAtValue: false, endsAtError: false },
+};
+
+const journals = new WeakMap<Activity, Journal>();
+let isInstalled = false;
+
+/** One call of such a function. */
+class Join {
+  /** Each tells one unfinished member that the join has ended without it. */
+  readonly #releases = new Set<() => void>();
+
+  constructor(
+    private readonly journal: Journal,
+    private readonly kind: Kind,
+  ) {}
+
+  /** The promises to pass to the native function, which also handles an error of the iteration. */
+  *promisesOf(members: Iterable<unknown>): Generator<Promise<unknown>> {
+    for (const member of members) yield this.#add(member);
+  }
+
+  #add(member: unknown): Promise<unknown> {
+    const { journal, kind } = this;
+    // In a journal that began outside an app, a losing call has taken its signal.
+    const unwatchesLosers = kind.endsAtValue && !journal.link.policy.predatesEdition;
+    if (unwatchesLosers && member instanceof Pending && member.journal === journal) {
+      const group = new Group([member.wait], false); // other code may await the call too
+      journal.races.noteRead(member.wait);
+      return this.#follow(new Pending(journal, group, () => member.receive()).then(), () => journal.unwatch(group));
+    }
+    if (!kind.endsAtValue) batches.get(member as object)?.noteAwaited();
+    const promise = Promise.resolve(member);
+    journal.races.noteMember(promise);
+    return this.#follow(promise, () => journal.races.noteLoser(promise));
+  }
+
+  #follow(promise: Promise<unknown>, release: () => void): Promise<unknown> {
+    this.#releases.add(release);
+    promise.then(
+      () => this.#noteEnd(release, this.kind.endsAtValue),
+      () => this.#noteEnd(release, this.kind.endsAtError),
+    );
+    return promise;
+  }
+
+  #noteEnd(own: () => void, endsJoin: boolean): void {
+    if (!this.#releases.delete(own)) return;
+    this.journal.races.noteJoined();
+    if (!endsJoin) return;
+    for (const release of this.#releases) release();
+    this.#releases.clear();
+  }
+}
+
+function wrap(name: string, kind: Kind): void {
+  const apply = (native: () => unknown, self: unknown, [members]: [Iterable<unknown>]) => {
+    const scope = currentScope();
+    const journal = self === Promise && scope?.activity.isFollowed && !scope.step && journals.get(scope.activity);
+    return Reflect.apply(native, self, [journal ? new Join(journal, kind).promisesOf(members) : members]);
+  };
+  Reflect.set(Promise, name, new Proxy(Reflect.get(Promise, name), { apply }));
+}
+
+/** Follows the joins of this attempt from now on. */
+export function followJoins(journal: Journal): void {
+  if (!isInstalled) for (const [name, kind] of Object.entries(KINDS)) wrap(name, kind);
+  isInstalled = true;
+  journals.set(journal.link.activity, journal);
+}

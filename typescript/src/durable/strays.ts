@@ -1,0 +1,41 @@
+// Finds the branches that a return would cancel although the function has never given them up, as those of
+// `items.forEach(async ...)`. Awaiting them instead would never end a run that has a loop in the background.
+import type { Branch, Wait } from "./machine/calls.js";
+import type { Machine } from "./machine/core.js";
+import type { Finding } from "./machine/findings.js";
+import { findingOf } from "./machine/policy.js";
+
+const ADVICE =
+  "await the branch, as with ctx.all(items.map(...)) in place of forEach, " +
+  "or run it with ctx.start(async () => ...) if the end may cancel it";
+
+export class Strays {
+  /** The unfinished promises of `ctx.start`. One that was passed as a promise has no known branch. */
+  readonly #started = new Map<object, Branch | undefined>();
+  readonly #branches = new WeakMap<Wait, readonly Branch[]>();
+
+  noteStart(promise: Promise<unknown>, branch: Branch | undefined): void {
+    if (!this.#started.has(promise)) this.#started.set(promise, branch);
+    const forget = () => this.#started.delete(promise);
+    promise.then(forget, forget);
+  }
+
+  /** Code in these branches makes or awaits a call. */
+  noteWait(wait: Wait, branches: readonly Branch[]): void {
+    if (branches.length > 0) this.#branches.set(wait, branches);
+  }
+
+  /** Call this at the first rest after a return or restart. `losers` are the unfinished members of ended joins. */
+  judge({ waits, policy }: Machine, losers: Iterable<object>): Finding | undefined {
+    const started = new Set(this.#started.values());
+    const isStray = (wait: Wait) => !wait.isShielded && !this.#branches.get(wait)?.some((one) => started.has(one));
+    const awaited = [...waits.roots].filter(isStray).flatMap((root) => waits.unfinishedCalls(root));
+    const calls = awaited.filter((call) => isStray(call) && !call.isWithdrawn);
+    const call = calls.find(({ isEndless }) => !isEndless) ?? calls[0];
+    if (!call) return undefined;
+    // A listener never ends by itself, and nothing shows which calls an ordinary promise is waiting for.
+    const mayBeMeant = call.isEndless || started.has(undefined) || [...losers].some((one) => !this.#started.has(one));
+    const message = `the function ends while a branch still awaits ${call.title}; ${ADVICE}`;
+    return findingOf(policy, mayBeMeant ? "leftover" : "stray", message);
+  }
+}
