@@ -297,6 +297,7 @@ test("a wait with a negative duration is due at once", async () => {
   const run = invoke(async (ctx) => {
     const before = await ctx.now();
     await ctx.sleep("nap", timeout);
+    await ctx.batch("none", { maxWait: timeout, quiet: timeout, timeout });
     await ctx.send(ctx.taskId, "go", 7, { delay: timeout });
     const waits = [ctx.signal("a", { timeout }), ctx.approval("b", { timeout }), ctx.ask(ctx.taskId, "c", 0, { timeout })];
     const errors = await Promise.all(waits.map((wait) => wait.catch(nameOf)));
@@ -440,7 +441,7 @@ describe("a return beside a branch", () => {
     ["a branch that has ended", (ctx) => ctx.start(() => void ship(ctx)).result()],
     ["a race that nobody awaits", (ctx) => void Promise.race([ctx.signal("go"), soon(ctx)])],
     ["code after a race", (ctx) => Promise.race([ctx.signal("go"), soon(ctx)]).then(() => void ship(ctx))],
-    ["code that restarts", (ctx) => void ship(ctx) ?? ctx.restart()],
+    ["code that restarts", (ctx) => [ship(ctx), ctx.restart()][1]],
   ])("is a bug if it comes from %s", async (_, code) => {
     await expect(invoke(code)).rejects.toThrow("the function ends while a branch still awaits");
   });

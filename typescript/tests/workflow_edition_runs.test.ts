@@ -301,16 +301,6 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     expect(await stateOf(run)).toBe("completed");
   });
 
-  test("an entity's next message gets a new answer from a guard", async () => {
-    let isNew = false;
-    const run = await start((ctx) => ctx.serve({}, { look: () => isNew && ctx.changed("late") }, { idle: "1h" }));
-    await run.request("look");
-    await reaches(run, "suspended");
-    isNew = true;
-    expect(await run.request("look")).toBe(true);
-    await run.cancel({ now: true });
-  });
-
   test("a guard that reorders equal calls is a bug", async () => {
     let guarded = "";
     const run = await start(async (ctx) => {
@@ -383,6 +373,19 @@ test("a run that had passed a signal's timeout parks when its function moves int
   await app.start();
   await run.signal("go");
   expect(await bugOf(run)).toContain("no signal 'early' came in time");
+});
+
+test("an entity's next message gets a new answer from a guard", async () => {
+  let isNew = false;
+  const app = newApp();
+  const look = (ctx: WorkflowContext) => isNew && ctx.changed("late");
+  const lens = app.workflow("lens", ({ state = {} }: { state?: object }, ctx) => ctx.serve(state, { look: () => look(ctx) }));
+  await app.start();
+  const run = await lens.submit({});
+  await run.request("look");
+  await reaches(run, "suspended");
+  isNew = true;
+  expect(await run.request("look")).toBe(true);
 });
 
 test("a plain task undoes its block at a cancel", async () => {

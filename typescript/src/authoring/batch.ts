@@ -1,6 +1,6 @@
 // `ctx.batch`, which collects the signals of one name.
 import { optionsOf, STRICT } from "../base/arguments.js";
-import { type Duration, milliseconds } from "../base/duration.js";
+import type { Duration } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import type { Schema } from "../base/values.js";
 import {
@@ -111,10 +111,10 @@ class Batch<Value> {
   async #collect(options: BatchOptions<Value>): Promise<void> {
     const { ctx } = this;
     const { maxWait, quiet, maxSize = 1000, timeout, schema } = options ?? {};
-    if (milliseconds(maxWait, "maxWait") === undefined) {
+    if (this.runtime.waitMs(maxWait, "maxWait") === undefined) {
       throw invalid("maxWait", 'is required, as in { maxWait: "1m" }');
     }
-    milliseconds(quiet, "quiet");
+    this.runtime.waitMs(quiet, "quiet");
     if (!Number.isInteger(maxSize) || maxSize < 1 || maxSize > SIZE_MAX) {
       throw invalid("maxSize", `must be an integer from 1 to ${SIZE_MAX}`);
     }

@@ -1,5 +1,5 @@
 // The values of options that an app refuses, because they would silently mean something else.
-import { type Duration, DURATION_OPTIONS, milliseconds, requireUnit } from "./duration.js";
+import { atLeastZero, type Duration, DURATION_OPTIONS, milliseconds, requireUnit } from "./duration.js";
 import { invalid } from "./errors.js";
 
 const DURATIONS = new Set<string>(DURATION_OPTIONS);
@@ -12,7 +12,8 @@ export function checkOptionValues(options: object, path = ""): void {
     if (value === undefined) continue;
     const field = path + name;
     if (DURATIONS.has(name)) requireUnit(value, field);
-    const amount = DURATIONS.has(name) ? milliseconds(value as Duration, field) : value;
+    // Only the call knows whether it takes a negative duration.
+    const amount = DURATIONS.has(name) ? milliseconds(atLeastZero(value as Duration), field) : value;
     if (POSITIVE.has(name) && !(amount > 0)) throw invalid(field, "must be more than 0", "omit it for the default");
   }
 }

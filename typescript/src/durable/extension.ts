@@ -1,4 +1,5 @@
 // All that entities and batches may use of the runtime, beside the context's public calls.
+import type { Duration } from "../base/duration.js";
 import type { Raw } from "../base/json.js";
 import { isBug } from "./bugs.js";
 import type { Entry, Key } from "./entries.js";
@@ -8,6 +9,7 @@ import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
 import { failedNumber } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { Scope, scopeOf } from "./places.js";
+import { waitMs } from "./rules.js";
 
 export { checkName, Key, withSuffix } from "./entries.js";
 export type { Front } from "./front.js";
@@ -155,6 +157,11 @@ export class Runtime {
     const body = { step: { outcome: "completed" as const, value, dropped_message } };
     const call = this.#journal.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
     return Pending.of(this.#journal, call, () => undefined);
+  }
+
+  /** Checks a duration as the context's waits do. */
+  waitMs(duration: Duration | undefined, field: string): number | undefined {
+    return waitMs(this.#machine.policy, duration, field);
   }
 
   /** Waits for all or the first of these calls, and ignores their outcomes. */

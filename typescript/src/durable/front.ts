@@ -185,8 +185,9 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   }
 
   /**
-   * Sends a signal to a run or an entity, exactly once. Throws StepFailed if the receiver cannot take it. With `delay`,
-   * this resolves at once, and the node sends the signal later, even if this run has ended by then.
+   * Sends a signal to a run or an entity, exactly once. Waits while the receiver is full, is stopping or needs its
+   * operator, and throws StepFailed if it can never take the signal. With `delay`, this resolves at once, and the node
+   * sends the signal later, even if this run has ended by then.
    */
   send(target: MessageTarget, name: string, value?: unknown, how: { delay?: Time } = {}): Promise<void> {
     return sendMessage(this.#journal, { target, name, value }, how);

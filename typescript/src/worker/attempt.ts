@@ -322,7 +322,7 @@ export class Attempt implements Link {
   ask(body: Body, onAnswer: (answer: Answer) => void): void {
     this.reporter.put("record", body, (answer) => {
       this.#attemptsLeft = answer.journal?.attempts_left || this.#attemptsLeft;
-      if (answer.warning) this.#warnOfRecord(body.record ?? {}, answer.warning);
+      if (answer.warning) this.log(answer.warning);
       onAnswer(answer);
     });
   }
@@ -399,14 +399,6 @@ export class Attempt implements Link {
 
   raise(error: unknown): void {
     this.#endCall?.reject(error);
-  }
-
-  /** The worker's log gets the node's warning only for the first call of a name. */
-  #warnOfRecord({ key, call }: Api.JournalRecord, warning: string): void {
-    this.log(warning);
-    if (key?.count !== 1) return;
-    const subject = call ? "a call may never start" : "a call has a warning";
-    this.services.connection.logger.warn(`${subject} task=${this.assignment.task_id} call=${key.name}: ${warning}`);
   }
 
   #warnOfMissingOptions(): void {

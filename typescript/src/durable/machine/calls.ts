@@ -101,6 +101,11 @@ export class Call {
     return this.spec.body === RUN;
   }
 
+  /** Whether the worker must try again while its entry is open. */
+  get hasTries(): boolean {
+    return this.runsCode || (this.key.kind === "step" && this.spec.body?.deliver !== undefined);
+  }
+
   /** Whether it waits for a signal without a timeout. */
   get isEndless(): boolean {
     return this.spec.body === undefined;

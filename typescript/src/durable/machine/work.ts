@@ -1,7 +1,7 @@
 // The work that calls need, from the queue to the node's answer.
 //
 // A job is queued, and then sends one record. The job of a step may first open its entry, then runs, and then sends its
-// outcome. It is queued again if the entry stays open for another try.
+// outcome. It is queued again if the entry stays open for another try, as does a message whose receiver is not ready.
 import type * as Api from "../../generated/api.js";
 import { finalFailure } from "../../reports/failures.js";
 import { type Call, MARK, type Origin, type RecordBody, RUN, type StepEnd } from "./calls.js";
@@ -40,6 +40,10 @@ export class Job {
 
   get isMarker(): boolean {
     return this.body === MARK;
+  }
+
+  get hasTries(): boolean {
+    return this.call.hasTries && this.body !== WITHDRAW;
   }
 
   get runsCode(): boolean {
@@ -170,7 +174,7 @@ export class Work {
   /** A signal that has come makes its timeout needless. */
   #needsJob(call: Call): boolean {
     if (call.isWithdrawn && !this.#needed.has(call)) return false;
-    return call.runsCode ? !this.ledger.hasClosed(call.key) : !call.entry && !this.ledger.has(call.key);
+    return call.hasTries ? !this.ledger.hasClosed(call.key) : !call.entry && !this.ledger.has(call.key);
   }
 
   /** Whether the work that must come first is done. */
@@ -180,8 +184,10 @@ export class Work {
   }
 
   /** A cancel does not wait for a step's backoff. */
-  #retryAt({ call, runsCode }: Job): number | undefined {
-    return runsCode && !this.#isReachedByCancel(call) ? this.ledger.due.get(call.key.id) : undefined;
+  #retryAt({ call, hasTries, runsCode }: Job): number | undefined {
+    if (!hasTries) return undefined;
+    const isCanceled = this.#isReachedByCancel(call) && (runsCode || this.ledger.isCancelPending);
+    return isCanceled ? undefined : this.ledger.due.get(call.key.id);
   }
 
   // Starting
@@ -274,7 +280,7 @@ export class Work {
     const job = this.#takeRecording(send);
     if (!job) return;
     this.#busy.delete(job.call);
-    if (job.runsCode && !this.isObsolete(job)) this.#queue.add(job);
+    if (job.hasTries && !this.isObsolete(job)) this.#queue.add(job);
   }
 
   /** The node has refused a record. Returns whether a step now records this failure instead. */
