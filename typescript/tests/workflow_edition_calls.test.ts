@@ -206,6 +206,7 @@ describe("a signal and a race", () => {
   const losers: [string, Round][] = [
     ["an async function", wrapped],
     ["then", (ctx) => ctx.first([ctx.signal("stop").then(Boolean), month(ctx)])],
+    ["ctx.all", (ctx) => Promise.race([ctx.all([ctx.signal("stop").then(String)]), month(ctx)])],
     ["Promise.all", (ctx) => Promise.race([Promise.all([ctx.signal("stop"), ctx.signal("pause")]), month(ctx)])],
   ];
 

@@ -400,7 +400,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const promises = this.#promisesOf(list);
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
-    const noteResult = () => this.#source.activity.owner.isDurable && this.#source.journal.races.noteAction();
+    const noteResult = () => this.#source.activity.owner.isDurable && this.#source.journal.races.noteCollected();
     if (calls.length < promises.length) return allOf(promises, returnExceptions, noteResult);
     const waits = calls.map(({ wait }) => wait);
     const values = () => calls.map(async (call) => call.value());

@@ -40,6 +40,11 @@ export class Races {
   /** The function does something with the result of this turn. */
   noteAction(): void {
     this.#actedAt = this.#turn;
+    this.noteCollected();
+  }
+
+  /** The function keeps that result for later. */
+  noteCollected(): void {
     for (const wait of this.#delivered) this.#ignored.delete(wait);
   }
 
@@ -65,7 +70,7 @@ export class Races {
 
   /** A join has collected a result. That proves nothing if the join may be a part of a loser. */
   noteJoined(): void {
-    if (!this.#hasLosers) for (const wait of this.#delivered) this.noteRead(wait);
+    if (!this.#hasLosers) this.noteCollected();
   }
 
   /** A join has ended, and this member may not have. */
