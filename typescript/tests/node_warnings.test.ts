@@ -17,11 +17,11 @@ async function payTwice(_: unknown, ctx: { approval(name: string): Promise<unkno
 /** Answers the first question twice, and returns the id of the second one. */
 async function clickTwice(run: Handle): Promise<string> {
   const first = await run.waitUntilAsked();
-  await run.approve(first.id);
+  await run.approve(first.id as string);
   const second = await run.waitUntilAsked();
-  await expect(run.approve(first.id)).rejects.toMatchObject({ code: "failed_precondition" });
+  await expect(run.approve(first.id as string)).rejects.toMatchObject({ code: "failed_precondition" });
   expect(await run.waitUntilAsked()).toMatchObject({ id: second.id, key: { name: "pay", count: 2 } });
-  return second.id;
+  return second.id as string;
 }
 
 test("a question's id answers only that question, and a repeated name warns", async () => {

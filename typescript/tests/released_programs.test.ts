@@ -1,6 +1,6 @@
 // Programs for release 1.1.0 may use the names that contexts and handles have gained since.
-import { Client, type Context, type Handle, type Started, task, workflow } from "hive-orchestration";
-import { expect, test } from "vitest";
+import { type Api, Client, type Context, type Handle, type Started, task, workflow } from "hive-orchestration";
+import { expect, test, vi } from "vitest";
 
 /** The accessors of an object that cannot be assigned. */
 function readOnlyNames(value: object | null): string[] {
@@ -46,4 +46,27 @@ test("hand-written mocks still compile", async () => {
   const started = { result: async () => 2 } as Started<number>;
   const handle = { id: "task-1", result: async () => 3, address: "mine" } as Handle<number> & { address: string };
   expect([await ctx.step("one", () => 1), await started.result(), handle.address]).toEqual([1, 2, "mine"]);
+});
+
+test("a typed mock needs only the fields of release 1.2.0", async () => {
+  const entry: Api.JournalEntry = {
+    key: { kind: "approval", name: "pay", count: 1 },
+    number: 0,
+    tries: 0,
+    attempt: 0,
+    approvers: [],
+    is_detached: false,
+    is_plan: false,
+    is_copied: false,
+    position: 0,
+    is_marker: false,
+    is_inserted: false,
+    is_shielded: false,
+    is_rejected: false,
+    is_withdrawing: false,
+    is_request: false,
+  };
+  const run = client.handle("task-1");
+  vi.spyOn(run, "waitUntilAsked").mockResolvedValue(entry);
+  expect(await run.waitUntilAsked()).toBe(entry);
 });

@@ -4,7 +4,7 @@ import type { WithUnits } from "../base/duration.js";
 import type { ArrayOptions, Items, TaskOptions } from "../base/options.js";
 import type { DurableOptions, TaskConfig } from "../base/target.js";
 import type { Stored } from "../base/values.js";
-import type { Handle } from "../client/handle.js";
+import type { Handle, Question } from "../client/handle.js";
 import type { KeyedHandle, KeyedOptions } from "../client/keyed.js";
 import type { AskOptions } from "../client/requests.js";
 import type { TaskFunction } from "./task.js";
@@ -30,7 +30,7 @@ export type Sendable<Input> = [Stored<Input>] extends [Input]
 /** The code of an app's function. It gets the payload, and returns the result. */
 export type AppHandler<Input, Output, Ctx> = (input: Input, ctx: Ctx) => Output | PromiseLike<Output>;
 
-type Timed = "result" | "ended" | "cancel" | "move" | "createToken" | "waitUntilAsked" | "publishedState";
+type Timed = "result" | "ended" | "cancel" | "move" | "createToken" | "publishedState";
 type OptionsOf<Method extends Timed> = WithUnits<OptionsAt<Handle[Method], 0>>;
 type AnswerOf<Method extends Timed> = ReturnType<Handle[Method]>;
 
@@ -41,7 +41,7 @@ export interface AppHandle<Result = unknown> extends Handle<Result> {
   cancel(options?: OptionsOf<"cancel">): Promise<void>;
   move(options: OptionsOf<"move">): Promise<void>;
   createToken(options?: OptionsOf<"createToken">): AnswerOf<"createToken">;
-  waitUntilAsked(name?: string, options?: OptionsOf<"result">): AnswerOf<"waitUntilAsked">;
+  waitUntilAsked(name?: string, options?: OptionsOf<"result">): Promise<Question>;
   publishedState(options?: OptionsOf<"publishedState">): AnswerOf<"publishedState">;
   request<Reply = unknown>(name: string, value?: unknown, options?: WithUnits<AskOptions<Reply>>): Promise<Reply>;
   rerun(...args: Parameters<Handle["rerun"]>): Promise<AppHandle<Result>>;

@@ -57,6 +57,7 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     this.options = options;
   }
 
+  /** @internal */
   get [EDITION](): boolean {
     return this.app !== undefined;
   }

@@ -178,8 +178,10 @@ export class Handle<Result = unknown> extends Reader {
   /**
    * Waits until a durable function has an open approval or is suspended for a signal, and returns that entry. With
    * `name`, only one of that name counts. Throws `failed_precondition` if the task ends first.
+   *
+   * The entry always has an `id` for {@link approve}. An app's handle says so in its type, {@link Question}.
    */
-  async waitUntilAsked(name?: string, { timeout, signal }: WaitOptions = {}): Promise<Question> {
+  async waitUntilAsked(name?: string, { timeout, signal }: WaitOptions = {}): Promise<Api.JournalEntry> {
     if (name !== undefined && (typeof name !== "string" || !name)) throw invalid("name", "must be a name or undefined");
     const timeoutMs = milliseconds(timeout, "timeout") ?? Number.POSITIVE_INFINITY;
     const what = name ?? "an approval or a signal";

@@ -18,6 +18,7 @@ export const ADDRESS = Symbol("hive.address");
 export abstract class Reader {
   protected abstract get [ADDRESS](): Address;
 
+  /** @internal */
   get [EDITION](): boolean {
     return this[ADDRESS].app !== undefined;
   }

@@ -1836,12 +1836,12 @@ export interface components {
              * Format: uint64
              * @description The size that the database can reach: the map, or less if the disk is smaller.
              */
-            storage_room_bytes: number;
+            storage_room_bytes?: number;
             /**
              * Format: uint64
              * @description New work is refused above this size, which is the room without its reserve.
              */
-            storage_limit_bytes: number;
+            storage_limit_bytes?: number;
             /** @description How far back history goes. */
             history?: components["schemas"]["HistoryDepth"];
             /**
@@ -1855,17 +1855,17 @@ export interface components {
              */
             certificate_expiry_at?: string;
             /** @description What needs an operator, the most urgent first. */
-            notices: components["schemas"]["OperatorNotice"][];
+            notices?: components["schemas"]["OperatorNotice"][];
             /**
              * Format: uint64
              * @description The number of parked functions that wait for an operator's retry or cancel.
              */
-            stalled_tasks: number;
+            stalled_tasks?: number;
             /**
              * Format: uint64
              * @description The number of tasks with a cleanup or signal that has failed for good.
              */
-            lost_work_tasks: number;
+            lost_work_tasks?: number;
         };
         /** @description Checks a node's database for inconsistencies. */
         CheckRequest: Record<string, never>;
@@ -2594,7 +2594,7 @@ export interface components {
             /** @description Set if the entry undoes earlier ones. */
             undo?: components["schemas"]["JournalUndo"];
             /** @description For a step: its task is parked while it is being retried. */
-            is_persistent: boolean;
+            is_persistent?: boolean;
             /**
              * @description For an ask: the task that got the request.
              * @example task-0000000000001
@@ -3137,7 +3137,7 @@ export interface components {
             /** @description Internal. An attempt ended without a report, so it may have used its step keys. */
             has_lost_attempt?: boolean;
             /** @description The run waits for an operator instead of losing work; see WorkflowType. */
-            is_guarded: boolean;
+            is_guarded?: boolean;
             /** @description Internal. The latest attempt was told that its version is draining. */
             knows_of_drain?: boolean;
         };
@@ -4203,7 +4203,7 @@ export interface components {
              */
             stream_bytes: number;
             /** @description As in an assignment. Set only in the first page of a GetJournal response. */
-            is_guarded: boolean;
+            is_guarded?: boolean;
         };
         /** @description A page of a task's journal. */
         GetJournalResponse: {
@@ -8087,21 +8087,21 @@ export interface components {
              */
             rules_level_max: number;
             /** @description True if it has found a damaged row on its disk, and has stopped replicating. */
-            is_damaged: boolean;
+            is_damaged?: boolean;
             /** @description True if it needs a snapshot, and its disk has no room for one. */
-            lacks_snapshot_room: boolean;
+            lacks_snapshot_room?: boolean;
             /**
              * Format: uint64
              * @description Only from the leader: the size of the snapshot that it is fetching, if any.
              */
-            snapshot_bytes: number;
+            snapshot_bytes?: number;
             /**
              * Format: uint64
              * @description Only from the leader: how much of that snapshot has been sent.
              */
-            snapshot_bytes_sent: number;
+            snapshot_bytes_sent?: number;
             /** @description True if another member has reported that its storage is full. */
-            is_storage_full: boolean;
+            is_storage_full?: boolean;
             /**
              * Format: date-time
              * @description When another member's certificate or its CA expires, if it has reported that.
@@ -8691,14 +8691,14 @@ export interface components {
             /** @description The run's option of that name; see WorkflowType. */
             is_structured: boolean;
             /** @description The run's option of that name; see WorkflowType. */
-            is_guarded: boolean;
+            is_guarded?: boolean;
             /** @description For a guarded run: its version is draining, so an entity should restart when idle. */
-            is_version_draining: boolean;
+            is_version_draining?: boolean;
             /**
              * Format: uint32
              * @description From journal level 22: how many attempts have failed since the last recorded work.
              */
-            failures: number;
+            failures?: number;
             /** @description True if the node has replaced the payload's markers. Whatever still looks like a marker is then data. */
             is_payload_resolved?: boolean;
         };

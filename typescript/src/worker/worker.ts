@@ -201,6 +201,7 @@ export class Worker implements AsyncDisposable {
     };
   }
 
+  /** @internal */
   get [EDITION](): boolean {
     return false;
   }
