@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { type Api, Client, type Handle, Hive, outbox, PlanBuilder, task, TaskError } from "hive-orchestration";
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
-import { childEnv, freePorts, launch, newApp, ownNode, pathOf, sharedNode, work } from "./scene.js";
+import { childEnv, freePorts, gate, launch, newApp, ownNode, pathOf, sharedNode, work } from "./scene.js";
 
 const { client, server, warnings } = await sharedNode();
 const specOf = async (handle: Promise<Handle>) => (await (await handle).get()).spec;
@@ -196,10 +196,18 @@ test("without a node, submits and messages end at the submit timeout", async () 
 test("the default submit timeout applies only outside tasks", async () => {
   const app = newApp({ submitTimeout: undefined });
   const read = (): unknown => look.app?.submitTimeoutMs() ?? "none";
-  const look = app.task("look", read);
+  const [begun, done] = [gate(), gate()];
+  const look = app.task("look", () => {
+    begun.open();
+    return done.opened.then(read);
+  });
+  const flow = app.workflow("flow", (_, ctx) => ctx.step("look", read));
   await app.start();
-  expect(await (await client.submit(look.type)).result()).toBe("none");
-  await expect.poll(read).toBe(5000);
+  const runs = [await client.submit(look.type), await client.submit(flow.type)];
+  await begun.opened;
+  const besideTask = read();
+  done.open();
+  expect([besideTask, ...(await Promise.all(runs.map((run) => run.result())))]).toEqual([5000, "none", "none"]);
 });
 
 test("an app's module runs as a worker, and starts nothing when it is imported or rehearsed", async () => {

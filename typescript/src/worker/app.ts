@@ -21,7 +21,7 @@ import type { AppSender, TaskConfig, TaskRef } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import { Client, getClient } from "../client/client.js";
 import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
-import { isExecuting } from "./executing.js";
+import { followCallers, isInsideTask } from "./executing.js";
 import { ADD, CLIENT, Worker, WORKER_OPTIONS, type WorkerOptions } from "./worker.js";
 
 /** The options of an app: its edition, and those of its worker and its client. */
@@ -32,10 +32,7 @@ export interface HiveOptions extends WithUnits<Omit<WorkerOptions, "name" | "tas
   tasks?: readonly TaskRef[];
   /** The worker's `name`, which is unique in the cluster. */
   workerName?: string;
-  /**
-   * How long a submit or a message waits for a node. Default: 5 s, but the client's timeout while this process is
-   * running a task.
-   */
+  /** How long a submit or a message waits for a node. Default: 5 s, but the client's timeout inside a task. */
   submitTimeout?: DurationText;
 }
 
@@ -90,9 +87,10 @@ export class Hive extends Worker {
     this.#client = client;
     this.#clientOptions = given ? clientOptions : undefined;
     const timeoutMs = milliseconds(submitTimeout, "submitTimeout");
+    if (timeoutMs === undefined) followCallers();
     this.#sender = {
       client: () => this.client,
-      submitTimeoutMs: () => timeoutMs ?? (isExecuting() ? undefined : SUBMIT_TIMEOUT_MS),
+      submitTimeoutMs: () => timeoutMs ?? (isInsideTask() ? undefined : SUBMIT_TIMEOUT_MS),
     };
   }
 

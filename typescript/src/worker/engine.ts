@@ -15,7 +15,7 @@ import { Bell } from "../reports/bell.js";
 import { Outbox, type Report } from "../reports/outbox.js";
 import { type Body, nameOf } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
-import { countExecuting } from "./executing.js";
+import { whileExecuting } from "./executing.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
 import { HeldShares } from "./held_shares.js";
@@ -293,9 +293,7 @@ export class Engine implements Services {
     this.#begun.push(attempt);
     this.#startTimer ??= setTimeout(() => this.#reportStarts(), START_MS);
     const hasRequest = attempt.assignment.grant || attempt.spec.resources || attempt.spec.resource_variants;
-    countExecuting(1);
-    let report = await (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
-    countExecuting(-1);
+    let report = await whileExecuting(() => (hasRequest ? this.#shares.execute(attempt) : attempt.execute()));
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.policy.hasLevel) {
       const cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.machine.ledger);

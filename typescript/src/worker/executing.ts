@@ -1,10 +1,30 @@
-// How many attempts the workers of this process are executing.
-let count = 0;
+// Whether the workers of this process are executing attempts, and whether the running code belongs to one.
+import { AsyncLocalStorage } from "node:async_hooks";
 
-export function countExecuting(change: 1 | -1): void {
-  count += change;
+let count = 0;
+/** Only apps need it, and before Node.js 24 it slows down all promises of the process. */
+let callers: AsyncLocalStorage<{ isOver: boolean }> | undefined;
+
+export async function whileExecuting<Value>(execute: () => Promise<Value>): Promise<Value> {
+  const attempt = { isOver: false };
+  count++;
+  try {
+    return await (callers ? callers.run(attempt, execute) : execute());
+  } finally {
+    count--;
+    attempt.isOver = true; // a shared socket or timer can outlive it
+  }
 }
 
 export function isExecuting(): boolean {
   return count > 0;
+}
+
+/** Makes {@link isInsideTask} work for the attempts that begin from now on. */
+export function followCallers(): void {
+  callers ??= new AsyncLocalStorage();
+}
+
+export function isInsideTask(): boolean {
+  return callers?.getStore()?.isOver === false;
 }
