@@ -11,8 +11,9 @@ import type { Run } from "./direct_run.js";
 const SENT: Outcome = { outcome: "completed" };
 
 export class Mail {
-  readonly #byId = new Map<string, Run>();
-  readonly #byKey = new Map<string, Run>();
+  /** A run that has ended leaves only its id, because it holds its journal and all its messages. */
+  readonly #byId = new Map<string, Run | undefined>();
+  readonly #idsByKey = new Map<string, string>();
   #isClosed = false;
 
   constructor(
@@ -23,6 +24,7 @@ export class Mail {
   /** Makes a run a possible receiver. */
   add(run: Run): Run {
     this.#byId.set(run.id, run);
+    void run.ended.then(() => this.#byId.set(run.id, undefined));
     return run;
   }
 
@@ -53,17 +55,19 @@ export class Mail {
     const { name = "", value } = delivery;
     const run = this.#receiverOf(delivery);
     return new Promise((resolve) => {
-      if (run.hasEnded) return resolve(failedMessage("Undeliverable", "the task has ended"));
+      if (!run || run.hasEnded) return resolve(failedMessage("Undeliverable", "the task has ended"));
       run.receive({ name, value, isRequest, onReply: (outcome) => resolve({ ...outcome, receiver_task_id: run.id }) });
       if (!isRequest) resolve(SENT);
     });
   }
 
-  #receiverOf({ task_id = "", unique_key: key, start }: Delivery): Run {
-    if (key === undefined) return this.#byId.get(task_id) as Run;
-    const holder = this.#byKey.get(key);
-    if (!holder || holder.hasEnded) this.#byKey.set(key, this.family.startChild(key, start, undefined) as Run);
-    return this.#byKey.get(key) as Run;
+  #receiverOf({ task_id = "", unique_key: key, start }: Delivery): Run | undefined {
+    if (key === undefined) return this.#byId.get(task_id);
+    const holder = this.#byId.get(this.#idsByKey.get(key) ?? "");
+    if (holder && !holder.hasEnded) return holder;
+    const successor = this.family.startChild(key, start, undefined) as Run;
+    this.#idsByKey.set(key, successor.id);
+    return successor;
   }
 
   async #callHook(message: DirectMessage): Promise<Outcome> {
