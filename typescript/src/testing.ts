@@ -199,7 +199,8 @@ export async function replay<Input, Result>(
   const page = { ...pageOf(journal) };
   if (page.is_structured === undefined) {
     // A list of entries does not say which release began it.
-    const isOld = page.entries.some(({ key, digest }) => (key.kind === "step" || key.kind === "call") && !digest);
+    const work = page.entries.filter(({ is_marker }) => !is_marker);
+    const isOld = work.some(({ key, digest }) => (key.kind === "step" || key.kind === "call") && !digest);
     Object.assign(page, isOld ? {} : { step_key_prefix: "replay/0", is_structured: task.config.structured });
   }
   const { value, contentType } = encode(input, "input");

@@ -413,10 +413,11 @@ function schemaOf<Value>(parse: (value: Value) => Value): Schema<Value, Value> {
   return { "~standard": { validate: (value) => ({ value: parse(value as Value) }) } };
 }
 
-test("an input schema must give the same value each time", async () => {
+test("an entity's input schema must give the same value each time", async () => {
   let count = 0;
-  const flow = newApp().workflow("flow", { input: schemaOf<number>(() => ++count) }, (id) => id);
-  await expect(flow.invoke(0)).rejects.toThrow("the schema gives another value each time");
+  const input = schemaOf<object>((given) => ({ ...given, id: ++count }));
+  const flow = newApp().workflow("flow", { input }, (_, ctx) => ctx.serve({}, { go() {} }));
+  await expect(flow.invoke({})).rejects.toThrow("the schema gives another value each time");
 });
 
 test("a restart must not pass on a value that its schema would transform again", async () => {

@@ -2,8 +2,8 @@
 import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode, invalid } from "../base/errors.js";
-import { isRecord, parse, Raw } from "../base/json.js";
-import { type Schema, validate } from "../base/values.js";
+import { isPlain, isRecord, parse, Raw } from "../base/json.js";
+import type { Schema } from "../base/values.js";
 import {
   Branch,
   checkName,
@@ -25,7 +25,6 @@ import {
   checkHandOver,
   checkRoom,
   checkState,
-  isPlain,
   nextInput,
   type Payload,
   stateOf,
@@ -39,7 +38,11 @@ import { PassedState } from "./passed_state.js";
 const UNHANDLED_NAMES_MAX = 20;
 
 /** What an entity needs of its context. */
-type Calls = Front & { readonly shouldRestart: boolean; log(text: string, stream: "stderr"): void };
+type Calls = Front & {
+  readonly taskId: string;
+  readonly shouldRestart: boolean;
+  log(text: string, stream: "stderr"): void;
+};
 
 interface Attempt {
   readonly payload: Payload;
@@ -163,13 +166,22 @@ class Entity {
     const { ctx, runtime, records } = this;
     records.noteMessage(request.name);
     if (!records.text) await this.#begin();
+    const mayDrop = runtime.hasEdition && records.checkDrop();
+    await this.#apply(request, mayDrop);
+    await records.wait();
+    if (mayDrop) await ctx.signal(records.dropSignal); // or it would move on through every restart
+  }
+
+  async #apply(request: IncomingRequest, mayDrop: boolean): Promise<void> {
+    const { ctx, runtime, records } = this;
     let reply: unknown;
     let text: string;
     // The sender of a request learns of its failure, but that of a signal relies on the entity.
     const persists = runtime.hasEdition && !request.expectsReply;
     const branch = new Branch({ isMessage: true, sparesDetached: true, persists });
     try {
-      const [state, result] = await runtime.runIn("ctx.serve", [this.work.branch, branch], () => this.#run(request));
+      const run = () => this.#run(request, { keepsRefusal: mayDrop || !persists });
+      const [state, result] = await runtime.runIn("ctx.serve", [this.work.branch, branch], run);
       reply = request.expectsReply ? encodeReply(result) : undefined;
       text = stateText(state);
       checkRoom(this.#otherBytes, text, this.text);
@@ -177,19 +189,18 @@ class Entity {
       ctx.publish("state", new Raw(text)); // throws if it is too large
     } catch (error) {
       if (!isRefusal(error, runtime)) throw error;
-      const mustKeep = persists && records.saved("state") === undefined && !isDeliberate(error, runtime);
-      if (mustKeep) keepSignal(`signal ${records.title}`, error as Error, runtime);
+      const mustKeep = persists && !mayDrop && records.saved("state") === undefined && !isDeliberate(error, runtime);
+      const dropCommand = `hivectl task signal ${ctx.taskId} ${records.dropSignal} && hivectl task retry ${ctx.taskId}`;
+      if (mustKeep) keepSignal(`signal ${records.title}`, error as Error, runtime, dropCommand);
       // The handler's other branches have only its copy of the state, but must not act on a rejected message.
       runtime.cancel(branch);
       const message = (error instanceof Error && error.message) || failureOf(error).message;
       if (!request.expectsReply) ctx.log(`hive: the signal ${request.name} has failed: ${message}`, "stderr");
       await this.#settle(request, undefined, { rejection: message, remark: halfDone(error, branch, runtime) });
-      await request.reject(message);
-      return await records.wait();
+      return await request.reject(message);
     }
     await this.#settle(request, text);
     await request.reply(reply);
-    await records.wait();
   }
 
   /** The first message starts from the recorded initial state. */
@@ -214,13 +225,14 @@ class Entity {
   }
 
   /** The new state, and the handler's result. */
-  async #run(request: IncomingRequest): Promise<[object, unknown]> {
+  async #run(request: IncomingRequest, { keepsRefusal }: { keepsRefusal: boolean }): Promise<[object, unknown]> {
     const route = this.routes.get(request.name) as Route;
     let { value } = request;
     const flaw = flawOf(value);
     if (flaw) throw new TaskError(`the value ${flaw}`);
     if (route.schema) {
-      value = await validate(route.schema, value, "value").catch((error) => {
+      const source = { id: this.records.number, field: "value", keepsRefusal };
+      value = await this.runtime.seen.parse(route.schema, value, source).catch((error) => {
         throw hasCode(error, "invalid_argument") ? new Misfit(error.message) : error;
       });
     }
@@ -245,6 +257,7 @@ export async function serveEntity(
   }
   const routes = routesOf(handlers);
   const { runtime, payload } = attempt;
+  if (payload.schema && stateOf(payload.stored) !== undefined) runtime.seen.releaseState();
   let passed: PassedState;
   try {
     passed = new PassedState(state, attempt.context);

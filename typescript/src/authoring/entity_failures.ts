@@ -26,15 +26,17 @@ export function isDeliberate(error: unknown, runtime: Runtime): boolean {
 
 /**
  * Stops the entity at a signal that it must not drop. The run fails if an operator's retry would repeat the failed
- * call. Otherwise only new code can help, so it parks.
+ * call. Otherwise it parks, until new code or the `dropCommand` helps.
  */
-export function keepSignal(signal: string, error: Error, runtime: Runtime): never {
+export function keepSignal(signal: string, error: Error, runtime: Runtime, dropCommand: string): never {
   const failed = runtime.failedCall(error);
   const isRepeatable = failed && !failed.isWithdrawn && failed.entry?.outcome !== "completed";
   const advice = error instanceof Misfit ? "correct the schema or the handler" : "deal with this case in the handler";
   const nextStep = `${advice}; to drop the signal, throw TaskError in the handler`;
   const message = `the ${signal} cannot be handled, and is kept: ${error.message}; ${nextStep}`;
-  if (!isRepeatable || runtime.calls.some(({ origin }) => origin.seenNumber >= failed.number)) runtime.refuse(message);
+  if (!isRepeatable || runtime.calls.some(({ origin }) => origin.seenNumber >= failed.number)) {
+    runtime.refuse(`${message}; to drop only this signal, run: ${dropCommand}`);
+  }
   runtime.warn(message);
   throw error;
 }

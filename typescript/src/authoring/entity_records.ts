@@ -52,6 +52,25 @@ export class EntityRecords {
     return this.text;
   }
 
+  /** The number of the current message's entry. */
+  get number(): number {
+    return this.runtime.closedEntry(new Key("signal", this.#message.name, this.#message.count))?.number as number;
+  }
+
+  /** The signal by which an operator lets the current message fail. */
+  get dropSignal(): string {
+    return `ctx.drop:${this.runtime.generation}.${this.number}`;
+  }
+
+  /** Whether that signal had come before the message was finished. Records the answer for replays. */
+  checkDrop(): boolean {
+    const { runtime } = this;
+    const memo = `drop:${this.number}`;
+    if (!runtime.closedEntry(new Key("signal", this.dropSignal, 1))) return false;
+    if (this.saved("state") === undefined) runtime.seen.add(memo);
+    return runtime.seen.has(memo);
+  }
+
   /** How people know the current message. */
   get title(): string {
     return String(new Key("signal", this.#message.name, this.#message.count));

@@ -1,7 +1,8 @@
 // The state of an entity, which must be the same before and after it has gone through JSON at a restart.
 import { hasCode, invalid, TooLargeError } from "../base/errors.js";
-import { copyOf, isRecord, jsonBytes, parse, stringify } from "../base/json.js";
+import { copyOf, isPlain, isRecord, jsonBytes, parse, stringify } from "../base/json.js";
 import { type Schema, validate } from "../base/values.js";
+import { checkSteady } from "../durable/extension.js";
 import { Misfit } from "./entity_failures.js";
 
 const ORDINARY_DEPTH_MAX = 100;
@@ -18,12 +19,6 @@ export interface Payload {
   /** As the handler got it. */
   readonly parsed: unknown;
   readonly schema: Schema | undefined;
-}
-
-/** Whether an object is a literal, also of another realm, as under Jest. */
-export function isPlain(value: object): boolean {
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 function checkPlain(value: unknown, path: string): void {
@@ -129,7 +124,10 @@ export async function checkHandOver(payload: Payload, state: object): Promise<vo
     throw invalid("payload", "must be an object, because ctx.serve restarts the function with { ...input, state }");
   }
   const saved = stateOf(stored);
-  if (payload.schema) checkFields(stateOf(parsed), saved);
+  if (payload.schema) {
+    checkFields(stateOf(parsed), saved);
+    await checkSteady(payload.schema, stored);
+  }
   if (saved === undefined || saved === null) await nextInput(payload, stateText(state));
   else if (state !== stateOf(parsed) && !contains(state, saved)) {
     const nextStep = "write ctx.serve({ ...initial, ...input.state }, ...), and load a state only if there is none";

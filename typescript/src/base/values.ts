@@ -81,7 +81,7 @@ export function roundTrip(value: unknown, field: string): unknown {
   return value === undefined || value instanceof Uint8Array ? value : parse(stringify(value, field));
 }
 
-interface Issue {
+export interface Issue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
@@ -103,8 +103,17 @@ export async function validate(schema: Schema, value: unknown, field: string): P
 /** The output in a schema's verdict. Throws like {@link validate}. */
 export function outputOf(verdict: Verdict, field: string): unknown {
   if (!verdict.issues) return verdict.value;
-  const [issue] = verdict.issues;
-  const keys = Array.from(issue?.path ?? [], (part) => (typeof part === "object" ? part.key : part));
-  const path = keys.map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`)).join("");
-  throw invalid(field + path, issue?.message ?? "is invalid");
+  const { field: path, problem } = refusalOf(verdict.issues, field);
+  throw invalid(path, problem);
+}
+
+/** The path to the part of a value that an issue concerns. */
+export function keysOf(issue: Issue | undefined): PropertyKey[] {
+  return Array.from(issue?.path ?? [], (part) => (typeof part === "object" ? part.key : part));
+}
+
+/** Describes the first issue. */
+export function refusalOf([issue]: readonly Issue[], field: string): { field: string; problem: string } {
+  const path = keysOf(issue).map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`));
+  return { field: field + path.join(""), problem: issue?.message ?? "is invalid" };
 }

@@ -14,7 +14,7 @@ import {
   taskSpec,
 } from "../base/options.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
-import { validate } from "../base/values.js";
+import type { Schema } from "../base/values.js";
 import { withoutSourceHashes } from "../client/cache.js";
 import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
 import type * as Api from "../generated/api.js";
@@ -53,13 +53,15 @@ export interface Child {
   /** Undefined for a plan. */
   task?: TaskRef;
   outcome(entry: Entry): unknown;
+  /** The schema of its result. */
+  output?: Schema;
 }
 
 type Options = ArrayOptions & ChildOptions;
 
-function taskChild(task: Api.TaskSpec, args: unknown, { detach, name }: ChildOptions, outcome = callOutcome): Child {
+function taskChild(task: Api.TaskSpec, args: unknown, { detach, name }: ChildOptions): Child {
   const call = { task, is_detached: detach, has_priority: task.priority !== undefined };
-  return { name: name ?? (task.type as string), call, args, outcome };
+  return { name: name ?? (task.type as string), call, args, outcome: callOutcome };
 }
 
 /** An app refuses a call whose value would be mistaken for the results of its work. */
@@ -132,6 +134,5 @@ export function childOf(target: unknown, second?: unknown, how: object = {}, isF
   const { input, output } = task.config;
   if (input && isFromApp) checkInput(input, second);
   const spec = taskSpec(task.type, second, optionsFor(task, given, isFromApp));
-  const outcome = output && ((entry: Entry) => validate(output, callOutcome(entry), "result"));
-  return { ...taskChild(spec, second, { detach, name }, outcome), task };
+  return { ...taskChild(spec, second, { detach, name }), task, output };
 }

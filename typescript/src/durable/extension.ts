@@ -10,10 +10,12 @@ import { failedNumber } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { Scope, scopeOf } from "./places.js";
 import { waitMs } from "./rules.js";
+import type { SeenValues } from "./seen_values.js";
 
 export { checkName, Key, withSuffix } from "./entries.js";
 export type { Front } from "./front.js";
 export { batches, type Started } from "./handles.js";
+export { checkSteady } from "./inputs.js";
 export { misfitSignal, withdrawal } from "./outcomes.js";
 export { encodeReply, type IncomingRequest } from "./requests.js";
 export { Restarting } from "./restarts.js";
@@ -102,6 +104,15 @@ export class Runtime {
 
   get calls(): readonly Call[] {
     return this.#machine.matcher.calls;
+  }
+
+  get seen(): SeenValues {
+    return this.#journal.seen;
+  }
+
+  /** How often the run has restarted. */
+  get generation(): number {
+    return this.#journal.link.assignment.journal?.generation ?? 0;
   }
 
   get shouldRestart(): boolean {

@@ -250,7 +250,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const throws = signalTimeoutRaises && !("default" in how);
     const outcome = (entry: Entry) => {
       if (entry.key.kind !== "signal") return throws ? this.#giveUp(entry, new SignalTimeoutError(name)) : fallback;
-      const value = signalOutcome(entry, schema);
+      const value = signalOutcome(entry, schema, this.#journal.seen);
       return predatesEdition ? value : (value ?? null); // an empty signal must not look like a timeout
     };
     return Pending.of(this.#journal, this.#waitForSignal(name, timeout), outcome);
@@ -492,14 +492,17 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   }
 
   #call([target, second, how]: ChildArguments): Promise<unknown> {
-    const { name, call, args, outcome, task } = childOf(target, second, how, this.#source.policy.refusesMisuse);
-    const { link } = this.#journal;
+    const { name, call, args, outcome, output, task } = childOf(target, second, how, this.#source.policy.refusesMisuse);
+    const { link, seen } = this.#journal;
     if (task?.handler) link.noteChild?.(task);
     const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;
     const body = snapshotOf({ call: sent }); // only arguments that can be stored have a fingerprint
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
-    return Pending.of(this.#journal, this.#journal.call(spec), outcome);
+    return Pending.of(this.#journal, this.#journal.call(spec), (entry) => {
+      const result = outcome(entry);
+      return output ? seen.parse(output, result, { id: entry.number, field: "result" }) : result;
+    });
   }
 
   /** In a run whose function has since moved into an app, the error counts as a bug: it parks, and undoes nothing. */

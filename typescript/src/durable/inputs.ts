@@ -27,13 +27,12 @@ export function checkInput(schema: Schema, input: unknown): { parsed: unknown } 
   return undefined;
 }
 
-/** Parses a workflow's input. Throws if a replay would get another value, as from a random default. */
-export async function parseForReplays(schema: Schema, stored: unknown): Promise<unknown> {
-  const first = await validate(schema, copyOf(stored), "payload");
-  const second = await validate(schema, stored, "payload");
-  if (!differ(first, second)) return second;
-  const advice = "in place of a random or timed default, use ctx.uuid() or ctx.now()";
-  throw invalid("input", "the schema gives another value each time, and so would in each replay", advice);
+/** Throws if an entity's restart would give it another input, as from a random default. */
+export async function checkSteady(schema: Schema, stored: unknown): Promise<void> {
+  const parse = () => validate(schema, copyOf(stored), "payload");
+  if (!differ(await parse(), await parse())) return;
+  const advice = "in place of a random or timed default, put ctx.uuid() or ctx.now() into the state";
+  throw invalid("input", "the schema gives another value each time, and so would at each restart of ctx.serve", advice);
 }
 
 /** Throws if a restart would reset a part of the input, or transform it again. An explicit `undefined` resets it. */

@@ -20,6 +20,7 @@ import { type Scope, unscoped } from "./places.js";
 import { Races } from "./races.js";
 import { Restart } from "./restarts.js";
 import { requireLevel } from "./rules.js";
+import { SeenValues } from "./seen_values.js";
 import { Steps } from "./steps.js";
 import { Strays } from "./strays.js";
 
@@ -30,6 +31,7 @@ export class Journal {
   /** Others may read it, and change it only through {@link tell}. */
   readonly machine: Machine;
   readonly steps: Steps;
+  readonly seen: SeenValues;
   readonly functionEnd: FunctionEnd;
   readonly outside: OutsideWork;
   readonly restart = new Restart(this);
@@ -52,6 +54,10 @@ export class Journal {
   constructor(readonly link: Link) {
     this.machine = new Machine(link.assignment.journal ?? {}, link.policy, performance.now());
     this.steps = new Steps(this);
+    this.seen = new SeenValues(link, {
+      read: (key) => this.machine.ledger.closed.get(key.id)?.value,
+      write: (key, value) => unscoped(() => this.tell((machine) => machine.recordMemo(key.toJSON(), value))),
+    });
     this.functionEnd = new FunctionEnd(link, this.machine, (message) => this.find("hidden_error", message));
     this.outside = new OutsideWork(link, (kind, message) => this.findOnce(kind, message));
     this.#host = {

@@ -1,7 +1,7 @@
 // The messages that a function sends to other runs. The node delivers each in the command that records it.
 import type { Duration } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
-import { encodeJson, type Schema, validate } from "../base/values.js";
+import { encodeJson, type Schema } from "../base/values.js";
 import type { Handle } from "../client/handle.js";
 import type { KeyedHandle } from "../client/keyed.js";
 import { addressOf, Reader } from "../client/reader.js";
@@ -65,6 +65,6 @@ export function askFor<Reply>(
   const timeout_ms = waitMs(journal.link.policy, timeout, "timeout", 1);
   return Pending.of(journal, deliver(journal, "ask", message, { timeout_ms }), (entry) => {
     const reply = stepOutcome(entry);
-    return schema ? validate(schema, reply, "reply") : reply;
+    return schema ? journal.seen.parse(schema, reply, { id: entry.number, field: "reply" }) : reply;
   });
 }

@@ -10,8 +10,9 @@ import {
   TaskFailedError,
   TaskStoppedError,
 } from "../base/errors.js";
-import { decode, type Schema, validate } from "../base/values.js";
+import { decode, type Schema } from "../base/values.js";
 import { type Entry, Key } from "./entries.js";
+import type { SeenValues } from "./seen_values.js";
 
 /** What code has thrown, which can be any value, even undefined. */
 export interface Thrown {
@@ -70,10 +71,11 @@ export function isWithdrawal(error: unknown): boolean {
 const misfitSignals = new WeakMap<object, Key>();
 
 /** A signal's value, as its schema gives it. */
-export function signalOutcome(entry: Entry, schema: Schema | undefined): unknown {
+export function signalOutcome(entry: Entry, schema: Schema | undefined, seen: SeenValues): unknown {
   if (entry.key?.kind !== "signal") return undefined;
   if (!schema) return valueOfEntry(entry);
-  return validate(schema, valueOfEntry(entry), "signal").catch((error) => {
+  const source = { id: entry.number, field: "signal", keepsRefusal: true };
+  return seen.parse(schema, valueOfEntry(entry), source).catch((error) => {
     if (hasCode(error, "invalid_argument")) misfitSignals.set(error, Key.of(entry));
     throw error;
   });

@@ -82,5 +82,5 @@ checkMethods("request", IncomingRequest, { reply: takes("value"), reject: takes(
 export async function requestOutcome(journal: Journal, entry: Entry, schema: Schema | undefined): Promise<unknown> {
   if (entry.key.kind !== "signal") return undefined;
   journal.tell((machine) => machine.tookRequest({ expectsReply: Boolean(entry.is_request) }));
-  return new IncomingRequest(journal, entry, await signalOutcome(entry, schema));
+  return new IncomingRequest(journal, entry, await signalOutcome(entry, schema, journal.seen));
 }

@@ -6,11 +6,10 @@ import { hasCode, TaskStoppedError } from "../base/errors.js";
 import { copyOf, stringify } from "../base/json.js";
 import { inputsOf } from "../base/markers.js";
 import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
-import { encodeResult, type FileRef, roundTrip, validate } from "../base/values.js";
+import { encodeResult, type FileRef, roundTrip, type Schema, validate } from "../base/values.js";
 import { isBug, isFinalFailure, UnfitPayload } from "../durable/bugs.js";
 import { attemptsCeiling, missingOptions } from "../durable/declared.js";
 import { hasHistory } from "../durable/entries.js";
-import { parseForReplays } from "../durable/inputs.js";
 import { followJoins } from "../durable/joins.js";
 import { Journal } from "../durable/journal.js";
 import type { Link } from "../durable/link.js";
@@ -470,8 +469,7 @@ export class Attempt implements Link {
     let [stored, input]: unknown[] = [];
     try {
       stored = inputOf(this);
-      const parse = hasEdition(task) && isWorkflow(task) ? parseForReplays : validate;
-      input = task.config.input ? await parse(task.config.input, stored, "payload") : stored;
+      input = task.config.input ? await this.#parseInput(task.config.input, stored) : stored;
     } catch (error) {
       throw hasCode(error, "invalid_argument") ? new UnfitPayload(error.message) : error;
     }
@@ -487,6 +485,11 @@ export class Attempt implements Link {
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns.
     return isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
+  }
+
+  #parseInput(schema: Schema, stored: unknown): Promise<unknown> {
+    if (!hasEdition(this.task) || !isWorkflow(this.task)) return validate(schema, stored, "payload");
+    return this.journal.seen.parse(schema, stored, { id: "input", field: "payload" });
   }
 
   #ended(): Body {

@@ -161,6 +161,13 @@ export class Machine {
     this.actions.push(WAKE);
   }
 
+  /** Records a memo ahead of all later calls. Nothing awaits it, so it moves no position. */
+  recordMemo(key: Api.JournalKey, value: unknown): void {
+    if (this.ending || !this.policy.startsWork) return;
+    const record: Api.JournalRecord = { key, is_marker: true, step: { outcome: "completed", value } };
+    this.#records.send(record, undefined, false, { hasNote: false }); // the node cannot reject a taken signal
+  }
+
   /** The call is a part of the claim's batch. */
   claim(call: Call, claim: Claim): void {
     this.signals.claim(call, claim);

@@ -69,6 +69,8 @@ const PLAIN = {
   undoPersists: false,
   /** The value of a step that has noticed its stop or timeout may be partial, and does not count. */
   dropsStoppedValues: false,
+  /** The output of a schema is recorded, so that a replay gets the same. */
+  keepsValues: false,
 
   hasNode: true,
   /** The node takes shields, withdrawals, sends and parking. */
@@ -124,6 +126,7 @@ const ROWS = {
     followsJoins: true,
     heedsDeclared: true,
     keepsGuardAnswers: true,
+    keepsValues: true,
     refusesMisuse: true,
     reportsSkippedCleanup: true,
     runsSingleOnce: true,
@@ -136,9 +139,9 @@ const ROWS = {
   kept_limits: { ownsChildren: true },
   replay_always: { avoidsReplays: false, lingers: false, replaysAlways: true },
   unguarded: { predatesEdition: true },
-  old_journal: { hasDigests: false },
+  old_journal: { hasDigests: false, keepsValues: false },
   level_21: { hasUndo: false },
-  old_node: { hasLevel: false, hasUndo: false, opensSteps: false, parks: false },
+  old_node: { hasLevel: false, hasUndo: false, keepsValues: false, opensSteps: false, parks: false },
   local: { avoidsReplays: false, awaitsUnknownWork: false, hasNode: false, lingers: false, suspends: false },
   dry: {
     abandonsStalls: true,

@@ -29,7 +29,7 @@ export class Records {
   }
 
   /** Completes and sends a record. The answer to a quiet one lists no other entries. Returns the id of its Send. */
-  send(record: Api.JournalRecord, call: Call | undefined, wantsQuiet: boolean): number {
+  send(record: Api.JournalRecord, call: Call | undefined, wantsQuiet: boolean, { hasNote = true } = {}): number {
     const id = this.#newId();
     if (wantsQuiet || this.#newsId) {
       record.is_quiet = true;
@@ -37,7 +37,7 @@ export class Records {
       record.known_number = this.ledger.knownNumber;
       this.#newsId = id;
     }
-    this.actions.push({ type: "send", id, record, note: this.#takeNote(), call });
+    this.actions.push({ type: "send", id, record, note: hasNote ? this.#takeNote() : undefined, call });
     return id;
   }
 

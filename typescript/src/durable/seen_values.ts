@@ -1,0 +1,105 @@
+// Keeps the output of a schema the same in every replay, whatever its defaults or the clock do.
+import { deflateSync, inflateSync } from "node:zlib";
+import { invalid, TooLargeError } from "../base/errors.js";
+import { copyOf, isRecord } from "../base/json.js";
+import { type Issue, keysOf, outputOf, refusalOf, type Schema, validate } from "../base/values.js";
+import { Key, MEMO_PREFIX } from "./entries.js";
+import type { Policy } from "./machine/policy.js";
+import { changedValue, type Form, formOf, partOf, restore } from "./seen_forms.js";
+
+/** A longer memo is compressed, because the rows of a list repeat their defaults. */
+const PLAIN_CHARACTERS_MAX = 16 << 10;
+/** The node's default for a step's value. */
+const MEMO_BYTES_MAX = 1 << 20;
+
+type Memo = { output?: Form; refusal?: { field: string; problem: string } };
+
+/** Where a value comes from. */
+export interface Source {
+  /** The number of its entry. */
+  readonly id: number | "input";
+  /** Its name in errors. */
+  readonly field: string;
+  /** The function goes on after a refusal, so a replay must meet that too. Otherwise a corrected schema applies. */
+  readonly keepsRefusal?: boolean;
+}
+
+/** A memo is stored as text, because its JSON can be nested more deeply than the node allows. */
+function pack(text: string, field: string): string {
+  if (text.length <= PLAIN_CHARACTERS_MAX) return text;
+  const packed = deflateSync(text).toString("base64");
+  if (packed.length + 2 <= MEMO_BYTES_MAX) return packed;
+  throw new TooLargeError(field, "the record of what the schema has changed", packed.length + 2, MEMO_BYTES_MAX);
+}
+
+function unpack(text: string): Memo {
+  return JSON.parse(text.startsWith("{") ? text : inflateSync(Buffer.from(text, "base64")).toString());
+}
+
+/** The memos of one journal: steps that no call asks for, in which the runtime notes what the function has seen. */
+export class SeenValues {
+  readonly #memos = new Map<string, Memo[]>();
+
+  constructor(
+    private readonly link: { readonly policy: Policy; warn(message: string): void },
+    private readonly store: { read(key: Key): unknown; write(key: Key, value: unknown): void },
+  ) {}
+
+  has(name: string): boolean {
+    return this.#read(name).length > 0;
+  }
+
+  /** Records a memo before any later call, unless the journal has an equal one of this name. */
+  add(name: string, memo: Memo = {}, field = name): void {
+    const [memos, text] = [this.#read(name), JSON.stringify(memo)];
+    if (!this.link.policy.keepsValues || memos.some((earlier) => JSON.stringify(earlier) === text)) return;
+    this.store.write(new Key("step", MEMO_PREFIX + name, memos.length + 1), pack(text, field));
+    memos.push(memo);
+  }
+
+  /** An entity records and migrates its state itself, so that field of the input follows the current schema. */
+  releaseState(): void {
+    this.add("state");
+  }
+
+  /** Like `validate`. In an app, the fields that an earlier attempt has seen keep their values. */
+  parse(schema: Schema, sent: unknown, source: Source): Promise<unknown> {
+    return this.link.policy.keepsValues ? this.#parse(schema, sent, source) : validate(schema, sent, source.field);
+  }
+
+  async #parse(schema: Schema, sent: unknown, { id, field, keepsRefusal }: Source): Promise<unknown> {
+    const verdict = await schema["~standard"].validate(copyOf(sent));
+    const memos = this.#read(`${id}`);
+    const [first] = memos;
+    if (first?.refusal) throw invalid(first.refusal.field, first.refusal.problem);
+    const isEntity = id === "input" && this.has("state");
+    if (verdict.issues && !first && keepsRefusal) this.add(`${id}`, { refusal: refusalOf(verdict.issues, field) });
+    const current = verdict.issues && first && !isEntity ? undefined : outputOf(verdict, field);
+    // The earliest memo wins. A field that a deployment has added goes again if that deployment is rolled back.
+    let value = current;
+    for (const memo of memos.toReversed()) {
+      value = restore(memo.output ?? null, { sent, current: value, path: field, dropsFields: memo !== first });
+    }
+    if (verdict.issues) this.#overrule(verdict.issues, value, field);
+    else this.add(`${id}`, { output: formOf(value, sent) }, field);
+    return isEntity && isRecord(value) ? Object.assign(value, { state: partOf(current, "state") }) : value;
+  }
+
+  /** The schema refuses a value that it has accepted before. Throws only if it needs a field that the value lacks. */
+  #overrule(issues: readonly Issue[], value: unknown, path: string): void {
+    const missing = issues.filter((issue) => keysOf(issue).reduce(partOf, value) === undefined);
+    const { field, problem } = refusalOf(missing.length > 0 ? missing : issues, path);
+    if (missing.length > 0) throw changedValue(field, problem, "this run has no such field, so give it a default");
+    this.link.warn(`the run keeps a value that its schema has accepted before, and now refuses: ${field}: ${problem}`);
+  }
+
+  #read(name: string): Memo[] {
+    const memos = this.#memos.get(name) ?? [];
+    this.#memos.set(name, memos);
+    for (;;) {
+      const value = this.store.read(new Key("step", MEMO_PREFIX + name, memos.length + 1));
+      if (value === undefined) return memos;
+      memos.push(unpack(value as string));
+    }
+  }
+}
