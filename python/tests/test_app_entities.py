@@ -141,6 +141,45 @@ def test_a_value_that_the_annotation_refuses_waits_for_newer_code(scene):
     assert balance_of(ada) == 50
 
 
+def test_an_operator_drops_a_kept_signal_with_the_printed_commands(scene):
+    def wire(ctx, state, cents: int):
+        return (yield from deposit(ctx, state, cents))
+
+    ada = account_of(scene, wire)
+    *_, run = [run_of(scene, ada.signal("wire", cents)) for cents in (100, "50", 1)]
+    old = scene.work()
+    commands = f"hivectl task signal {run.task_id} ctx.drop:0.2 && hivectl task retry {run.task_id}"
+    assert commands in scene.wait_parked(run)
+    stop(old)
+    run.signal("ctx.drop:0.2")
+    scene.client.retry_task(run.task_id)
+    old = scene.work()
+    assert balance_of(ada) == 101
+    assert [group.reason for group in scene.client.list_failure_groups()] == ["message_dropped"]
+    stop(old)
+
+    def wire(ctx, state, cents):
+        return (yield from deposit(ctx, state, cents))
+
+    account_of(scene, wire)
+    scene.work()
+    assert balance_of(ada) == 101
+    assert "pile up" not in scene.log(run)
+
+
+@only_plain
+def test_a_failure_that_an_open_wait_has_followed_parks_the_entity(scene):
+    def wire(ctx, state, cents):
+        try:
+            yield ctx.step("wire", bank_of(scene), cents, max_attempts=1)
+        finally:
+            ctx.start(ctx.sleep, "later", "1h")
+
+    run = run_of(scene, account_of(scene, wire).signal("wire", 50))
+    scene.work()
+    assert "is kept" in scene.wait_parked(run)
+
+
 @dataclass
 class Balance:
     cents: int = 0

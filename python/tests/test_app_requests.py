@@ -263,6 +263,14 @@ def test_an_annotation_keeps_such_a_key(app, hive_eager):
     assert "a dict has a key that is no string" in app.task("lose")(lambda: {7: "x"}).submit().ended.message
 
 
+def test_only_an_app_checks_the_keys_of_all_items(app, caplog):
+    rows = [{"id": 1}] * 20 + [{7: "x"}]
+    task("long_rows")(echo).spec_of([rows], {})
+    assert "a dict has a key" not in caplog.text
+    with pytest.raises(InvalidArgumentError, match="a dict has a key"):
+        app.task(echo).spec_of([rows], {})
+
+
 def test_outside_an_app_such_a_key_warns_once(hive_eager, caplog):
     @task
     def keys_of_rows(rows):

@@ -56,6 +56,12 @@ def test_an_idempotency_key_creates_one_task_in_each_block(app):
         assert note.submit("a").result() == 2
 
 
+def test_a_key_remembers_only_its_latest_messages(app, hive_eager, monkeypatch):
+    monkeypatch.setattr(eager_keys, "_REMEMBERED_MAX", 2)
+    ada = account_of(app, as_plain).keyed("ada")
+    assert [ada.signal("deposit", 1, idempotency_key=key)["count"] for key in "abaca"] == [1, 2, 1, 3, 4]
+
+
 def test_outside_an_app_a_repeated_idempotency_key_gives_a_warning(hive_eager, caplog):
     note = task("note", idempotency_key="k")(lambda: None)
     assert note.submit().task_id != note.submit().task_id

@@ -17,12 +17,15 @@ from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Set, Tuple
 
 from ..context import Context
 from ..errors import InvalidArgumentError
-from ..values.codec import Codec
+from ..messages.entries import has_history
+from ..values.codec import Codec, codec_of_class
+from ..values.defaults import REPLAY_ADVICE, with_first_defaults, written
 from ..values.dict_keys import check_keys
 from ..values.hints import Hints, signature_of, text_of_annotation
 from ..values.set_order import with_sorted_sets
 from ..values.step_refs import ITEM, incomplete_values, with_values
 from ..values.step_refs import RESULT_OF as RESULT_OF  # noqa: PLC0414
+from ..values.time_zones import check_zones
 from ..values.value_types import is_union
 from .call_errors import keyword_hint, name_and_place
 
@@ -116,7 +119,7 @@ class Signature:
     def encode(self, name: str, value: Any, *, is_step: bool = False) -> Any:
         """The JSON form of one argument."""
         codec = self._codec_of(name)
-        self._check_keys(value, _WHOLE if self.is_whole else f"payload.{name}", codec)
+        self._check_losses(value, _WHOLE if self.is_whole else f"payload.{name}", codec)
         if codec is None or value is ITEM_MARKER or (self.is_whole and isinstance(value, (bytes, bytearray))):
             return value
         return codec.encode(value, may_have_steps=is_step)
@@ -137,14 +140,18 @@ class Signature:
         fields = self._fields_of(self._bind(args, kwargs))
         return function(**fields, **{self._context.name: context})
 
-    def call_arguments(self, context: Context, payload: Any, inputs: Mapping[str, Any]) -> Dict[str, Any]:
-        """The keyword arguments that run a task: those of :meth:`arguments_of`, the item and the context."""
+    def call_arguments(
+        self, context: Context, payload: Any, inputs: Mapping[str, Any], *, is_workflow: bool = False
+    ) -> Dict[str, Any]:
+        """The keyword arguments that run a task: those of :meth:`arguments_of`, the item and the context. An app's
+        workflow gets the same defaults in every replay."""
         item = (context.item,) if context.item_count else ()
         if (inputs or item) and not context._assignment.get("is_payload_resolved"):
             for warning in incomplete_values(payload, context._assignment.get("inputs", ()), inputs):
                 context.log(f"hive: {warning}", "stderr")
             payload = self._with_values(payload, inputs, item, context)
-        arguments = self._decoded(self._checked(payload))
+        fields = self._checked(payload)
+        arguments = self._as_first_seen(fields, context) if is_workflow and self._has_edition else self._decoded(fields)
         return arguments if self._context is None else {**arguments, self._context.name: context}
 
     def steps_for_bytes(self, payload: Any) -> Set[str]:
@@ -159,7 +166,7 @@ class Signature:
     def encode_result(self, value: Any) -> Any:
         """The JSON form of what the function returned; bytes stay bytes. Raises InvalidArgumentError."""
         codec = self.result_codec
-        self._check_keys(value, "result", codec)
+        self._check_losses(value, "result", codec)
         if codec is None or (isinstance(value, (bytes, bytearray)) and (codec.is_binary or not self._is_strict)):
             return value
         return codec.encode_result(value)
@@ -167,7 +174,7 @@ class Signature:
     def check_no_result(self) -> None:
         """Raises InvalidArgumentError if the task is strict, and its function must not return None."""
         if self._is_strict and self.result_codec is not None:
-            self.result_codec.check_none()
+            self.result_codec.check(None)
 
     def decode_result(self, plain: Any) -> Any:
         """The value that the function returned."""
@@ -197,7 +204,9 @@ class Signature:
         code = getattr(inspect.unwrap(self._function), "__code__", None)
         return code is not None and _names_item(code)
 
-    def _check_keys(self, value: Any, field: str, codec: Optional[Codec]) -> None:
+    def _check_losses(self, value: Any, field: str, codec: Optional[Codec]) -> None:
+        if codec is not None and self._has_edition:
+            check_zones(value, field, codec.received)
         if isinstance(value, (dict, list, tuple)):
             check_keys(value, field, self._name, is_error=self._has_edition, rebuild=codec.received if codec else None)
 
@@ -256,6 +265,27 @@ class Signature:
                 "is not a parameter of the task function", field=f"payload.{min(fields.keys() - self._names)}"
             )
         return fields
+
+    def _as_first_seen(self, fields: Dict[str, Any], context: Any) -> Dict[str, Any]:
+        defaults = {name: self._signature.parameters[name].default for name in self._names - fields.keys()}
+        defaults = {name: value for name, value in defaults.items() if value is None or written(value) is not None}
+
+        def rebuild(data: Dict[str, Any]) -> Dict[str, Any]:
+            arguments = {**defaults, **self._decoded(data)}
+            for name in (defaults.keys() & data.keys()) - self._codecs.keys():  # only its default shows the type
+                if data[name] is not None and (codec := codec_of_class(defaults[name].__class__, f"payload.{name}")):
+                    arguments[name] = codec.decode(data[name])
+            return arguments
+
+        def remember(filled: Mapping[str, Any]) -> Any:
+            return context._front().journal.remember("input", filled)
+
+        try:
+            return dict(with_first_defaults(fields, rebuild, remember))
+        except InvalidArgumentError as failure:
+            if has_history(context._assignment):
+                failure._reword(next_step=failure.next_step or REPLAY_ADVICE)
+            raise
 
     def _decoded(self, fields: Dict[str, Any]) -> Dict[str, Any]:
         if not self._codecs:

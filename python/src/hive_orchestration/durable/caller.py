@@ -50,6 +50,8 @@ class Caller:
         self.drivers: dict[asyncio.AbstractEventLoop, LoopDriver] = {}
         self.skipped_cleanup = ""
         """Names the first call in an exception handler that the task's cancel has refused, if that is an error."""
+        self.worked_after_number = 0
+        """The highest number that the function had received when it made a call that needs a record."""
         self._machine = journal.machine
         self._thread = thread or threading.get_ident()
         self._watches_loops = not is_direct
@@ -87,7 +89,7 @@ class Caller:
         """Identifies a call's arguments; empty if the journal has no digests."""
         if not self.journal.policy.has_digests:
             return b""
-        return fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
+        return self.journal.fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
 
     def begin(self, driver: LoopDriver | None, call: Call, spellings: Iterable[bytes] = ()) -> bool:
         """Finds the call's entry. Returns whether :meth:`give` needs its body. Raises if the call comes too late."""
@@ -106,6 +108,8 @@ class Caller:
                 if machine.ending or journal.restart or in_step.get() or not machine.policy.allows_calls:
                     self._check_call(named(call.key))
                 needs_body = machine.call(call, shield.id if shield else 0, thread, spellings)
+                if not call.is_endless:
+                    self.worked_after_number = call.seen_number
         except CancelReached as refusal:
             self._note_refusal(call, refusal.__context__)
             if Phase.CLOSING <= machine.phase < Phase.ENDED and journal.policy.owns_work:

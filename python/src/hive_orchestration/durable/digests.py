@@ -34,17 +34,21 @@ _PASSES = ((DEPTH_MAX, VALUES_MAX), (4, VALUES_MAX), (1, math.inf))
 _SHORT_TEXT_MAX = 256
 _OPAQUE = "?"
 
-
-def fingerprint(args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
-    """Identifies the arguments of a call; calls with equal arguments have equal fingerprints. Does not raise."""
-    return fingerprint_of(encodings(args, kwargs), kwargs)
+Remember = Callable[[str, Mapping[str, str]], Mapping[str, str]]
 
 
-def encodings(args: Sequence[Any], kwargs: Mapping[str, Any]) -> list[str]:
+def fingerprint(args: Sequence[Any], kwargs: Mapping[str, Any], remember: Remember | None = None) -> bytes:
+    """Identifies the arguments of a call; calls with equal arguments have equal fingerprints. Does not raise.
+
+    Fields that have their defaults are left out. With ``remember``, those are the defaults that the run saw first."""
+    return fingerprint_of(encodings(args, kwargs, remember), kwargs)
+
+
+def encodings(args: Sequence[Any], kwargs: Mapping[str, Any], remember: Remember | None = None) -> list[str]:
     """The text of each argument, with keyword arguments in the order of their names. Does not raise."""
-    texts = [_argument(value) for value in args]
+    texts = [_argument(value, remember) for value in args]
     if kwargs:
-        texts += [_argument(kwargs[name]) for name in sorted(kwargs)]
+        texts += [_argument(kwargs[name], remember) for name in sorted(kwargs)]
     return texts
 
 
@@ -69,7 +73,7 @@ class _TooLargeError(Exception):
     """The budget of a pass is spent."""
 
 
-def _argument(value: Any) -> str:
+def _argument(value: Any, remember: Remember | None = None) -> str:
     kind = type(value)
     if kind is int:
         return f"i{value:x};"
@@ -77,7 +81,7 @@ def _argument(value: Any) -> str:
         return f"s{len(value)}:{value}"
     for depth, budget in _PASSES:
         try:
-            return _Encoder(depth, budget).encode(value)
+            return _Encoder(depth, budget, remember).encode(value)
         except _TooLargeError:
             continue
         except Exception:  # such as a dict that another thread changes
@@ -88,9 +92,11 @@ def _argument(value: Any) -> str:
 class _Encoder:
     """One pass over one argument. No encoding is a prefix of another, so parts need no separators."""
 
-    __slots__ = ("_ancestors", "_budget", "_depth")
+    __slots__ = ("_ancestors", "_budget", "_defaults", "_depth", "_remember")
 
-    def __init__(self, depth: int, budget: float) -> None:
+    def __init__(self, depth: int, budget: float, remember: Remember | None = None) -> None:
+        self._remember = remember
+        self._defaults: dict[type, Mapping[str, str]] = {}
         self._depth = depth
         self._budget = budget
         self._ancestors: set[int] = set()
@@ -144,6 +150,7 @@ class _Encoder:
 
     def _fields(self, value: Any, fields: Sequence[_Field]) -> Iterable[str]:
         stored = _attribute(value, "__dict__") or {}
+        first = self._first_defaults(type(value), fields)
         for field in fields:
             try:
                 item = stored[field.name] if field.slot is None else field.slot.__get__(value)
@@ -151,8 +158,26 @@ class _Encoder:
                 continue
             if field.name == EXTRA_FIELDS:
                 yield from (self.encode(name) + self.encode(extra) for name, extra in (item or {}).items())
-            elif (text := self.encode(item)) != field.default:
+                continue
+            text = self.encode(item)
+            is_default = _hash_of(text) == first[field.name] if field.name in first else text == field.default
+            if not is_default:
                 yield self.text(field.name) + text
+
+    def _first_defaults(self, kind: type, fields: Sequence[_Field]) -> Mapping[str, str]:
+        """The hash of each field's default. A class without defaults records nothing."""
+        if self._remember is None:
+            return {}
+        if kind not in self._defaults:
+            texts = {one.name: _argument(one.value, self._remember) for one in fields if one.name != EXTRA_FIELDS}
+            has_defaults = any(text != _OPAQUE for text in texts.values())
+            hashes = {name: _hash_of(text) for name, text in texts.items()} if has_defaults else {}
+            self._defaults[kind] = self._remember(f"class:{kind.__name__}", hashes)
+        return self._defaults[kind]
+
+
+def _hash_of(text: str) -> str:
+    return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:16]
 
 
 class _PartFinder(_Encoder):
@@ -248,13 +273,15 @@ def _find_encoding(kind: Any) -> Encoding:
     fields = []
     for name, default in defaults.items():
         slot = class_attribute(kind, name)
-        fields.append(_Field(name, _argument(default), slot if type(slot) is MemberDescriptorType else None))
+        fields.append(_Field(name, default, _argument(default), slot if type(slot) is MemberDescriptorType else None))
     return lambda encoder, value: encoder.instance(value, fields)
 
 
 @dataclasses.dataclass(frozen=True)
 class _Field:
     name: str
+    value: Any
+    """The default itself."""
     default: str
     """The encoded default. Without one it is that of an opaque object, so such objects are left out too."""
     slot: MemberDescriptorType | None

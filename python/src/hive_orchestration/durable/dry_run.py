@@ -135,7 +135,9 @@ def _attempt(
     def call() -> Any:
         if arguments is not None:
             return function.signature.call(function.function, context, tuple(arguments[0]), arguments[1])
-        return function.function(**function.signature.call_arguments(context, context.payload, context.inputs))
+        is_workflow = function.durable.is_workflow
+        keywords = function.signature.call_arguments(context, context.payload, context.inputs, is_workflow=is_workflow)
+        return function.function(**keywords)
 
     def fate_of(failure: BaseException) -> Fate:
         if is_bug(failure, function.no_retry_on):

@@ -7,6 +7,7 @@ returned, and is sent the call's result.
 from __future__ import annotations
 
 import asyncio
+import functools
 import inspect
 from collections.abc import Generator, Mapping, Sequence
 from typing import Any, Callable
@@ -14,6 +15,7 @@ from typing import Any, Callable
 from ..base.running_loop import running_loop
 from ..context import current_context
 from ..messages.entries import COMPLETED, STEP, Entry, Key
+from ..values.defaults import with_first_defaults
 from .blocking import Started
 from .bugs import Foreseen, is_bug, text_of
 from .caller import Caller
@@ -110,6 +112,19 @@ class Runtime:
         """The entries of earlier attempts that the function has not asked for."""
         with self._journal as machine:
             return list(machine.matcher.unasked.values())
+
+    def has_called_since(self, number: int) -> bool:
+        """Whether the function has made a call after it received the result with this number."""
+        return self._caller.worked_after_number >= number
+
+    def remember(self, subject: str, fields: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Records the fields that this memo lacks, and returns all that it has. Only an app's workflow has memos."""
+        return self._journal.remember(subject, fields)
+
+    def as_first_seen(self, entry: Entry, rebuild: Callable[[Any], Any]) -> Any:
+        """``rebuild`` of the entry's JSON value, with the same defaults in every replay."""
+        data, remember = entry.fields.get("value"), functools.partial(self.remember, str(entry.number))
+        return with_first_defaults(data, rebuild, remember) if self._journal.policy.keeps_values else rebuild(data)
 
     def is_unasked(self, key: Key) -> bool:
         """Whether the entry is one of those."""

@@ -37,6 +37,7 @@ from ..messages.exchange import encode, signed_milliseconds
 from ..messages.specs import _names, _put_payload, _time_text
 from ..reports.failures import sendable
 from ..values.dict_keys import check_keys
+from ..values.time_zones import check_zones
 from . import groups, values
 from .caller import Caller
 from .changed_arguments import Argument, ChangedArguments
@@ -56,6 +57,7 @@ from .pending import Pending
 from .places import scope_here
 from .renames import checked_outcome
 from .requests import Request
+from .seen import stable
 from .shields import Shield
 from .spellings import spellings_of
 from .step_options import StepOptions, misfit_of
@@ -134,14 +136,15 @@ class Front:
         hint, raises, tries_max = options.result_type, options.raises, options.retry.get("max_attempts", 0)
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
         journal, driver = self.journal, self.caller.driver()
-        outcome = functools.partial(values.step_outcome, codec)
+        outcome: Outcome = functools.partial(values.step_outcome, codec)
         if codec is not None and journal.machine.matcher.unasked and journal.policy.checks_renames:
             outcome = functools.partial(checked_outcome, journal, codec)
+        outcome = stable(journal, codec, outcome)
         if raises:
             outcome = functools.partial(typed_outcome, raises, outcome)
         arguments, records_digest, mutable = self._identify(STEP, name, args, kwargs)
         call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch, tries_max=tries_max)
-        if not self.caller.begin(driver, call, spellings_of(function, args, kwargs)):
+        if not self.caller.begin(driver, call, spellings_of(journal, function, args, kwargs)):
             return self.caller.give(driver, call, None, outcome, waits=waits)
         is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
@@ -196,7 +199,8 @@ class Front:
         """See :meth:`Context.ask`."""
         self.journal.require_level("ctx.ask()", "1.3.0")
         timing = {} if timeout is None else {"timeout_ms": max(_milliseconds(timeout, "timeout"), 1)}
-        outcome = functools.partial(reply_outcome, values.codec_for(result_type, is_strict=True))
+        codec = values.codec_for(result_type, is_strict=True)
+        outcome = stable(self.journal, codec, functools.partial(reply_outcome, codec))
         return self._deliver(ASK, Receiver(target), name, value, timing=timing, outcome=outcome, waits=waits)
 
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:
@@ -253,7 +257,7 @@ class Front:
         if rejection is not None:
             body.update(is_rejected=True, message=sendable(rejection[:_MESSAGE_MAX]))
         # A replay encodes it too, because the function may have caught the error of a bad value.
-        self._check_keys(value if expects_reply else None, f"the reply to {request.name}")
+        self._check_losses(value if expects_reply else None, f"the reply to {request.name}")
         text = values.reply_json(value) if expects_reply and value is not None else b""
         if request in self._answered:
             journal.note(USAGE, f"the function answers {described(request)} twice; call reply or reject only once")
@@ -309,15 +313,15 @@ class Front:
         has_modules = bool(journal.context._assignment.get("attempts_left"))
         kwargs, expects_result = checked_options(target, kwargs) if journal.policy.refuses_misuse else (kwargs, False)
         child = child_of(target, args, kwargs, has_modules=has_modules)
-        outcome = functools.partial(values.call_outcome, child.codec)
+        outcome = stable(journal, child.codec, functools.partial(values.call_outcome, child.codec))
         if isinstance(target, str):
-            self._check_keys(child.arguments, f"the child {target}", "payload")
+            self._check_losses(child.arguments, f"the child {target}", "payload")
         if expects_result and target is None:
             outcome = functools.partial(definition_outcome, outcome)
         arguments, records_digest, _ = self._identify(CALL, child.name, *child.arguments)
         call = Call(CALL, child.name, arguments, is_detached=child.is_detached, records_digest=records_digest)
         body = None
-        if self.caller.begin(driver, call, spellings_of(target, *child.arguments)):
+        if self.caller.begin(driver, call, spellings_of(journal, target, *child.arguments)):
             try:
                 body = {"call": _snapshot(child.call(), journal)}
             except Exception:
@@ -335,7 +339,7 @@ class Front:
         body: dict[str, Any] = {}
         if signal is not None:
             check_name(signal)
-            self._check_keys(value, f"the message {signal}")
+            self._check_losses(value, f"the message {signal}")
             body = _snapshot({"signal": signal, "value": value}, journal)
         name = derived_name(child.key.name, ".id" if signal is None else f".signal:{signal}")
         outcome = functools.partial(values.send_outcome, signal is None)
@@ -426,7 +430,9 @@ class Front:
             causes.append("the task's cancel reaches it only at a journal call, so wait with ctx.signal or in a step")
         return next(filter(None, causes), "")
 
-    def _check_keys(self, value: Any, subject: str, field: str = "value") -> None:
+    def _check_losses(self, value: Any, subject: str, field: str = "value") -> None:
+        if self.journal.policy.refuses_misuse:
+            check_zones(value, field)
         try:
             check_keys(value, field, subject, is_error=self.journal.policy.refuses_misuse)
         except InvalidArgumentError as failure:  # the receiver's annotation is unknown here
@@ -456,7 +462,7 @@ class Front:
     ) -> Any:
         journal, driver = self.journal, self.caller.driver()
         check_name(name)
-        self._check_keys(value, f"the message {name}")
+        self._check_losses(value, f"the message {name}")
         is_own = receiver.address.get("task_id") == journal.context.task_id  # a rerun has another id
         arguments = self.caller.fingerprint((None if is_own else receiver.address, value), {})
         call = Call(kind, name if kind == ASK else derived_name("send:", name), arguments)
@@ -471,7 +477,10 @@ class Front:
             with self.journal as machine:
                 machine.signals.note_misfit(signal)
 
-        return values.signal_reader(result_type, default, note_misfit, is_strict=self.journal.policy.checks_signals)
+        journal = self.journal
+        outcome = values.signal_reader(result_type, default, note_misfit, is_strict=journal.policy.checks_signals)
+        codec = None if result_type is values.UNCHECKED else values.codec_for(result_type, is_strict=True)
+        return stable(journal, codec, outcome)
 
     def _receive(self, call: Call, decode: Outcome, entry: Entry) -> Request | None:
         if entry.key.kind != SIGNAL:

@@ -15,6 +15,7 @@ from ..messages.entries import Key
 from ..reports.encoding import encode_record, name_of, to_json
 from ..reports.failures import type_name
 from .bugs import TIMEOUT_ADVICE
+from .digests import fingerprint
 from .link import Item, Link, in_background, refusal_of
 from .machine.calls import Call
 from .machine.core import Machine
@@ -200,6 +201,18 @@ class Journal:
             self._skip_time(verdict.keys)
             return Idle()
         return verdict
+
+    def remember(self, subject: str, fields: Mapping[str, Any]) -> Mapping[str, Any]:
+        """See :meth:`Memos.add`. Nothing is known unless the policy keeps values."""
+        if not self.policy.keeps_values:
+            return fields
+        with self as machine:
+            may_send = self.policy.starts_work and machine.phase <= Phase.CLOSING
+            return machine.memos.add(subject, fields, may_send=may_send)
+
+    def fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
+        """Identifies a call's arguments in this run."""
+        return fingerprint(args, kwargs, self.remember if self.policy.keeps_values else None)
 
     def start_early(self) -> None:
         """A plain function goes on beside its new work."""

@@ -8,10 +8,10 @@ from typing import Any
 
 from ..authoring.tasks import TaskFunction
 from ..values.hints import signature_of
-from .digests import fingerprint
+from .journal import Journal
 
 
-def spellings_of(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Iterator[bytes]:
+def spellings_of(journal: Journal, function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Iterator[bytes]:
     """The fingerprints of a call, for each number of arguments that it could pass by position."""
     try:
         is_task = isinstance(function, TaskFunction)
@@ -20,9 +20,9 @@ def spellings_of(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) 
     except (TypeError, ValueError):  # it has no signature, or the arguments do not fit
         return
     positional, keywords = list(bound.args), bound.kwargs
-    yield fingerprint(positional, keywords)
+    yield journal.fingerprint(positional, keywords)
     for parameter in reversed(list(signature.parameters.values())[: len(positional)]):
         if parameter.kind is not Parameter.POSITIONAL_OR_KEYWORD:
             return
         keywords[parameter.name] = positional.pop()
-        yield fingerprint(positional, keywords)
+        yield journal.fingerprint(positional, keywords)

@@ -29,8 +29,8 @@ from ..reports.encoding import to_json
 from ..reports.failures import failure_report, sendable, traceback_of, type_name
 from ..values.codec import Codec, MissingAnnotationError
 from ..values.dict_keys import check_keys
+from ..values.time_zones import check_zones
 from .changed_arguments import Argument, ChangedArguments, can_change, copied, states_of
-from .digests import fingerprint
 from .journal import Chore, Journal
 from .link import in_background
 from .machine.calls import Call
@@ -89,7 +89,7 @@ class Body:
 
     def has_other_arguments(self) -> bool:
         """Whether they have changed since the call, as far as a digest shows. A try's own copies do not count."""
-        return self.has_objects and self.call.fingerprint not in (b"", fingerprint(self.args, self.kwargs))
+        return self.has_objects and self.call.fingerprint not in (b"", self.journal.fingerprint(self.args, self.kwargs))
 
     def call_on_own_thread(self) -> Any:
         """Calls the function with its caller's locale, and with connections of its own."""
@@ -343,8 +343,10 @@ class Step:
             problem = f"an argument has changed during the step {self.key.name!r}, but a replay skips that step"
             self.journal.note(MUTATED, f"{problem}; return the new value instead")
         try:
+            rebuild = None if codec is None else codec.received
+            if codec is not None and policy.refuses_misuse:
+                check_zones(value, "result", rebuild)
             if isinstance(value, (dict, list, tuple)):
-                rebuild = None if codec is None else codec.received
                 check_keys(
                     value, "result", f"the step {self.key.name}", is_error=policy.refuses_misuse, rebuild=rebuild
                 )

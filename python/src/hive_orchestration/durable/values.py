@@ -257,9 +257,14 @@ def _checked_signal_outcome(
         except InvalidArgumentError as cause:
             failure = InvalidArgumentError(f"{described(entry.key)} does not fit its result_type: {cause.message}")
             failure._reword(field=cause.field)
-    vars(failure)["_signal"] = entry.key
     note_misfit(entry.key)
-    raise failure
+    raise as_misfit(entry.key, failure)
+
+
+def as_misfit(signal: Key, failure: Failure) -> Failure:
+    """Marks ``failure`` as caused by the value of this signal."""
+    vars(failure)["_signal"] = signal
+    return failure
 
 
 def misfit_signal(failure: BaseException) -> Key | None:

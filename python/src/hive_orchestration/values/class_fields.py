@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import itertools
 from collections import deque
-from collections.abc import Callable, Collection, Container, Iterable
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Set
 from typing import Any, NamedTuple, Optional, get_type_hints
 
 from .value_types import is_model, is_struct
+
+_SCALARS = frozenset((str, int, float, bool, type(None)))
 
 
 class ClassField(NamedTuple):
@@ -88,6 +91,29 @@ def given_fields(value: Any, data: Container[str]) -> Collection[str]:
 def declaration_of(kind: Any, name: str) -> Any:
     """The object with a field's ``default`` and ``default_factory``, in a model or a dataclass; otherwise None."""
     return (getattr(kind, "model_fields", None) or getattr(kind, "__dataclass_fields__", {})).get(name)
+
+
+def objects_in(value: Any) -> Iterator[tuple[type, list[Any]]]:
+    """A value and its keys, members and public fields at any depth, without JSON scalars. They come in groups of one
+    class, which is much faster than looking at each."""
+    level, seen = [value], {}
+    while level:
+        groups: dict[Any, list[Any]] = {}
+        for part in level:
+            if type(part) not in _SCALARS and id(part) not in seen:
+                seen[id(part)] = part
+                groups.setdefault(type(part), []).append(part)
+        yield from groups.items()
+        level = list(itertools.chain.from_iterable(itertools.starmap(_members_of, groups.items())))
+
+
+def _members_of(kind: Any, group: list[Any]) -> Iterable[Any]:
+    if issubclass(kind, Mapping):
+        return itertools.chain(*group, *(one.values() for one in group))
+    if issubclass(kind, (list, tuple, deque, Set)):
+        return itertools.chain(*group)
+    names = [name for name, field in (fields_of(kind) or {}).items() if not field.is_private]
+    return [getattr(one, name, None) for name in names for one in group]
 
 
 def _model_fields(kind: Any) -> Any:

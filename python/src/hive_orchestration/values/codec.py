@@ -93,10 +93,10 @@ class Codec:
         """The value as its receiver would get it."""
         return self.decode(json.loads(json.dumps(self._to_plain(value))))
 
-    def check_none(self) -> None:
-        """Raises InvalidArgumentError if the annotation is supported and rules out None."""
-        if not self._unsupported:
-            self._from_plain(None)
+    def check(self, data: Any) -> None:
+        """Raises InvalidArgumentError if the annotation is checked and supported, and refuses this JSON form."""
+        if self._is_checked and not self._unsupported:
+            self._from_plain(data)
 
     def decode_result(self, data: Any) -> Any:
         """Rebuilds a result. Unless the task is strict, one that does not fit stays plain JSON, with a warning."""

@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 from collections import Counter, abc
 from contextlib import suppress
+from itertools import islice
 from typing import Annotated, Any, Callable, Literal, get_args, get_origin
 
 from ..errors import InvalidArgumentError
@@ -16,6 +17,7 @@ _NONE = type(None)
 _KEY_TYPES = frozenset((int, float, bool, _NONE))
 _TEXT = frozenset((str,))
 _SCALARS = _KEY_TYPES | _TEXT
+_WARNING_ITEMS_MAX = 20
 
 
 def has_scalar_keys(hint: Any) -> bool:
@@ -47,8 +49,11 @@ def check_keys(
     value: Any, field: str, function: str, *, is_error: bool, rebuild: Callable[[Any], Any] | None = None
 ) -> None:
     """Warns once, or raises InvalidArgumentError, if a key in the value's dicts and lists would arrive as a string.
-    ``rebuild`` gives the value that arrives, if it has an annotation."""
+    ``rebuild`` gives the value that arrives, if it has an annotation.
+
+    A warning looks only at the first 20 items of each list and dict, so that a large value costs no more."""
     try:
+        value = value if is_error else _first_items(value)
         lost = _count_other_keys(value)
         if lost and rebuild is not None:
             lost = _count_lost_keys(value, rebuild(value))
@@ -61,6 +66,12 @@ def check_keys(
     if is_error:
         raise InvalidArgumentError(problem, field=field, next_step=advice)
     warn_of_change((function, field), field, function, problem, advice)
+
+
+def _first_items(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key: _first_items(part) for key, part in islice(value.items(), _WARNING_ITEMS_MAX)}
+    return list(map(_first_items, value[:_WARNING_ITEMS_MAX])) if isinstance(value, (list, tuple)) else value
 
 
 def _count_other_keys(value: Any) -> int:

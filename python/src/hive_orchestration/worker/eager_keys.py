@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextvars
 import threading
+from collections import Counter, OrderedDict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Callable, NamedTuple
@@ -16,6 +17,7 @@ from ..messages.entries import COMPLETED, SIGNAL, Key
 from ..messages.specs import Spec
 
 _SIGNALS_MAX = 1000  # Entities that keep signaling each other would never rest.
+_REMEMBERED_MAX = 10_000  # idempotency keys of one mailbox
 _BUSY_SECONDS = 60.0
 _NEEDS_NODE = "test this with a node, such as the fixture hive_server"
 
@@ -37,6 +39,8 @@ class SentMessage:
     """A SignalTaskRequest, and its reply once there is one."""
 
     body: Mapping[str, Any]
+    count: int
+    """Its position among the messages of its name."""
     reply: Mapping[str, Any] | None = None
 
 
@@ -81,6 +85,10 @@ class MailboxLink(EagerLink):
             entry = self._close(key, outcome=COMPLETED, value=body["value"], is_request="is_request" in body)
         return {"last_number": entry["number"]}
 
+    def restart(self) -> None:
+        super().restart()
+        self._taken.clear()
+
     def _apply(self, key: Key, record: Mapping[str, Any]) -> Mapping[str, Any]:
         if (reply := record.get("reply")) is None:
             return super()._apply(key, record)
@@ -106,7 +114,8 @@ class Mailbox:
         self._start = start
         self._spec: Spec = {}
         self._run: tuple[MailboxLink, Resume] | None = None
-        self._sent: dict[str, SentMessage] = {}
+        self._sent: OrderedDict[str, SentMessage] = OrderedDict()
+        self._counts: Counter[str] = Counter()
         self._waiting: list[SentMessage] = []
         self._lock = threading.Lock()
 
@@ -133,9 +142,8 @@ class Mailbox:
             for mailbox in cause.signaled:  # The list grows meanwhile.
                 mailbox._wake(cause)
         task_id = self.task.id if self.task else ""
-        count = sum(one.body["name"] == body["name"] for one in list(self._sent.values()))
         has_started = not is_replay and (earlier is None or earlier.is_final)
-        answer = {"task_id": task_id, "count": count, "is_replay": is_replay, "has_started": has_started}
+        answer = {"task_id": task_id, "count": message.count, "is_replay": is_replay, "has_started": has_started}
         return {**answer, "reply": self._reply_to(message)} if is_request else answer
 
     def _accept(self, body: Mapping[str, Any]) -> SentMessage:
@@ -145,7 +153,10 @@ class Mailbox:
         if task is not None and task.is_final and not self._may_start_again():
             raise FailedPreconditionError(f"the run of {self._subject} has {task.state}: {task.message or task.id}")
         self._spec = body["start"]
-        message = self._sent[body["idempotency_key"]] = SentMessage(body)
+        self._counts[body["name"]] += 1
+        message = self._sent[body["idempotency_key"]] = SentMessage(body, self._counts[body["name"]])
+        if len(self._sent) > _REMEMBERED_MAX:
+            self._sent.popitem(last=False)
         self._waiting.append(message)
         return message
 

@@ -386,7 +386,9 @@ class Run(Context):
             self._watch_for_stalls()
         if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable
             self._activity = watch(self)
-        return function.function(**function.signature.call_arguments(self, self.payload, self._results_of_needs()))
+        inputs, is_workflow = self._results_of_needs(), function.durable.is_workflow
+        arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
+        return function.function(**arguments)
 
     def _lacks_inputs(self) -> bool:
         """Whether the results of earlier steps were too large to come with the assignment."""

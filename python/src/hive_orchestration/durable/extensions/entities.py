@@ -17,8 +17,10 @@ from ...messages.durations import Duration
 from ...messages.entries import check_name
 from ...messages.exchange import milliseconds
 from ...reports.encoding import to_json
+from ...reports.failures import sendable
 from ...values.codec import Codec
 from ...values.hints import Hints, signature_of
+from ...values.time_zones import check_zones
 from ..extension import (
     REPLY_BYTES_MAX,
     UNCHECKED,
@@ -37,7 +39,7 @@ from ..extension import (
     run_script,
     text_of,
 )
-from .entity_failures import can_be_retried, half_done, is_deliberate, is_foreseen, kept_signal
+from .entity_failures import can_be_retried, drop_name, half_done, is_deliberate, is_foreseen, kept_signal
 from .entity_records import EntityRecords
 from .entity_restarts import IDLE, EntityRestarts
 from .entity_state import PARAMETER, EntityState
@@ -47,6 +49,7 @@ Handler = Callable[..., Any]
 
 _PAYLOAD_BYTES_MAX = 1024 * 1024  # the node's default
 _NAMES_LOGGED_MAX = 20
+_REJECTION_MAX = 1000
 
 
 def serve(
@@ -169,7 +172,13 @@ class _Entity:
     def _handle_and_record(self, request: Request, records: EntityRecords) -> Script:
         records.begin(request)
         yield from self._handle(request)
+        if self._drop_memo(request):
+            yield self._ctx.signal(drop_name(self._runtime, request), result_type=UNCHECKED)
         yield from records.wait()
+
+    def _drop_memo(self, request: Request, **fields: Any) -> Mapping[str, Any]:
+        """Empty unless an operator has allowed the entity to drop this message."""
+        return self._runtime.remember(f"drop:{entry_of(request).number}", fields)
 
     def _restart(self) -> Script:
         yield from self._shield.stop_work()
@@ -223,13 +232,21 @@ class _Entity:
         # The sender of a request learns of its failure, but that of a signal relies on the entity.
         persists = self._runtime.has_edition and not request.expects_reply
         must_keep = persists and not (self._records is not None and self._records.has_ended(request))
+        if must_keep and self._runtime.next_signal(drop_name(self._runtime, request)):
+            self._drop_memo(request, is_allowed=True)
+            must_keep = False
+        if why := self._drop_memo(request).get("misfit"):  # a newer annotation may accept the dropped value
+            return (yield self._reject(request, why))
         try:
-            value = request.value if (codec := self._codecs[request.name]) is None else codec.decode(request.value)
+            codec = self._codecs[request.name]
+            value = request.value if codec is None else self._runtime.as_first_seen(entry_of(request), codec.decode)
         except Exception as failure:  # a validator can raise anything
             why = f"{failure.field}: {failure.message}" if isinstance(failure, HiveError) else text_of(failure)
             why = f"the value does not fit the handler's annotation: {why}"
             if must_keep:  # the sender may have older or newer code
-                raise kept_signal(request, why, "deploy an annotation that accepts the value") from failure
+                raise kept_signal(self._runtime, request, why, "deploy an annotation that accepts it") from failure
+            if self._drop_memo(request):
+                self._drop_memo(request, misfit=sendable(why[:_REJECTION_MAX]))
             return (yield self._reject(request, why))
         return (yield from self._run_handler(request, value, persists=persists, must_keep=must_keep))
 
@@ -243,10 +260,9 @@ class _Entity:
             if not is_foreseen(failure, self._runtime.foreseen):
                 raise
             if must_keep and not is_deliberate(failure, self._runtime):
-                kept = kept_signal(request, text_of(failure))
                 if not can_be_retried(failure, self._runtime):
-                    raise kept from failure
-                self._ctx.log(f"hive: {kept}", "stderr")
+                    raise kept_signal(self._runtime, request, text_of(failure)) from failure
+                self._ctx.log(f"hive: the signal {entry_of(request).key} is kept for a retry of the task", "stderr")
                 raise
             return (yield from self._undo(request, scope, text_of(failure), half_done(failure, scope)))
         except asyncio.CancelledError as cancel:
@@ -255,7 +271,7 @@ class _Entity:
                 raise
             why = str(cancel) or "the handler has awaited canceled work"
             if must_keep:
-                raise kept_signal(request, why) from None
+                raise kept_signal(self._runtime, request, why) from None
             return (yield from self._undo(request, scope, why))
         in_scope.set(outer)
         return (yield from self._finish(request, scope, reply, must_keep=must_keep))
@@ -263,10 +279,13 @@ class _Entity:
     def _finish(self, request: Request, scope: Scope, reply: Any, *, must_keep: bool) -> Script:
         state = self._state
         text = state.encode()
+        if self._runtime.has_edition and (self._records is None or not self._records.has_ended(request)):
+            state.check_zones()
+            check_zones(reply if request.expects_reply else None, "reply")
         answer = json_of(reply, "reply") if request.expects_reply else b"null"
         if problem := self._excess(text, answer) or state.violation(text):
             if must_keep:
-                raise kept_signal(request, problem)
+                raise kept_signal(self._runtime, request, problem)
             return (yield from self._undo(request, scope, problem))
         self._settle(request, text)
         return (yield request.reply(Encoded(answer)))

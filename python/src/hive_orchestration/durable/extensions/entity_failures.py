@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ...context import TaskError, TaskStoppedError
 from ...errors import InvalidArgumentError
-from ...messages.entries import COMPLETED, SIGNAL
+from ...messages.entries import COMPLETED
 from ...values.value_types import is_refused_assignment
 from ..extension import Foreseen, Request, Runtime, Scope, entry_of, failed_number, members_of
 
@@ -35,15 +35,23 @@ def is_deliberate(failure: BaseException, runtime: Runtime) -> bool:
 def can_be_retried(failure: BaseException, runtime: Runtime) -> bool:
     """Whether a retry of the task would repeat the failed call. The node refuses one if other work has followed."""
     number = failed_number(failure, with_causes=False)
-    completed = (one for one in runtime.closed_entries() if one.outcome == COMPLETED and one.key.kind != SIGNAL)
-    return number > 0 and all(entry.number < number for entry in completed)
+    return number > 0 and not runtime.has_called_since(number)
 
 
-def kept_signal(request: Request, why: str, advice: str = "deal with this case in the handler") -> InvalidArgumentError:
+def drop_name(runtime: Runtime, request: Request) -> str:
+    """The name of the signal by which an operator lets the entity drop this message."""
+    return f"ctx.drop:{runtime.generation}.{entry_of(request).number}"
+
+
+def kept_signal(
+    runtime: Runtime, request: Request, why: str, advice: str = "handle this case, or raise TaskError to reject it"
+) -> InvalidArgumentError:
     """The bug that parks an entity, which then keeps the signal for new code."""
+    task = runtime.context.task_id
+    commands = f"hivectl task signal {task} {drop_name(runtime, request)} && hivectl task retry {task}"
     return InvalidArgumentError(
-        f"the signal {entry_of(request).key} cannot be handled, and is kept: {why}",
-        next_step=f"{advice}; to drop the signal, raise TaskError in the handler",
+        f"the signal {entry_of(request).key} cannot be handled, and is kept: {why:.500}",
+        next_step=f"{advice}; to drop only this signal, run: {commands}",
     )
 
 

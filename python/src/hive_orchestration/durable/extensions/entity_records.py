@@ -6,9 +6,9 @@ import json
 import re
 from collections import deque
 from collections.abc import Collection
-from typing import Any
+from typing import Any, Callable
 
-from ...messages.entries import COMPLETED, STEP, Key, suffixed_name
+from ...messages.entries import COMPLETED, STEP, Entry, Key, suffixed_name
 from ...reports.failures import sendable
 from ..extension import Call, Request, Runtime, Script, entry_of, json_of
 from .entity_state import EntityState
@@ -49,8 +49,8 @@ class EntityRecords:
             return
         name = _name_of(request, "initial")
         if (saved := self._saved(name)) is not None:
-            self._text = json_of(saved["value"])
-            self._state.adopt_initial(self._text)
+            self._text = json_of(saved.fields["value"])
+            self._adopt(saved, self._state.adopt_initial)
         self._queue(name, is_quiet=True, is_rejection=False)
 
     def has_ended(self, request: Request) -> bool:
@@ -66,14 +66,14 @@ class EntityRecords:
         self.is_new = saved is None
         kept = text
         if saved is not None:
-            kept = None if saved.get("value") is None else json_of(saved["value"])
+            kept = None if saved.fields.get("value") is None else json_of(saved.fields["value"])
             self._text = kept or self._text
         if kept is None:
             state.restore()
-        elif kept == text and (self.is_new or not state.missing_keys()):
+        elif saved is None or (kept == text and not state.missing_keys()):
             state.keep(kept)
         else:
-            state.adopt(kept)
+            self._adopt(saved, state.adopt)
         dropped = ""
         is_listed = text is None and (remark or not request.expects_reply)
         if is_listed and self._runtime.journal_level >= _DROPPED_MESSAGE_LEVEL:
@@ -89,9 +89,16 @@ class EntityRecords:
         for call in calls:
             yield self._runtime.wait_for_record(call)
 
-    def _saved(self, name: str) -> Any:
+    def _adopt(self, saved: Entry, adopt: Callable[[bytes], None]) -> None:
+        def rebuild(data: Any) -> Any:
+            adopt(json_of(data))
+            return self._state.value
+
+        self._runtime.as_first_seen(saved, rebuild)
+
+    def _saved(self, name: str) -> Entry | None:
         entry = self._runtime.closed_entry(Key(STEP, name, 1))
-        return entry.fields if entry is not None and entry.outcome == COMPLETED else None
+        return entry if entry is not None and entry.outcome == COMPLETED else None
 
     def _queue(self, name: str, *, is_quiet: bool, is_rejection: bool, dropped: str = "") -> None:
         def fields() -> dict[str, Any]:

@@ -19,7 +19,9 @@ from uuid import UUID
 from ...errors import InvalidArgumentError
 from ...reports.encoding import to_json
 from ...values.class_fields import declaration_of, fields_of
+from ...values.defaults import completed
 from ...values.references import Referable
+from ...values.time_zones import check_zones
 from ..extension import json_of, slots_of
 
 if TYPE_CHECKING:
@@ -50,6 +52,7 @@ class EntityState:
             )
         self._signature = signature
         self._codec = None if signature is None else signature._codec_of(PARAMETER)
+        self._has_edition = signature is not None and signature._has_edition
         self._copy: Any = None
         self.value = deepcopy(value) if declared is not None and _is_shared(value, declared) else value
         self._defaults = _default_keys(declared) if isinstance(value, dict) else {}
@@ -58,6 +61,7 @@ class EntityState:
         self._added: dict[str, Any] = {}  # the fields that a dict has gained since its initial state was recorded
         self.text = b""
         """The JSON of the state that was last kept."""
+        self.check_zones()
         self.keep(self.encode())
 
     def encode(self) -> bytes:
@@ -80,6 +84,11 @@ class EntityState:
         except InvalidArgumentError as failure:
             return f"the state would be invalid: {failure.field.removeprefix('payload.')}: {failure.message}"
         return ""
+
+    def check_zones(self) -> None:
+        """Raises InvalidArgumentError if a datetime in an app would lose its named zone."""
+        if self._codec is not None and self._has_edition:
+            check_zones(self.value, PARAMETER, self._codec.received)
 
     def missing_keys(self) -> list[Any]:
         """The keys of the parameter's default that a handler has deleted."""
@@ -149,7 +158,7 @@ class EntityState:
             return
         given, saved = json.loads(self.text), json.loads(text)
         if isinstance(self.value, dict) and isinstance(saved, dict):
-            self._added = {key: part for key, part in given.items() if key not in saved}
+            self._added.update((key, part) for key, part in given.items() if key not in saved)
         self.adopt(text)
 
     def adopt(self, text: bytes) -> None:
@@ -181,7 +190,9 @@ class EntityState:
 
     def _decode(self, text: bytes) -> Any:
         data = json.loads(text)
-        return data if self._codec is None else self._codec.decode(data)
+        if self._codec is None:
+            return data
+        return completed(self._codec.decode(data)) if self._has_edition else self._codec.decode(data)
 
 
 def _contains(given: Any, wanted: Any, saved: Any) -> bool:

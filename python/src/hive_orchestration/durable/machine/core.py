@@ -15,6 +15,7 @@ from .closing import Closing
 from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
 from .ledger import Ledger
 from .matching import Matcher
+from .memos import Memos
 from .policy import Policy
 from .progress import Progress
 from .protocol import (
@@ -77,6 +78,7 @@ class Machine:
         self.waits = Waits(self.ledger.closed, self.signals, self.progress, self.actions)
         self.published = Published()
         self._records = Records(self.ledger, self.signals, self.actions)
+        self.memos = Memos(self.ledger, self._records)
         self._threads = ThreadOrder(self.ledger.known_number, lambda message: self.note(THREADS, message))
         self.work = Work(self, self.ledger, self.changes, self._records, self.actions)
 

@@ -67,7 +67,7 @@ class Matcher:
         self._mismatched: set[Key] = set()
         self._told: set[tuple[str, str, str]] = set()
         for key, entry in sorted([*ledger.closed.items(), *ledger.open.items()], key=lambda item: item[0].ordinal):
-            if key.kind != SIGNAL:
+            if key.kind != SIGNAL and not entry.is_memo:
                 self._add(key, entry)
 
     def _add(self, key: Key, entry: Entry) -> None:

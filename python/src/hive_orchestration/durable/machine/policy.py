@@ -103,6 +103,10 @@ class Policy(NamedTuple):
     """That error is no expected failure, because the run began with code that may have gone on after the timeout."""
     keeps_lost_signals: bool = False
     """A wait for a signal that is passed to ``create_task`` still takes one only while it is awaited."""
+    keeps_values: bool = False
+    """The defaults that a decoded value or a digest has used are recorded, and replays use those."""
+    keeps_types: bool = False
+    """It is a bug if a type refuses a recorded result, or a message that it has accepted before."""
     copies_arguments: bool = False
     """Each try of a step gets its own copies of plain lists and dicts."""
     step_attempts: int = 0
@@ -158,6 +162,8 @@ _ROWS: dict[str, dict[str, Any]] = {
         "joins_raise": True,
         "keeps_guard_answers": True,
         "keeps_lost_signals": True,
+        "keeps_types": True,
+        "keeps_values": True,
         "matches_keywords": True,
         "refuses_misuse": True,
         "reports_skipped_cleanup": True,
@@ -209,8 +215,8 @@ _ROWS: dict[str, dict[str, Any]] = {
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
     "replay_always": {"lingers": False, "replays_always": True},
-    "unguarded": {"signal_timeout_is_bug": True},
-    "old_journal": {"has_digests": False, "follows_changed_arguments": False},
+    "unguarded": {"keeps_types": False, "signal_timeout_is_bug": True},
+    "old_journal": {"has_digests": False, "keeps_values": False, "follows_changed_arguments": False},
     "level_21": {"has_undo": False},
     "old_node": {"has_level": False, "has_undo": False, "opens_steps": False, "parks": False},
     "local": {"has_node": False, "parks": False},
