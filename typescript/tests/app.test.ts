@@ -239,3 +239,15 @@ test("a Python app of the same name has the same types and keys", async () => {
   expect(await Promise.all(handles.map((handle) => handle.result()))).toEqual([42, 42]);
   expect(await app.task<{ number: number }, number>("negate").run({ number: 4 })).toBe(-4);
 });
+
+test("in a direct call, a message to a run that has ended fails, and one to its key starts another", async () => {
+  const app = newApp();
+  const once = app.workflow("once", async (_: object, ctx) => (await ctx.request("id")).reply(ctx.taskId));
+  const flow = app.workflow("flow", async (_, ctx) => {
+    const first = await ctx.ask<string>(once.keyed("key", {}), "id");
+    await ctx.sleep("nap", "1h");
+    const second = await ctx.ask(once.keyed("key", {}), "id");
+    return [first === second, await ctx.send(first, "late").catch((error) => error.errorType)];
+  });
+  expect(await flow.invoke(undefined, { tasks: [once] })).toEqual([false, "Undeliverable"]);
+});
