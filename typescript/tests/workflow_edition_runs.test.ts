@@ -195,6 +195,27 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     expect([new Set(replies).size, await books.request("add", 0)]).toEqual([3, 33]);
   });
 
+  test("a message waits for a canceled entity, and arrives once unless its sender gives up", async () => {
+    const clips = stockOf("clips");
+    const entity = await clips.signal("add", 1);
+    await clips.request("add", 0);
+    await entity.cancel();
+    await entity.ended();
+    const patient = await start((ctx) => ctx.send(clips, "add", 10));
+    const canceled = await start((ctx) => ctx.send(clips, "add", 100));
+    const withdrawn = await start(async (ctx) => {
+      const sending = ctx.start(ctx.send(clips, "add", 1000));
+      await ctx.sleep("patience", "1ms");
+      sending.cancel();
+      return sending.result().catch(nameOf);
+    });
+    await Promise.all([patient, canceled].map((run) => bugOf(run)));
+    await canceled.cancel();
+    expect([await stateOf(canceled), await withdrawn.result()]).toEqual(["canceled", "TaskCanceledError"]);
+    await entity.retry();
+    expect([await stateOf(patient), await clips.request("add", 0)]).toEqual(["completed", 11]);
+  });
+
   test("each way in which a message can fail has its error", async () => {
     const mute = await start((ctx) => ctx.request("word").then(() => {}));
     const run = await start(async (ctx) => [
