@@ -6,6 +6,7 @@ import outgoing_peers
 import pytest
 from api_document import Connection
 from journal_session import Session, entry_key
+from waiting_for import eventually
 
 from hive_orchestration.testing import Server
 
@@ -68,3 +69,16 @@ def test_hivectl_names_the_workflow_that_keeps_a_limit(node, api):
     assert worker.claim()["task_id"] == first
     worker.report(completed={})
     assert worker.claim()["task_id"] == second
+
+
+def test_the_metrics_count_lost_work_and_runs_that_need_an_operator(node, api):
+    workflows = [{"type": "order", "is_structured": True, "is_guarded": True}]
+    worker = Session(api, "order", journal_level=22, workflows=workflows)
+    task = worker.begin()
+    worker.record(entry_key("approval", "ship"), wait={"prompt": "Ship?"})
+    assert hivectl(node, "task", "wait", task, "--asks", "ship") == f"{task}  asks for approval ship#1@1: Ship?\n"
+    worker.record(entry_key("step", "state"), step={"outcome": "completed", "dropped_message": "sold out"})
+    worker.record(entry_key("step", "refund"), undo={}, is_shielded=True, step={"outcome": "failed"})
+    worker.report(failed={"message": "the process has died"})
+    names = ("cleanups_failed_total", "entity_messages_dropped_total", "tasks_with_lost_work", "tasks_stalled")
+    eventually(lambda: all(f"\nhive_{name} 1" in outgoing_peers.metrics(node) for name in names), "the metrics")

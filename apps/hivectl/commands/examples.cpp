@@ -64,7 +64,7 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"task token", "task-0000000000001 --expires 5m"},
     {"task stream", "task-0000000000001 --follow"},
     {"task stream", "--by-unique-key chat:ada -o json"},
-    {"task approve", "task-0000000000001 release --message 'looks good'"},
+    {"task approve", "task-0000000000001 'release#1@1' --message 'looks good'"},
     {"task rerun", "task-0000000000001 --from 'plan#3' --dry-run"},
     {"task purge", "--finished-before 1d"},
     {"plan submit", "--watch examples/plans/text_map_reduce.yaml"},

@@ -12,9 +12,13 @@ namespace {
 
 constexpr std::int64_t asked_poll_ms = 1'000;
 
-int print_asked(session& context, task_id id, const v1::JournalEntry& entry) {
+int print_asked(session& context, task_id id, const v1::JournalPage& page) {
+  const v1::JournalEntry& entry = page.entries(0);
   if (!context.out.is_table()) return print_data(context, entry);
-  context.out.print_line(to_string(id) + "  asks for " + one_line(core::describe_key(entry.key())) +
+  // Scripts may read the line of any other run, which can always be answered by name.
+  const bool shows_id = page.is_guarded() && !entry.id().empty();
+  const std::string asked = shows_id ? "approval " + entry.id() : core::describe_key(entry.key());
+  context.out.print_line(to_string(id) + "  asks for " + one_line(asked) +
                          (entry.prompt().empty() ? "" : ": " + one_line(entry.prompt())));
   return 0;
 }
@@ -37,7 +41,7 @@ int wait_until_asked(session& context, client& connection, task_id id, const std
     request.set_wait_ms(std::clamp<std::int64_t>(left_ms(), 0, asked_poll_ms));
     const auto page = connection.journal(request);
     if (!page) return fail(context, page.failure());
-    if (!page->journal().entries().empty()) return print_asked(context, id, page->journal().entries(0));
+    if (!page->journal().entries().empty()) return print_asked(context, id, page->journal());
     if (core::views::is_final_state(page->state())) {
       const std::string end = to_string(id) + " is " + core::views::name_of(page->state());
       fail(error{errc::failed_precondition, end + ", and will not ask for " + wanted, {}},
