@@ -8,6 +8,7 @@
 #include "core/journal/journal_rows.hpp"
 #include "core/listing/task_filter.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/interrupted_holder.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/requests/item_retry.hpp"
 #include "core/requests/task_rules.hpp"
@@ -158,6 +159,10 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
   if (on.has_level_20() && change.action() == v1::BulkChange::ACTION_CANCEL && is_found_by_items)
     return refuse(errc::failed_precondition,
                   "the waiting items of a running array cannot be canceled alone: cancel the array");
+  if (change.action() == v1::BulkChange::ACTION_PURGE && is_interrupted_entity(on.tables, id, status) &&
+      is_kept_for_key(on.tables, id, status))
+    return refuse(errc::failed_precondition,
+                  "the task is an entity that keeps its state: to reset it, purge it by its id", "change.filter");
   return change.is_dry_run() ? try_task(on, change, id, status) : change_task(on, change, id, status);
 }
 

@@ -179,7 +179,7 @@ std::optional<error> check_nothing_undone(const context& on, journal_id source, 
   std::optional<v1::JournalKey> first;
   scan_closed(on.tables, source, after, [&](const closed_entry& entry) {
     if (entry.number >= copy.before_number()) return false;
-    if (is_work(entry.key)) first = entry.key;
+    if (is_work(entry.key) && !require_entry(on.tables, source, entry.key).is_marker()) first = entry.key;
     return !first;
   });
   if (!first) return std::nullopt;
@@ -202,7 +202,7 @@ v1::Outcome create_copy(context& on, const v1::RerunTaskRequest& command, const 
   create.set_content_hash(command.task_id() * odd_factor + 2ULL * copy.before_number() +
                           (copy.keeps_approvals() ? 1 : 0));
   on.made_for = spec.has_made_for() ? &spec.made_for() : nullptr;
-  v1::Outcome outcome = apply_create_task(on, create);
+  v1::Outcome outcome = create_task_or_rerun(on, create, task_id{command.task_id()});
   on.made_for = nullptr;
   return outcome;
 }

@@ -42,6 +42,11 @@ inline bool is_interrupted_with_state(const table_reader& tables, task_id id, co
          reason == v1::REASON_QUEUE_TIMEOUT || reason == v1::REASON_INTERNAL_ERROR;
 }
 
+/// Whether the task is a guarded entity that waits for an operator to continue or reset it.
+inline bool is_interrupted_entity(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  return is_guarded_entity(tables, id, status) && is_interrupted_with_state(tables, id, status);
+}
+
 /// The key's last holder, if it is such a task. A signal must not start another one, which would lose that state.
 inline task_id find_interrupted_holder(const table_reader& tables, std::string_view unique_key) {
   const auto last = last_key_term(tables, unique_key);

@@ -60,7 +60,7 @@ std::optional<v1::Outcome> find_by_key(const context& on, const std::string& nam
 /// first. Nothing else is changed.
 std::optional<v1::Outcome> find_by_unique_key(context& on, const plan_record& plan, task_id& after) {
   if (!plan.spec.has_staged_parent()) return std::nullopt;
-  auto [answered, holder_to_end] = claim_unique_key(on, plan.spec.staged_parent());
+  auto [answered, holder_to_end, warning] = claim_unique_key(on, plan.spec.staged_parent());
   after = holder_to_end;
   if (!answered) return std::nullopt;
   const auto taken = [](const std::string& why) { return refuse(errc::already_exists, why, "parent_spec.unique.key"); };

@@ -218,6 +218,10 @@ std::optional<error> check_task_needs(const context& on, const v1::TaskSpec& spe
 }
 
 v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
+  return create_task_or_rerun(on, command, {});
+}
+
+v1::Outcome create_task_or_rerun(context& on, const v1::CreateTask& command, task_id rerun_of) {
   const v1::TaskSpec& spec = command.spec();
   if (const auto failure = check_task_form(on, spec, "spec.")) return refuse(*failure);
   if (on.scope != nullptr) {
@@ -260,15 +264,14 @@ v1::Outcome apply_create_task(context& on, const v1::CreateTask& command) {
     items = *std::move(listed);
   }
   if (const auto full = check_queue_room(on, spec, "spec."); full && !needs_no_place(on, spec)) return refuse(*full);
-  const std::string clash = warn_of_holder(on, spec);
-  unique_claim claim = claim_unique_key(on, spec);
+  unique_claim claim = claim_unique_key(on, spec, rerun_of);
   if (claim.answer) return *std::move(claim.answer);
   const task_id id = take_task_ids(on);
   const v1::TaskStatus status =
       create_task(on, id, spec, command.content_hash(), items ? &*items : nullptr, claim.after);
   v1::Outcome outcome = accept(id, status);
   if (asks_for_resources(spec)) outcome.set_warning(warn_of_request(on, id, status, &spec));
-  add_warning(outcome, clash);
+  add_warning(outcome, claim.warning);
   add_warning(outcome, warn_of_unset_limits(on.tables, spec.limits()));
   return outcome;
 }

@@ -12,6 +12,8 @@ std::optional<error> check_task_form(const context& on, const v1::TaskSpec& spec
 /// Why a new task cannot have the files, limits or signature that its well-formed spec asks for.
 std::optional<error> check_task_needs(const context& on, const v1::TaskSpec& spec, const char* path);
 
+/// Creates a task that may take over the unique key of `rerun_of`, if that is set.
+v1::Outcome create_task_or_rerun(context& on, const v1::CreateTask& command, task_id rerun_of);
 v1::Outcome apply_create_task(context& on, const v1::CreateTask& command);
 v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& command);
 v1::Outcome apply_cancel_task(context& on, const v1::CancelTask& command);

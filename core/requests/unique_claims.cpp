@@ -5,6 +5,7 @@
 #include "core/listing/scope_view.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/interrupted_holder.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tasks/predecessor.hpp"
 #include "core/tasks/uniqueness.hpp"
@@ -38,6 +39,27 @@ bool starts_behind(const context& on, const v1::Unique& unique, task_id holder, 
          status.unique_while() != v1::Unique::ALWAYS && is_being_stopped(on, holder, status);
 }
 
+/// Empty unless the holder of the spec's unique key has another type.
+std::string warn_of_holder(const context& on, const v1::TaskSpec& spec, task_id holder, const v1::TaskStatus& status) {
+  if (!on.has(feature::holder_types) || type_of(on, status) == spec.type()) return {};
+  return "the unique key " + in_quotes(spec.unique().key()) + " belongs to " + to_string(holder) +
+         ", which has the type " + in_quotes(type_of(on, status)) + ", not " + in_quotes(spec.type()) +
+         "; give each type its own keys";
+}
+
+/// The refusal for a new task that would take the key from `owner`, if that is a guarded entity.
+std::optional<v1::Outcome> keep_key_for_entity(const context& on, const std::string& unique_key, task_id owner) {
+  const auto status = owner.is_set() ? load_status(on, owner) : std::nullopt;
+  if (!status || !is_guarded_entity(on.tables, owner, *status)) return std::nullopt;
+  if (const auto foreign = check_key_holder(on.tables, on.scope, owner.value, unique_key, "spec.unique.key"))
+    return refuse(*foreign);
+  return refuse(errc::already_exists,
+                "the unique key " + in_quotes(unique_key) + " belongs to the entity " + to_string(owner) +
+                    ", whose state a new task would lose: " +
+                    (is_final(status->state()) ? "" : "once it is canceled, ") + continue_or_reset(owner),
+                "spec.unique.key");
+}
+
 }  // namespace
 
 bool is_being_stopped(const context& on, task_id id, const v1::TaskStatus& status) {
@@ -65,29 +87,22 @@ bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
          queue_row(on.state.signatures.at(status->signature_id()).record.queue()) == queue_row(spec.queue());
 }
 
-std::string warn_of_holder(const context& on, const v1::TaskSpec& spec) {
-  if (!spec.has_unique() || !on.has(feature::holder_types)) return {};
-  const auto holder = find_unique_holder(on, spec.unique().key());
-  const auto status = holder ? load_status(on, *holder) : std::nullopt;
-  if (!status || type_of(on, *status) == spec.type()) return {};
-  return "the unique key " + in_quotes(spec.unique().key()) + " belongs to " + to_string(*holder) +
-         ", which has the type " + in_quotes(type_of(on, *status)) + ", not " + in_quotes(spec.type()) +
-         "; give each type its own keys";
-}
-
-unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
+unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rerun_of) {
   if (!on.has_level_19() || !spec.has_unique()) return {};
   const v1::Unique& unique = spec.unique();
   const auto holder = find_unique_holder(on, unique.key());
-  if (!holder) return {};
+  if (!holder) {
+    const task_id last = find_interrupted_holder(on.tables, unique.key());
+    return {last == rerun_of ? std::nullopt : keep_key_for_entity(on, unique.key(), last), {}};
+  }
   auto status = load_status(on, *holder);
   if (!status) throw broken_invariant{"a unique key points to no task"};
   if (const auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "spec.unique.key"))
     return {refuse(*foreign), {}};
-  const std::string clash = warn_of_holder(on, spec);
+  const std::string clash = warn_of_holder(on, spec, *holder, *status);
   if (!clash.empty() && unique.is_type_checked()) return {refuse(errc::already_exists, clash, "spec.unique.key"), {}};
   if (unique.on_conflict() != v1::Unique::RESTART && starts_behind(on, unique, *holder, *status)) {
-    return {std::nullopt, *holder};
+    return {keep_key_for_entity(on, unique.key(), *holder), *holder, clash};
   }
   if (unique.on_conflict() == v1::Unique::RETURN) {
     v1::Outcome outcome = accept(*holder, *status);
@@ -101,7 +116,8 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec) {
                              ? !is_final(status->state())
                              : unique.on_conflict() == v1::Unique::REPLACE && waits;
   if (!gives_way) return {refuse(key_is_held(unique, *holder, *status, "spec.unique.key")), {}};
-  return {std::nullopt, make_way(on, *holder, *status)};
+  if (auto kept = keep_key_for_entity(on, unique.key(), *holder)) return {std::move(kept), {}};
+  return {std::nullopt, make_way(on, *holder, *status), clash};
 }
 
 void start_successor(context& on, task_id id) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "core/state/machine_state.hpp"
 
@@ -10,6 +11,7 @@ namespace hive::core {
 struct unique_claim {
   std::optional<v1::Outcome> answer;  // another task has the key: what the creation answers
   task_id after;                      // of a new task: it waits until this one, which is canceled, has ended
+  std::string warning = {};           // of a new task: the key's holder has another type
 };
 
 /// Whether the task, plan or array has been canceled or has run out of time, and only waits for workers to stop.
@@ -17,12 +19,9 @@ bool is_being_stopped(const context& on, task_id id, const v1::TaskStatus& statu
 /// The task that has the key of this spec answers for the new one, or leaves it its place in the same queue.
 bool needs_no_place(const context& on, const v1::TaskSpec& spec);
 /// Whoever has the key of this spec gives way if the spec says so; then there is no answer, and the new task is to be
-/// created.
-unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec);
+/// created. A guarded entity never gives way, and once interrupted leaves its key only to its own rerun.
+unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rerun_of = {});
 /// [stores] That has ended.
 void start_successor(context& on, task_id id);
-
-/// Empty unless a task of another type holds the spec's unique key.
-std::string warn_of_holder(const context& on, const v1::TaskSpec& spec);
 
 }  // namespace hive::core

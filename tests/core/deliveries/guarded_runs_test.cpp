@@ -159,4 +159,28 @@ TEST_CASE_METHOD(deliveries_fixture, "a signal that an entity ends without is a 
   CHECK(failures() == entry_texts{"REASON_MESSAGE_DROPPED"});
 }
 
+TEST_CASE_METHOD(deliveries_fixture, "only an operator who names an entity can take its key away") {
+  const auto id = tell();
+  idle(id, 1);
+  v1::Command submit;
+  *submit.mutable_create_task()->mutable_spec() = holder_spec();
+  submit.mutable_create_task()->mutable_spec()->mutable_unique()->set_on_conflict(
+      GENERATE(v1::Unique::RETURN, v1::Unique::RESTART));
+  cancel_task(id);
+  CHECK(verdict(apply(submit)) == "already_exists spec.unique.key");
+  take();
+  confirm(id);
+  v1::Command purge;
+  purge.mutable_start_bulk_change()->mutable_change()->set_action(v1::BulkChange::ACTION_PURGE);
+  purge.mutable_start_bulk_change()->mutable_change()->mutable_filter()->set_type("function");
+  applied(purge);
+  pass(hour_ms);
+  CHECK_THAT(apply(submit).status().message(), Catch::Contains("task purge " + named(id)));
+  SECTION("by a rerun") { CHECK(applied(rerun_command(id, "")).id() != id); }
+  SECTION("by a purge") {
+    purge_task(id);
+    CHECK(applied(submit).id() != id);
+  }
+}
+
 }  // namespace hive::core
