@@ -113,7 +113,25 @@ void forget_batch(const open_journal& journal, std::string_view cursor) {
   if (journal.summary().open_entries() != 0) arm_timer(on, on.now, timer_kind::journal_due, journal.id.value);
 }
 
+/// How many of the task's lost cleanups its retry repeats. Each failed undo is one; without any, an unfinished cleanup
+/// is.
+std::uint32_t count_repeated_cleanups(const open_journal& journal) {
+  std::uint32_t failed = 0;
+  std::uint32_t repeated = 0;
+  bool is_unfinished = read_ended_stop(journal.on.tables, journal.name()).has_value();
+  scan_index(journal.on.tables, journal.name(), journal_part::undo, {}, [&](std::string_view at, std::string_view) {
+    const v1::JournalEntry undo = journal.require(unpack_key(at));
+    is_unfinished = is_unfinished || !is_closed(undo);
+    if (is_failed_undo(undo)) ++failed;
+    if (is_failed_undo(undo) && undo.number() > journal.summary().worked_after_number()) ++repeated;
+    return true;
+  });
+  return failed == 0 && is_unfinished ? 1 : repeated;
+}
+
 void forget_failures(const open_journal& journal) {
+  if (journal.status.lost_work().reason() == v1::REASON_CLEANUP_FAILED)
+    forget_lost_work(journal.on, journal.id, journal.status, count_repeated_cleanups(journal));
   // The task may have ended in the middle of either sweep.
   take_cursor(journal, journal_part::cancel);
   take_cursor(journal, journal_part::retry);
@@ -121,12 +139,6 @@ void forget_failures(const open_journal& journal) {
   journal.summary().clear_failed_number();
   journal.summary().clear_has_raised_after_undo();
   journal.summary().clear_suspended_position();
-  const auto stays_failed = [&](const v1::JournalEntry& undo) {
-    return is_failed_undo(undo) && undo.number() <= journal.summary().worked_after_number();
-  };
-  if (journal.status.lost_work().reason() == v1::REASON_CLEANUP_FAILED &&
-      !find_undo(journal.on.tables, journal.name(), stays_failed))
-    forget_lost_work(journal.on, journal.id, journal.status);
 }
 
 }  // namespace

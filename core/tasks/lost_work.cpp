@@ -25,7 +25,14 @@ void note_lost_work(context& on, task_id id, v1::TaskStatus& status, v1::Reason 
             {.message = message});
 }
 
-void forget_lost_work(context& on, task_id id, v1::TaskStatus& status) {
+void forget_lost_work(context& on, task_id id, v1::TaskStatus& status, std::uint32_t count) {
+  if (count == 0) return;
+  if (v1::LostWork& lost = *status.mutable_lost_work(); lost.count() > count) {
+    lost.set_count(lost.count() - count);
+    set_message(lost,
+                hive_text(on, "an earlier cleanup or signal has failed for good; see the task's events", "earlier"));
+    return;
+  }
   on.tables.erase(table::lost_work, key{}.u64(id.value));
   status.clear_lost_work();
 }
@@ -35,7 +42,7 @@ void expire_lost_work(context& on, task_id id) {
   v1::TaskStatus status = load_status(on, id).value();
   const std::int64_t due = purge_due(on, status.lost_work().time_unix_ms(), retention_of(on, status));
   if (due > on.now) return arm_timer(on, due, timer_kind::journal_purge, id.value);
-  forget_lost_work(on, id, status);
+  forget_lost_work(on, id, status, status.lost_work().count());
   store_status(on, id, status);
 }
 

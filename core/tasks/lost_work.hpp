@@ -8,8 +8,8 @@ namespace hive::core {
 /// Does not store. `reason` is cleanup_failed or message_dropped. Does nothing below rules level 22.
 void note_lost_work(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text);
 
-/// Does not store. The task no longer counts among the failures.
-void forget_lost_work(context& on, task_id id, v1::TaskStatus& status);
+/// Does not store. Takes back `count` losses. The task stays among the failures if it has others.
+void forget_lost_work(context& on, task_id id, v1::TaskStatus& status, std::uint32_t count);
 
 /// Timer journal_purge. An entity is never purged, so its last loss is forgotten after the retention time.
 void expire_lost_work(context& on, task_id id);

@@ -23,6 +23,7 @@
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/files/outcomes.hpp"
+#include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_use.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/runs/version_counts.hpp"
@@ -127,6 +128,13 @@ bool is_guarded_interruption(const v1::TaskStatus& status, const attempt_failure
   if (!status.run().is_guarded()) return false;
   if (how.reason == v1::REASON_RUN_TIMEOUT) return true;
   return !status.has_error() && (how.is_retryable || status.journal().is_active());
+}
+
+/// Whether a guarded run is being canceled without having had a chance to clean up.
+bool skips_cleanup(const context& on, task_id id, const v1::TaskStatus& status, const ending& how) {
+  if (!status.run().is_guarded() || !status.journal().is_active() || is_undoing(status)) return false;
+  if (how.state != v1::TASK_STATE_CANCELED || status.journal().is_reopening()) return false;
+  return (on.report == nullptr || status.cancel_requested()) && !has_entity_state(on.tables, id);
 }
 
 }  // namespace
@@ -255,6 +263,10 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   const bool was_held = is_held(status.state());
   if (how.is_revoked && was_held) abandon_attempt(on, id, status, how.reason);
   const bool is_workflow = status.has_journal() && status.run().is_structured() && status.run().is_fixed();
+  if (skips_cleanup(on, id, status, how)) {
+    status.mutable_journal()->mutable_stop()->set_state(how.state);
+    status.mutable_journal()->mutable_stop()->set_reason(how.reason);
+  }
   const bool was_undoing = is_undoing(status);
   const auto stop = is_workflow ? std::optional{status.journal().stop()} : std::nullopt;
   transition(on, id, status, how.state, how.reason, how.text);

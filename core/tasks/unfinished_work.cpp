@@ -132,8 +132,8 @@ void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1
 }
 
 void note_failed_cleanup(context& on, task_id id, v1::TaskStatus& status, bool was_undoing) {
-  if (status.lost_work().reason() == v1::REASON_CLEANUP_FAILED) return;  // an undo has named its own error
   const journal_id journal = journal_of(id.value, status);
+  if (find_undo(on.tables, journal, is_failed_undo)) return;  // it has named its own error
   bool is_left =
       find_undo(on.tables, journal, [](const v1::JournalEntry& undo) { return !is_closed(undo); }).has_value();
   if (const auto stop = read_ended_stop(on.tables, journal)) {

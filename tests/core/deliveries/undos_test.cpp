@@ -93,9 +93,14 @@ TEST_CASE_METHOD(undo_fixture, "a cleanup that has failed for good is a failure 
 TEST_CASE_METHOD(undo_fixture, "a guarded run that never met its cancel still owes its cleanup") {
   charge(run());
   lose_worker();
-  cancel_task(id);
-  SECTION("after the grace period") { pass(day_ms); }
-  SECTION("after an immediate cancel") { cancel_task(id, 0, /*is_immediate=*/true); }
+  SECTION("after the grace period") {
+    cancel_task(id);
+    pass(day_ms);
+  }
+  SECTION("after an immediate cancel") {
+    if (GENERATE(false, true)) cancel_task(id);
+    cancel_task(id, 0, /*is_immediate=*/true);
+  }
   CHECK(failures() == entry_texts{"REASON_CLEANUP_FAILED"});
   retried(id);
   CHECK(is_cancel_pending(task(id)));
@@ -155,6 +160,30 @@ TEST_CASE_METHOD(deliveries_fixture, "a step that asks for too many attempts get
     REQUIRE(outcome.warning().empty() == (number != 1));
     REQUIRE(is_closed(outcome.journal().entry()) == (number == limit));
   }
+}
+
+TEST_CASE_METHOD(undo_fixture, "a retry forgets only the lost work that it repeats") {
+  charge(run());
+  fail_refund(1, 1);
+  restart(id);
+  charge(id);
+  if (GENERATE(false, true)) fail_refund(1, 1);
+  raise_error(id);
+  retried(id);
+  CHECK(task(id).lost_work().count() == 1);
+  CHECK(failures() == entry_texts{"REASON_CLEANUP_FAILED"});
+}
+
+TEST_CASE_METHOD(undo_fixture, "a rerun can keep a marker of an undone block") {
+  id = run();
+  do_step(id, "check");
+  v1::TaskReport marker = step_report(id, step_named("mark"), "true");
+  marker.mutable_record()->set_is_marker(true);
+  sent(id, marker);
+  do_step(id, "charge");
+  refund();
+  raise_error(id);
+  CHECK(verdict(apply(rerun_command(id, "charge"))) == "accepted");
 }
 
 }  // namespace hive::core
