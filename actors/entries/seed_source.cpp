@@ -23,7 +23,7 @@ bool needs_seed(const v1::Command& command) {
     case v1::Command::kTick:
       return true;
     case v1::Command::kReport:
-      return command.report().has_record() && command.report().record().has_call();
+      return command.report().record().has_call() || command.report().record().deliver().has_start();
     case v1::Command::kSignalTask:
       return command.signal_task().has_start();
     case v1::Command::kUpdateTaskStatus:

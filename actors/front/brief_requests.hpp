@@ -19,7 +19,7 @@ inline bool is_brief_request(const v1::CreateTasksRequest& request) {
   return request.specs_size() <= brief_items_max && std::ranges::all_of(request.specs(), is_quick_to_check);
 }
 
-/// `Signal` is a SignalTaskRequest or a SignalByKeyRequest.
+/// `Signal` is a SignalTaskRequest, a SignalByKeyRequest or a JournalRecord.Deliver.
 template <class Signal>
 bool is_brief_signal(const Signal& request) {
   constexpr std::size_t value_bytes_max = 16UL << 10U;
@@ -29,7 +29,7 @@ bool is_brief_signal(const Signal& request) {
 inline bool is_brief_request(const v1::ReportTasksRequest& request) {
   const auto is_quick = [](const v1::TaskReport& report) {
     const v1::JournalRecord::Call& call = report.record().call();
-    return !call.has_plan() && is_quick_to_check(call.task());
+    return !call.has_plan() && is_quick_to_check(call.task()) && is_brief_signal(report.record().deliver());
   };
   return request.reports_size() <= brief_items_max && std::ranges::all_of(request.reports(), is_quick);
 }

@@ -68,11 +68,12 @@ caf::result<v1::ReportTasksResponse> dispatcher_state::serve(v1::ReportTasksRequ
       command.set_reporting_worker_id(request.worker_id());
       if (request.has_caller()) *command.mutable_caller() = request.caller();
       command.mutable_report()->Swap(&report);
-      if (command.report().record().deliver().has_start()) prepare_receiver(*context, command);
-      if (!command.report().record().has_call()) continue;
+      const v1::JournalRecord& record = command.report().record();
+      if (!record.has_call() && !record.has_deliver()) continue;
       if (has_feature(context->rules_level, core::feature::call_attribution))
         command.set_by(askers(self, *context, request).of());
-      prepare_child(*context, command);
+      if (record.has_call()) prepare_child(*context, command);
+      if (record.deliver().has_start()) prepare_receiver(*context, command);
     }
   }
   if (current) {

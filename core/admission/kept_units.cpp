@@ -96,6 +96,16 @@ std::string find_kept_row(const context& on, const limit_list& kept, const v1::L
   return units != 0 && total != 0 && units + use.units() > total ? total_row(use.name()) : std::string{};
 }
 
+error kept_unit_refusal(const std::string& row, task_id keeper, awaited_work work) {
+  const std::string other = work == awaited_work::child ? "the child" : "the receiver";
+  const std::string way_out = work == awaited_work::child ? "detach the child" : "send instead of asking";
+  return {errc::failed_precondition,
+          other + " needs a unit of " + describe_key(row) + ", which workflow " + to_string(keeper) +
+              " keeps while it waits for " + other + ", so they could deadlock; remove the limit from " + other + ", " +
+              way_out + ", or turn off keep_limits",
+          "limits"};
+}
+
 }  // namespace
 
 void update_kept_units(context& on, task_id id, v1::TaskStatus& status, v1::TaskState from, bool was_keeping) {
@@ -135,7 +145,8 @@ bool is_below_keeper(const context& on, const v1::TaskStatus& status) {
                       [&](task_id, const v1::TaskStatus& above) { return !kept_limits_of(on, above).empty(); });
 }
 
-std::optional<error> check_below_keepers(const context& on, task_id caller, const limit_list& asked) {
+std::optional<error> check_below_keepers(const context& on, task_id caller, const limit_list& asked,
+                                         awaited_work work) {
   std::optional<error> failure;
   if (!on.has(feature::kept_limits) || !has_concurrency_limit(on, asked)) return failure;
   find_upwards(on, caller.value, [&](task_id id, const v1::TaskStatus& status) {
@@ -143,11 +154,7 @@ std::optional<error> check_below_keepers(const context& on, task_id caller, cons
       const bool is_template = use.key().find("${{") != std::string::npos;
       const std::string row = is_template ? std::string{} : find_kept_row(on, kept_limits_of(on, status), use);
       if (row.empty()) continue;
-      failure = error{errc::failed_precondition,
-                      "the child needs a unit of " + describe_key(row) + ", which workflow " + to_string(id) +
-                          " keeps while it waits for the child, so they could deadlock; remove the limit from the "
-                          "child, detach the child, or turn off keep_limits",
-                      "limits"};
+      failure = kept_unit_refusal(row, id, work);
       return true;
     }
     return false;
@@ -159,8 +166,8 @@ std::optional<error> check_new_work_below_keepers(const context& on, const v1::T
   if (spec.limits().empty() || !on.has(feature::kept_limits)) return std::nullopt;
   // A child is linked to its caller only after it has been created, and a plan's first steps have been decided by then.
   const auto plan = spec.plan_id() == 0 ? std::nullopt : load_status(on, task_id{spec.plan_id()});
-  const bool is_being_called =
-      on.called_by != nullptr && on.report != nullptr && (!plan || plan->created_unix_ms() == on.now);
+  const bool is_being_called = on.called_by != nullptr && on.report != nullptr && !on.report->record().has_deliver() &&
+                               (!plan || plan->created_unix_ms() == on.now);
   if (!is_being_called) return check_below_keepers(on, task_id{spec.plan_id()}, spec.limits());
   if (on.report->record().call().is_detached()) return std::nullopt;
   return check_below_keepers(on, task_id{on.report->task_id()}, spec.limits());

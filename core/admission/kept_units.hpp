@@ -39,10 +39,14 @@ void take_kept_units(context& on, task_id id, v1::TaskStatus& status);
 /// Whether a workflow that keeps units waits for this task, through any number of calls, plans and arrays.
 bool is_below_keeper(const context& on, const v1::TaskStatus& status);
 
+/// How a workflow waits for other work: it calls a child, or asks a receiver.
+enum class awaited_work : std::uint8_t { child, receiver };
+
 /// failed_precondition if work below `caller` that asks for these limits could wait forever for units that `caller`, or
 /// a workflow above it, keeps. Keys that are templates pass.
 std::optional<error> check_below_keepers(const context& on, task_id caller,
-                                         const google::protobuf::RepeatedPtrField<v1::LimitUse>& asked);
+                                         const google::protobuf::RepeatedPtrField<v1::LimitUse>& asked,
+                                         awaited_work work = awaited_work::child);
 /// The same for a task, plan or step that a call is creating, and for a step whose templates have got their values.
 std::optional<error> check_new_work_below_keepers(const context& on, const v1::TaskSpec& spec);
 

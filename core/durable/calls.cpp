@@ -33,16 +33,6 @@ result<v1::CreatePlan> plan_of_call(context& on, const v1::JournalRecord::Call& 
   return plan;
 }
 
-/// The name is copied, because the child may outlive the worker's record.
-v1::CallingWorker calling_worker_of(const context& on, const v1::Command& command) {
-  v1::CallingWorker caller;
-  caller.set_worker_id(command.reporting_worker_id());
-  caller.set_identity(command.by());
-  if (const auto found = on.state.workers.find(caller.worker_id()); found != on.state.workers.end())
-    caller.set_worker_name(found->second.record.spec().name());
-  return caller;
-}
-
 result<task_id> start_called(const open_journal& journal, const v1::Command& command) {
   if (!is_ok(command.child_refusal())) return to_error(command.child_refusal());
   const v1::JournalRecord& record = command.report().record();
@@ -78,6 +68,15 @@ result<task_id> start_called(const open_journal& journal, const v1::Command& com
 }
 
 }  // namespace
+
+v1::CallingWorker calling_worker_of(const context& on, const v1::Command& command) {
+  v1::CallingWorker caller;
+  caller.set_worker_id(command.reporting_worker_id());
+  caller.set_identity(command.by());
+  if (const auto found = on.state.workers.find(caller.worker_id()); found != on.state.workers.end())
+    caller.set_worker_name(found->second.record.spec().name());
+  return caller;
+}
 
 void open_call(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry) {
   const v1::JournalRecord::Call& call = command.report().record().call();

@@ -5,6 +5,9 @@
 /// Internal to core: the entries of calls.
 namespace hive::core {
 
+/// The worker that has sent this report. Its name is copied, because a child may outlive the worker's record.
+v1::CallingWorker calling_worker_of(const context& on, const v1::Command& command);
+
 /// Starts the child that the command's record asks for, and writes `entry`, which is new. Does not store.
 void open_call(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry);
 

@@ -12,7 +12,8 @@ namespace hive::core {
 namespace {
 
 std::vector<task_wait> find_deadlock(const context& on, task_id id, const v1::TaskStatus& status) {
-  if (status.run().journal_level() < guarded_journal_level || status.reason() != v1::REASON_SUSPENDED) return {};
+  if (!on.has(feature::deliveries) || status.reason() != v1::REASON_SUSPENDED || !has_waiting_asks(on.tables))
+    return {};
   return find_wait_cycle(on.tables, id, cycle_kind::deadlock);
 }
 

@@ -4,8 +4,10 @@
 #include <string>
 
 #include "base/sha256.hpp"
+#include "core/admission/kept_units.hpp"
 #include "core/admission/signature_budget.hpp"
 #include "core/children/children.hpp"
+#include "core/durable/calls.hpp"
 #include "core/durable/keyed_signals.hpp"
 #include "core/journal/asks.hpp"
 #include "core/journal/signals.hpp"
@@ -25,8 +27,8 @@ namespace hive::core {
 namespace {
 
 // Both are part of the rules.
-/// How often a delayed message is offered to a receiver that is full or being stopped.
-constexpr std::uint32_t message_attempts = 10;
+/// A send waits only while its run has fewer failing steps than this, because each of its tries reads them all.
+constexpr std::uint32_t waiting_sends_max = 1'000;
 /// How many retries of its run an ask looks back for its earlier request.
 constexpr std::uint32_t ask_retries_max = 1'000;
 
@@ -55,8 +57,7 @@ std::optional<error> check_sender_scope(const context& on, const v1::SignalTaskR
 
 /// Returns the receiver. A refusal leaves no trace.
 result<task_id> send_for_run(context& on, task_id sender, v1::SignalTaskRequest signal) {
-  if (auto denied = check_sender_scope(on, signal)) return *std::move(denied);
-  signal.add_on_behalf_of("run " + to_string(sender));
+  signal.add_on_behalf_of(run_sender_prefix + to_string(sender));
   const v1::Outcome sent = apply_signal_task(on, signal);
   if (!is_ok(sent.status())) return to_error(sent.status());
   return task_id{sent.id()};
@@ -98,15 +99,12 @@ v1::TaskSpec spec_of_delayed_message(const context& on, task_id sender, const v1
   spec.set_payload(message.value());
   spec.set_content_type("application/json");
   spec.set_delay_ms(message.delay_ms());
-  spec.mutable_retry()->set_max_attempts(message_attempts);
   return spec;
 }
 
 /// Returns the task that stands for the message.
 result<task_id> send_later(context& on, task_id sender, const v1::JournalRecord::Deliver& message) {
-  const v1::SignalTaskRequest signal = signal_of(message);
-  if (auto denied = check_sender_scope(on, signal)) return *std::move(denied);
-  if (auto failure = check_signal_form(on, signal)) return *std::move(failure);
+  if (auto failure = check_signal_form(on, signal_of(message))) return *std::move(failure);
   if (const task_id named{message.task_id()}; named.is_set() && !load_status(on, named)) return no_such_task(named);
   const v1::TaskSpec spec = spec_of_delayed_message(on, sender, message);
   if (auto full = check_signature(on, spec)) return *std::move(full);
@@ -124,13 +122,24 @@ result<task_id> send_later(context& on, task_id sender, const v1::JournalRecord:
   return id;
 }
 
+/// Refuses an ask whose receiver might never run while the asker waits.
+std::optional<error> check_can_answer(const open_journal& asker, const v1::JournalRecord::Deliver& message) {
+  const context& on = asker.on;
+  const task_id id = present_receiver(on, message);
+  if (id == asker.id)
+    return error{errc::failed_precondition, "a run cannot ask itself: call the code directly, or send a signal", {}};
+  const auto receiver = load_status(on, id);
+  if (receiver && (!receiver->has_limits() || receiver->has_kept_units() || is_keeping_attempt(*receiver)))
+    return std::nullopt;
+  const auto limits = receiver ? require_spec_without_payload(on, id).limits() : message.start().limits();
+  return check_below_keepers(on, asker.id, limits, awaited_work::receiver);
+}
+
 /// Sends with the creator, scope and seed that a child of the function would have. `ask_key` is empty for a signal.
 result<task_id> send_recorded(const open_journal& journal, const v1::Command& command, const std::string& ask_key) {
   if (!is_ok(command.child_refusal())) return to_error(command.child_refusal());
   const v1::JournalRecord& record = command.report().record();
   const v1::JournalRecord::Deliver& message = record.deliver();
-  if (!ask_key.empty() && present_receiver(journal.on, message) == journal.id)
-    return error{errc::failed_precondition, "a run cannot ask itself: call the code directly, or send a signal", {}};
   const auto of_plan = find_enclosing_scope(journal.on.tables, journal.status);
   const auto scope = narrow_scope(journal.on, of_plan ? &*of_plan : nullptr);
   if (!scope) return scope.failure();
@@ -138,13 +147,17 @@ result<task_id> send_recorded(const open_journal& journal, const v1::Command& co
   const std::string creator = creator_of(journal.on, journal.status);
   context on = journal.on;
   on.by = creator;
+  const v1::CallingWorker worker = calling_worker_of(on, command);
+  on.called_by = &worker;
   const within_scope of_run{on, *scope};
   const seeding seeds{on,
                       derive_seed(child_seed(journal.status, record), static_cast<std::uint64_t>(record.key().kind()))};
-  if (message.delay_ms() != 0) return send_later(on, journal.id, message);
   v1::SignalTaskRequest signal = signal_of(message);
   signal.set_is_request(!ask_key.empty());
   signal.set_idempotency_key(ask_key);
+  if (auto denied = check_sender_scope(on, signal)) return *std::move(denied);
+  if (message.delay_ms() != 0) return send_later(on, journal.id, message);
+  if (auto stuck = signal.is_request() ? check_can_answer(journal, message) : std::nullopt) return *std::move(stuck);
   return send_for_run(on, journal.id, std::move(signal));
 }
 
@@ -158,6 +171,7 @@ result<task_id> send_due(context on, task_id id, const v1::TaskStatus& status) {
   if (!read_message(on.tables, table::signal_start, key{}.u64(id.value), *signal.mutable_start())) signal.clear_start();
   on.by = status.created_by();
   on.scope = delayed.has_scope() ? &delayed.scope() : nullptr;
+  if (auto denied = check_sender_scope(on, signal)) return *std::move(denied);
   const seeding seeds{on, derive_seed(seed_of(status), 0)};
   return send_for_run(on, task_id{delayed.sender_task_id()}, std::move(signal));
 }
@@ -166,6 +180,56 @@ stored_text why_undelivered(const context& on, const error& why) {
   const std::string field =
       why.code == errc::invalid_argument && !why.message.starts_with(why.field) ? why.field + ": " : "";
   return hive_text(on, "the message was not delivered: " + field + why.message, hive::to_string(why.code));
+}
+
+/// Whether the receiver with this id or key is only full, being stopped, or waiting for an operator.
+bool may_take_later(const context& on, const error& refusal, task_id id, const std::string& unique_key) {
+  if (refusal.code != errc::failed_precondition)
+    return refusal.code == errc::unavailable || refusal.code == errc::resource_exhausted;
+  if (!id.is_set()) id = find_unique_holder(on, unique_key).value_or(find_interrupted_holder(on.tables, unique_key));
+  const auto status = load_status(on, id);
+  return status && is_kept_for_key(on.tables, id, *status);
+}
+
+/// The run's last send to the same receiver that has waited for longer than `own`.
+std::optional<v1::JournalEntry> find_send_ahead(const open_journal& journal, const v1::JournalRecord::Deliver& message,
+                                                const v1::JournalEntry& own) {
+  std::optional<v1::JournalEntry> ahead;
+  if (journal.status.journal().failing_steps() == 0 || message.delay_ms() != 0) return ahead;
+  const task_id receiver = present_receiver(journal.on, message);
+  scan_index(journal.on.tables, journal.name(), journal_part::open, {}, [&](std::string_view at, std::string_view) {
+    if (unpack_key(at).kind() != v1::JournalKey::KIND_STEP) return false;
+    v1::JournalEntry step = journal.require(unpack_key(at));
+    const bool has_same_id = receiver.is_set() && step.receiver_task_id() == receiver.value;
+    const bool has_same_key = !message.unique_key().empty() && step.origin().unique_key() == message.unique_key();
+    const bool is_earlier = !own.is_persistent() || step.opened_unix_ms() < own.opened_unix_ms();
+    if ((has_same_id || has_same_key) && is_earlier && (!ahead || ahead->opened_unix_ms() < step.opened_unix_ms()))
+      ahead = std::move(step);
+    return true;
+  });
+  return ahead;
+}
+
+/// Whether a refused send stays open. A run that waited for itself would never go on.
+bool can_send_wait(const open_journal& journal, const v1::JournalRecord::Deliver& message, const v1::JournalEntry& send,
+                   const error& refusal) {
+  if (!send.is_persistent() && journal.status.journal().failing_steps() >= waiting_sends_max) return false;
+  return present_receiver(journal.on, message) != journal.id &&
+         may_take_later(journal.on, refusal, task_id{message.task_id()}, message.unique_key());
+}
+
+/// Gives a refused send its next try. The times at which waiting sends were opened differ, and are their order.
+void put_off_send(const open_journal& journal, const v1::JournalRecord::Deliver& message, v1::JournalEntry& send,
+                  const std::optional<v1::JournalEntry>& ahead) {
+  const context& on = journal.on;
+  send.set_is_persistent(true);
+  if (const task_id receiver = present_receiver(on, message); receiver.is_set())
+    send.set_receiver_task_id(receiver.value);
+  send.mutable_origin()->set_unique_key(message.unique_key());
+  send.set_due_unix_ms(due_after(on.now, backoff_ms({}, on.state.limits, send.tries(), journal.id, 0)));
+  if (!ahead) return;
+  send.set_opened_unix_ms(std::max(send.opened_unix_ms(), ahead->opened_unix_ms() + 1));
+  if (ahead->due_unix_ms() > on.now) send.set_due_unix_ms(ahead->due_unix_ms());
 }
 
 }  // namespace
@@ -190,12 +254,25 @@ void perform_delivery(const open_journal& journal, const v1::Command& command, v
   const bool is_ask = record.key().kind() == v1::JournalKey::KIND_ASK;
   const std::string ask_key = is_ask ? key_of_ask(journal, record) : "";
   store_status(on, journal.id, journal.status);  // it may be the receiver
-  const result<task_id> sent = send_recorded(journal, command, ask_key);
+  const auto ahead = find_send_ahead(journal, record.deliver(), entry);
+  const result<task_id> sent =
+      ahead ? error{errc::unavailable, describe_key(ahead->key()) + " still waits for the same receiver", {}}
+            : send_recorded(journal, command, ask_key);
   journal.status = load_status(on, journal.id).value();
 
   if (!is_ask) entry.set_tries(entry.tries() + 1);
+  entry.clear_due_unix_ms();
+  if (!sent && !is_ask && is_ok(command.child_refusal()) &&
+      can_send_wait(journal, record.deliver(), entry, sent.failure())) {
+    put_off_send(journal, record.deliver(), entry, ahead);
+    set_message(on, entry, why_undelivered(on, sent.failure()));
+    write_entry(journal, entry, before);
+    return emit_recorded(journal, entry);
+  }
   if (!sent) return fail_delivery(journal, entry, "Undeliverable", why_undelivered(on, sent.failure()), before);
   if (!is_ask) {
+    entry.clear_receiver_task_id();
+    set_message(on, entry, {});
     entry.set_value('"' + to_string(*sent) + '"');
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_COMPLETED, before);
   }
@@ -214,9 +291,9 @@ void deliver_delayed_message(context& on, task_id id, v1::TaskStatus& status) {
                         hive_text(on, "delivered to " + to_string(*sent), "delivered")});
   }
   const stored_text why = why_undelivered(on, sent.failure());
-  const bool may_pass = sent.failure().code == errc::unavailable || sent.failure().code == errc::resource_exhausted;
+  const v1::DelayedMessage& delayed = status.delayed_message();
   status.set_failures(status.failures() + 1);
-  if (!may_pass || status.failures() >= message_attempts)
+  if (!may_take_later(on, sent.failure(), task_id{delayed.receiver_task_id()}, delayed.unique_key()))
     return finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_UNDELIVERABLE, why});
   status.set_reason(v1::REASON_RETRY_BACKOFF);
   set_reason_text(status, why.cut(on.state.limits.reason_text_bytes_max));

@@ -11,7 +11,7 @@ namespace hive::core {
 std::optional<error> check_delivery(const context& on, const v1::JournalRecord& record);
 
 /// Sends the message of the command's record, and writes `entry`. `before` is as for write_entry. The caller must store
-/// the sender.
+/// the sender. A send that its receiver cannot take yet stays open as a persistent step.
 void perform_delivery(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry,
                       const v1::JournalEntry* before);
 

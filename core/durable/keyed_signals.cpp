@@ -74,8 +74,7 @@ result<v1::TaskSpec> prepare_start(const context& on, const v1::SignalTaskReques
 
 /// The refusal of a guarded entity that waits for an operator.
 std::optional<error> check_not_interrupted(const context& on, task_id id, const v1::TaskStatus& status) {
-  if (!is_guarded_entity(on.tables, id, status) || !is_interrupted_with_state(on.tables, id, status))
-    return std::nullopt;
+  if (!is_interrupted_entity(on.tables, id, status)) return std::nullopt;
   return error{errc::failed_precondition,
                "the entity " + to_string(id) + " is " + to_string(status.state()) +
                    ", and keeps its state and messages: " + continue_or_reset(id),
@@ -200,7 +199,9 @@ bool can_take_over(const context& on, const v1::TaskStatus& holder, const v1::Ta
 }
 
 /// Neither the limit of its queue nor that of signatures applies, because its signals have been acknowledged.
-task_id create_successor(const open_journal& ended, const v1::TaskSpec& start, const std::string& creator) {
+task_id create_successor(const open_journal& ended, const v1::TaskSpec& start, const std::string& sender) {
+  const bool is_from_run = ended.on.has(feature::deliveries) && sender.starts_with(run_sender_prefix);
+  const std::string creator = is_from_run ? ended.status.created_by() : sender;
   context on{ended.on.state, ended.on.tables, ended.on.out, ended.on.now, creator};
   // Children's seeds begin with a generation, which is never this large.
   const seeding seeds{on, derive_seed(seed_of(ended.status), ~std::uint64_t{ended.status.rerun().count()})};

@@ -6,6 +6,9 @@
 /// Internal to core: signals that can start their task, and the successors that get those which a task did not take.
 namespace hive::core {
 
+/// A function's signal names its run after this prefix, where a client's names an identity.
+inline constexpr const char* run_sender_prefix = "run ";
+
 /// Why a sender with this scope may not send the signal.
 std::optional<error> check_signal_scope(const context& on, scope_view& view, const v1::SignalTaskRequest& signal);
 

@@ -276,7 +276,11 @@ void start_entry(const open_journal& journal, const v1::Command& command, v1::Jo
   if (record.has_call()) return open_call(journal, command, entry);
   if (record.has_send()) return perform_send(journal, record.send(), entry, before);
   if (record.has_reply()) return perform_reply(journal, record.reply(), entry, before);
-  if (record.has_deliver()) return perform_delivery(journal, command, entry, before);
+  if (record.has_deliver()) {
+    perform_delivery(journal, command, entry, before);
+    if (entry.is_persistent() && !is_closed(entry)) park_for_step(journal, entry);
+    return;
+  }
   write_entry(journal, entry, nullptr);
   emit_recorded(journal, entry);
 }

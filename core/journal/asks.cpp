@@ -8,7 +8,6 @@
 #include "core/state/task_at_work.hpp"
 #include "core/state/task_state.hpp"
 #include "core/tables/scans.hpp"
-#include "core/tasks/asked_tasks.hpp"
 
 namespace hive::core {
 namespace {
@@ -62,8 +61,6 @@ void settle_ask(context& on, std::string_view request, const sender_record& sent
   v1::JournalEntry ask = *asker->ask;
   close_ask({on, asker->id, asker->status}, ask, sent, &*asker->ask);
   store_status(on, asker->id, asker->status);
-  // Its remaining waits may now be a deadlock.
-  if (asker->status.reason() == v1::REASON_SUSPENDED) check_asks_later(on, asker->id);
 }
 
 }  // namespace

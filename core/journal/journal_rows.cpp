@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/files/file_uses.hpp"
+#include "core/records/ask_rows.hpp"
 #include "core/records/undo_rows.hpp"
 #include "core/tasks/lost_work.hpp"
 #include "core/tasks/parked_index.hpp"
@@ -204,7 +205,10 @@ void end_pause(const open_journal& journal, const v1::JournalEntry& before) {
 void count_arrival(const open_journal& journal) {
   if (!is_suspended(journal.status)) return;  // another entry of this command has woken it
   journal.summary().set_needed(one_less(journal.on, journal.summary().needed()));
-  if (journal.summary().needed() == 0) wake(journal);
+  if (journal.summary().needed() == 0) return wake(journal);
+  // Its remaining waits may now be a deadlock.
+  if (journal.on.has(feature::deliveries) && has_waiting_asks(journal.on.tables))
+    arm_timer(journal.on, journal.on.now, timer_kind::ask_check, journal.id.value);
 }
 
 void wake(const open_journal& journal) {

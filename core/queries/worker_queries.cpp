@@ -129,8 +129,11 @@ v1::StatusResponse summarize(const table_reader& tables) {
   for (const char* const kind : {"p", "t", "w"}) for_each_counter(tables, kind, add_counter);
   count_queued(tables, by_type);
   response.set_parked_tasks(tables.size(table::parked));
-  scan_prefix(tables, table::parked, {}, [&response](std::string_view, std::string_view needs_operator) {
+  constexpr int parked_rows_max = 100'000;
+  int parked_rows = 0;
+  scan_prefix(tables, table::parked, {}, [&](std::string_view, std::string_view needs_operator) {
     if (!needs_operator.empty()) response.set_stalled_tasks(response.stalled_tasks() + 1);
+    return ++parked_rows < parked_rows_max;
   });
   response.set_lost_work_tasks(tables.size(table::lost_work));
   for (auto& [type, counts] : by_type) {

@@ -6,6 +6,7 @@
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_keys.hpp"
 #include "core/records/sender_key_rows.hpp"
+#include "core/tables/scans.hpp"
 
 /// The rows of table::ask, which lead from a request back to the function that has asked.
 namespace hive::core {
@@ -24,6 +25,11 @@ inline key waiting_asks_prefix(std::uint64_t receiver) {
   return key{}.u8(static_cast<std::uint8_t>(ask_part::waiting)).u64(receiver);
 }
 inline constexpr std::size_t waiting_asks_prefix_bytes = 9;
+
+/// Whether any run waits for a reply. If none does, there is no deadlock to look for.
+inline bool has_waiting_asks(const table_reader& tables) {
+  return !keys_with_prefix(tables, table::ask, key{}.u8(static_cast<std::uint8_t>(ask_part::waiting)), 1).empty();
+}
 
 /// The row in table::sender_key of the request that this ask has sent.
 inline key request_row_of(const v1::JournalEntry& ask) {

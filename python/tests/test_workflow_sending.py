@@ -57,6 +57,26 @@ def test_messages_arrive_once_and_need_no_second_slot(scene):
     assert handle.result(SECONDS) == testing.replay(order, handle.journal()).result == [4, 3]
 
 
+@in_all_modes
+def test_sends_wait_in_order_until_a_canceled_entity_is_continued(scene):
+    entity = scene.workflow(stock, edition=True)
+
+    @scene.workflow(edition=True)
+    def order(ctx):
+        yield ctx.all([ctx.start(ctx.send, entity.keyed("books"), "add", count) for count in (5, -6)])
+        return (yield ctx.ask(entity.keyed("books"), "add", 2))
+
+    scene.work()
+    run = entity.handle(entity.keyed("books").signal("add", 1).task_id)
+    assert entity.keyed("books").request("add", 0) == 1
+    run.cancel()
+    scene.ended(run)
+    handle = order.submit()
+    assert "the message was not delivered" in scene.wait_parked(handle)
+    scene.client.retry_task(run.task_id)
+    assert handle.result(SECONDS) == testing.replay(order, handle.journal()).result == 2
+
+
 def test_a_run_reminds_itself_after_a_delay(scene):
     @scene.workflow
     def function(ctx):

@@ -16,6 +16,10 @@ TEST_CASE("a request with a large payload, an array or a plan is not handled on 
     spec.set_payload(std::string(100'000, ' '));
     *call.mutable_task() = spec;
   }
+  SECTION("a large payload in the start of a message") {
+    spec.set_payload(std::string(100'000, ' '));
+    *reports.add_reports()->mutable_record()->mutable_deliver()->mutable_start() = spec;
+  }
   SECTION("an array, and a plan") {
     spec.mutable_fan_out();
     call.mutable_plan();

@@ -173,4 +173,42 @@ TEST_CASE_METHOD(deliveries_fixture, "the newest request of a deadlock is reject
   CHECK(texts(first).back() == "ask say=8");
 }
 
+TEST_CASE_METHOD(deliveries_fixture, "a deadlock that remains after a child has ended is broken") {
+  const auto first = run();
+  const auto second = run();
+  ask_and_wait(second, first);
+  pass(1);
+  sent(first, message(first, ask_named(), second));
+  const auto child = call(first, of_type("child")).child_task_id();
+  suspend(first, {ask_named(), call_named("child")}, /*needs_all=*/true);
+  take();
+  pass(0);
+  REQUIRE(is_suspended(first));
+  finish(child);
+  pass(0);
+  CHECK_THAT(require_entry(tables.inner, {first, 0}, ask_named()).message(), Catch::StartsWith("deadlock"));
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a run can send to a receiver that needs a limit that it keeps, but not ask it") {
+  v1::WorkerSpec keeper = worker.spec();
+  for (v1::WorkflowType& workflow : *keeper.mutable_workflows()) workflow.set_keeps_limits(true);
+  worker = join(keeper).worker();
+  v1::Command set;
+  set.mutable_set_limit()->mutable_limit()->set_name("db");
+  set.mutable_set_limit()->mutable_limit()->set_max_running(1);
+  applied(set);
+  v1::TaskSpec limited = of_type("function");
+  limited.add_limits()->set_name("db");
+  limited.mutable_limits(0)->set_units(1);
+  const auto id = run(limited);
+  const auto refusal_for = [&](const v1::JournalKey& entry) {
+    v1::TaskReport made = message(id, entry, 0);
+    *made.mutable_record()->mutable_deliver()->mutable_start() = limited;
+    return std::string{recorded(id, made).message()};
+  };
+  CHECK_THAT(refusal_for(ask_named(1)), Catch::Contains("the receiver needs a unit"));
+  CHECK(refusal_for(step_named("send")).empty());
+  CHECK_THAT(refusal_for(ask_named(2)), Catch::Contains("the receiver needs a unit"));
+}
+
 }  // namespace hive::core

@@ -1,4 +1,5 @@
 // Signals that a function sends to any task, at once or with a delay.
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
 
@@ -48,7 +49,6 @@ TEST_CASE_METHOD(deliveries_fixture, "a message that its receiver cannot take fa
     finish(receiver);
     made = message(sender, entry, receiver);
   }
-  SECTION("it is being stopped") { cancel_task(receiver); }
   SECTION("it has another type") { made.mutable_record()->mutable_deliver()->mutable_start()->set_type("other"); }
   SECTION("the value is not JSON") { made = message(sender, entry, 0, "{"); }
   CHECK(recorded(sender, made).error().type() == "Undeliverable");
@@ -121,7 +121,7 @@ TEST_CASE_METHOD(delayed_fixture, "a delayed message holds the files that it nam
   CHECK(tables.size(table::file_owner) == 0);
 }
 
-TEST_CASE_METHOD(delayed_fixture, "an undeliverable delayed message is a failure that an operator can retry") {
+TEST_CASE_METHOD(delayed_fixture, "a delayed message waits until an operator continues its entity") {
   const auto entity = tell();
   idle(entity, 1);
   const auto later = send_in_an_hour(run(), 0, "2");
@@ -130,13 +130,76 @@ TEST_CASE_METHOD(delayed_fixture, "an undeliverable delayed message is a failure
   CHECK(task(later).reason() == v1::REASON_RETRY_BACKOFF);
   take();
   confirm(entity);
-  pass(hour_ms);
-  CHECK(failures() == entry_texts{"REASON_UNDELIVERABLE"});
+  for (int i = 0; i < 12; ++i) pass(hour_ms);
   retried(entity);
-  retried(later);
-  pass(0);
+  pass(hour_ms);
   CHECK(texts(entity) == entry_texts{"signal say=1", "signal say#2=2"});
   CHECK(failures().empty());
+}
+
+TEST_CASE_METHOD(delayed_fixture, "an undeliverable delayed message is a failure that an operator can retry") {
+  const auto receiver = run();
+  const auto later = send_in_an_hour(run(), receiver);
+  raise_error(receiver);
+  pass(hour_ms);
+  CHECK(task(later).reason() == v1::REASON_UNDELIVERABLE);
+  retried(receiver);
+  retried(later);
+  pass(0);
+  CHECK(texts(receiver) == entry_texts{"signal say=1"});
+  CHECK(failures().empty());
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "sends wait in their order for an entity that is stopping or canceled") {
+  const auto entity = tell();
+  idle(entity, 1);
+  const auto sender = run();
+  const auto arrives = [&](const char* value) {
+    return is_closed(recorded(sender, message(sender, step_named(value), 0, value)));
+  };
+  cancel_task(entity);
+  CHECK_FALSE(arrives("3"));
+  take();
+  confirm(entity);
+  CHECK_FALSE(arrives("3"));
+  CHECK_THAT(task(sender).journal().parking().message(), Catch::Contains("task retry " + named(entity)));
+  retried(entity);
+  for (int i = 0; i < 2; ++i) CHECK_FALSE(arrives("2"));
+  CHECK_THAT(recorded(sender, message(sender, ask_named(), entity)).message(), Catch::Contains("still waits"));
+  CHECK(arrives("3"));
+  CHECK(arrives("2"));
+  CHECK(texts(entity) == entry_texts{"signal say=1", "signal say#2=3", "signal say#3=2"});
+  CHECK_FALSE(task(sender).journal().has_parking());
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a send waits for room in the queue of the task that it starts") {
+  const auto sender = run();
+  v1::Command command;
+  command.mutable_set_queue()->mutable_queue()->set_name("default");
+  command.mutable_set_queue()->mutable_queue()->set_max_queued(1);
+  applied(command);
+  *command.mutable_create_task()->mutable_spec() = of_type("function");
+  applied(command);
+  CHECK_THAT(recorded(sender, message(sender, step_named("send"), 0)).message(), Catch::Contains("is full"));
+  suspend(sender, {step_named("send")});
+  pass(hour_ms);
+  take();
+  CHECK(recorded(sender, message(sender, step_named("send"), 0)).outcome() == v1::JournalEntry::OUTCOME_COMPLETED);
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a task that a send starts names the worker, and passes its creator on") {
+  v1::Command command;
+  *command.mutable_create_task()->mutable_spec() = of_type("function");
+  command.set_by("user ann");
+  const auto sender = applied(command).id();
+  take();
+  sent(sender, message(sender, step_named("first"), 0));
+  const auto created =
+      std::ranges::find_if(out.events, [](const v1::Event& one) { return one.task().name() == "task.created"; });
+  REQUIRE(created != out.events.end());
+  CHECK(created->called_by().worker_id() == task(sender).worker_id());
+  sent(sender, message(sender, step_named("second"), 0));
+  CHECK(task(finish_after(take().at(0).task_id(), 1)).created_by() == "user ann");
 }
 
 }  // namespace hive::core
