@@ -4,8 +4,7 @@ With a node running, start a worker in this folder, and place an order:
 
     python -m hive_orchestration worker order_workflow
     hivectl task create --type shop.order --payload '{"item": "tea", "cents": 1250}'
-    hivectl task wait TASK_ID --asks release
-    hivectl task explain TASK_ID    # prints the id of the question
+    hivectl task wait TASK_ID --asks release    # prints the id of the question
     hivectl task approve TASK_ID QUESTION_ID
 
 Cancel the task instead of approving it to see the refund. Before you deploy a change, check it against the open orders:
