@@ -3,14 +3,17 @@
 import functools
 from dataclasses import dataclass, field, make_dataclass
 from datetime import datetime, timedelta, timezone
-from typing import NamedTuple
+from decimal import Decimal
+from typing import Any, NamedTuple
 from uuid import uuid4
 from zoneinfo import ZoneInfo
 
+import msgspec
 import pytest
 from durable_scene import in_all_modes, only_plain, outcomes, scene, stop  # noqa: F401
-from pydantic import BaseModel, Field
-from waiting_for import SECONDS
+from pydantic import BaseModel, Field, SecretStr
+from test_commands import command
+from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Hive, InvalidArgumentError, TaskFailedError, Worker, testing
 from hive_orchestration.values.codec import Codec
@@ -64,7 +67,7 @@ def test_generated_defaults_are_the_same_in_every_replay(scene):
 def test_complete_values_record_nothing(scene):
     @scene.workflow(edition=True)
     def order(ctx, event: Event, cents=5, show=repr):
-        ctx.step("show", show, ctx.step("load", Event))
+        ctx.step("show", show, ctx.step("load", Event).id)
 
     run = order.submit(Event(), 7)
     scene.work()
@@ -88,6 +91,7 @@ def test_changed_defaults_reach_neither_a_run_nor_its_rerun(scene):
     run_until_suspended(scene, run).signal("go")
     order = deploy(700, ("currency", str, "EUR"))
     assert not Worker(tasks=[order], url=scene.server.url, token="").rehearse()
+    assert testing.replay(order, run.journal(), fee_of(700)("a", 500)).next == ("refund",)
     scene.work()
     assert run.result(SECONDS) == ["a", 500, "EUR", 500, 500]
     assert order.handle(scene.client.rerun_task(run.task_id, "refund").task_id).result(SECONDS) == run.result()
@@ -173,6 +177,140 @@ def test_an_entity_keeps_the_defaults_of_a_message_and_of_a_new_field(scene):
     assert [ada.request("tag", {}, timeout=SECONDS)] == scene.notes()
 
 
+@only_plain
+def test_a_class_may_gain_its_first_default_or_share_its_name(scene):
+    def deploy(*default):
+        @scene.workflow(edition=True)
+        def order(ctx):
+            ctx.step("count", str, make_dataclass("Item", [("count", int, *default)])(1))
+            ctx.step("ship", str, make_dataclass("Fee", [("cents", int)])(500))
+            ctx.step("charge", str, fee_of(500)("a"))
+            ctx.signal("go")
+
+        return order
+
+    run = run_until_suspended(scene, deploy().submit())
+    assert [testing.replay(order, run.journal()).next for order in (deploy(), deploy(1))] == [("go",)] * 2
+
+
+@only_plain
+def test_a_deployment_that_parks_a_run_does_not_bind_its_correction(scene):
+    def deploy(*more):
+        @scene.workflow(edition=True)
+        def order(ctx):
+            ctx.step("charge", str, fee_of(500, *more)("a"))
+            return ctx.signal("go")
+
+        return order
+
+    run = run_until_suspended(scene, deploy().submit())
+    deploy(("id", str, field(default_factory=uuid4)))
+    run.signal("go", "done")
+    scene.work()
+    assert "was recorded with other arguments" in scene.wait_parked(run)
+    assert testing.replay(deploy(("id", str, "")), run.journal()).result == "done"
+
+
+@only_plain
+def test_a_bug_before_any_call_fails_the_run_in_spite_of_a_default(scene):
+    @scene.workflow(edition=True)
+    def split(ctx, people: int = 0):
+        return 100 / people
+
+    scene.work()
+    assert scene.ended(split.submit()).state == "failed"
+
+
+class Login(BaseModel):
+    host: str
+    password: SecretStr = SecretStr("sesame")
+
+
+@only_plain
+def test_a_default_that_no_payload_could_carry_counts_as_code(scene):
+    def deploy(login, pauses):
+        @scene.workflow(edition=True)
+        def order(ctx, login: Login = login, pauses=pauses):
+            ctx.signal("go")
+            return login.password.get_secret_value(), pauses[0].days
+
+        return order
+
+    run = run_until_suspended(scene, deploy(Login(host="a"), [timedelta(1)]).submit())
+    deploy(Login(host="b"), [timedelta(2)])
+    run.signal("go")
+    scene.work()
+    assert run.result(SECONDS) == ["sesame", 2]
+
+
+@only_plain
+def test_a_default_that_changes_its_type_needs_an_annotation(scene):
+    def deploy(default, hint=Any):
+        @scene.workflow(edition=True)
+        def order(ctx, wait: hint = default):
+            ctx.signal("go")
+            return wait.days
+
+        return order
+
+    run = run_until_suspended(scene, deploy(timedelta(3)).submit())
+    deploy(None)
+    run.signal("go")
+    scene.work()
+    assert "an annotation that accepts a timedelta" in scene.wait_parked(run)
+    assert testing.replay(deploy(None, timedelta), run.journal()).result == 3
+
+
+@only_plain
+def test_defaults_may_be_larger_than_one_entry(scene):
+    @scene.workflow(edition=True)
+    def review(ctx, jobs: list[make_dataclass("Job", [("prompt", str, "x" * 100_000)])]):
+        return len(jobs)
+
+    run = review.handle(scene.client.create_task("review", {"jobs": [{}] * 25}))
+    scene.work()
+    assert run.result(SECONDS) == sum(len(entry["value"]) for entry in run.journal()) == 25
+
+
+PROGRAM = """
+import threading, uuid
+from dataclasses import dataclass, field
+from pathlib import Path
+from hive_orchestration import Hive
+
+@dataclass
+class Event:
+    id: str = field(default_factory=lambda: uuid.uuid4().hex)
+
+def charge(text):
+    if not Path("charged").exists():
+        Path("charged").write_text(text)
+        threading.Event().wait()
+    return text
+
+app = Hive("shop", edition=2027)
+
+@app.workflow
+def order(ctx, event: Event, cents: int = CENTS):
+    paid = ctx.signal("paid", result_type=Event)
+    return ctx.step("charge", lambda: charge(f"{event.id} {paid.id} {cents}"))
+"""
+
+
+@pytest.mark.long
+def test_a_step_that_a_killed_worker_has_begun_is_repeated_with_the_same_defaults(hive_server, tmp_path):
+    client, charged = hive_server.client, tmp_path / "charged"
+    (tmp_path / "shop.py").write_text(PROGRAM.replace("CENTS", "500"))
+    run = client.create_task("shop.order", {"event": {}})
+    client.signal_task(run, "paid", {})
+    with command(tmp_path, "worker", "shop", "--url", hive_server.url) as (worker, _):
+        first = eventually(lambda: charged.exists() and charged.read_text(), "the step has its effect")
+        worker.kill()
+    (tmp_path / "shop.py").write_text(PROGRAM.replace("CENTS", "7000"))
+    with command(tmp_path, "worker", "shop", "--url", hive_server.url) as (_, output):
+        assert client.get_task(run, wait=2 * SECONDS).result == first, output()
+
+
 def decoded(memo, kind, data):
     def remember(fields):
         memo.update({**fields, **memo})
@@ -190,6 +328,25 @@ def test_a_recorded_default_gains_and_loses_fields():
     for currency in ("EUR", "USD"):
         order = decoded(memo, order_of(fee_of(700, ("currency", str, currency))), {})
         assert vars(order.fee) == {"name": "a", "cents": 500, "currency": "EUR"}
+
+
+def test_a_restored_default_stays_unset_and_keeps_its_secrets():
+    class Patch(BaseModel):
+        name: str = ""
+        login: Login = Field(default_factory=lambda: Login(host=uuid4().hex))
+
+    memo = {}
+    (first,), (again,) = (decoded(memo, list[Patch], [{"name": "a"}]) for _ in range(2))
+    assert again.model_dump(exclude_unset=True) == {"name": "a"}
+    assert (again.login.host, again.login.password.get_secret_value()) == (first.login.host, "sesame")
+
+
+@pytest.mark.parametrize("kind", [int, Decimal])
+def test_a_struct_keeps_the_defaults_that_it_omits(kind):
+    memo = {}
+    for default in (500, 700):
+        fee = msgspec.defstruct("Fee", [("net_cents", kind, default)], omit_defaults=True, rename="camel")
+        assert decoded(memo, dict[str, list[fee]], {"a": [{}]})["a"][0].net_cents == 500
 
 
 def test_a_named_tuple_keeps_its_defaults():

@@ -13,13 +13,13 @@ import logging
 import re
 from functools import cached_property
 from types import CodeType
-from typing import Any, Callable, Dict, FrozenSet, Mapping, Optional, Set, Tuple, get_args
+from typing import Any, Callable, Dict, FrozenSet, Iterable, Mapping, Optional, Set, Tuple, get_args
 
 from ..context import Context
 from ..errors import InvalidArgumentError
 from ..messages.entries import has_history
 from ..values.codec import Codec, codec_of_class
-from ..values.defaults import REPLAY_ADVICE, with_first_defaults, written
+from ..values.defaults import REPLAY_ADVICE, survives_json, with_first_defaults
 from ..values.dict_keys import check_keys
 from ..values.hints import Hints, signature_of, text_of_annotation
 from ..values.set_order import with_sorted_sets
@@ -154,6 +154,10 @@ class Signature:
         arguments = self._as_first_seen(fields, context) if is_workflow and self._has_edition else self._decoded(fields)
         return arguments if self._context is None else {**arguments, self._context.name: context}
 
+    def first_defaults(self, context: Context, args: Tuple[Any, ...], kwargs: Mapping[str, Any]) -> Dict[str, Any]:
+        """The defaults that an app's run has seen for the parameters that this call leaves out."""
+        return self._as_first_seen({}, context, self._bind(args, kwargs)) if self._has_edition else {}
+
     def steps_for_bytes(self, payload: Any) -> Set[str]:
         """The steps whose results a payload passes to parameters that must be bytes."""
         if self.is_whole:  # A missing payload already counts as empty bytes.
@@ -266,14 +270,17 @@ class Signature:
             )
         return fields
 
-    def _as_first_seen(self, fields: Dict[str, Any], context: Any) -> Dict[str, Any]:
-        defaults = {name: self._signature.parameters[name].default for name in self._names - fields.keys()}
-        defaults = {name: value for name, value in defaults.items() if value is None or written(value) is not None}
+    def _as_first_seen(self, fields: Dict[str, Any], context: Any, others: Iterable[str] = ()) -> Dict[str, Any]:
+        """A default that no payload could carry, such as a client, counts as code. ``others`` need no default."""
+        left_out = self._names.difference(fields, others, self._required)
+        defaults = {name: self._signature.parameters[name].default for name in left_out}
+        codecs = {name: self._codec_of(name) or _default_codec(name, one, context) for name, one in defaults.items()}
+        defaults = {name: value for name, value in defaults.items() if survives_json(value, codecs[name])}
 
         def rebuild(data: Dict[str, Any]) -> Dict[str, Any]:
             arguments = {**defaults, **self._decoded(data)}
-            for name in (defaults.keys() & data.keys()) - self._codecs.keys():  # only its default shows the type
-                if data[name] is not None and (codec := codec_of_class(defaults[name].__class__, f"payload.{name}")):
+            for name in defaults.keys() - self._codecs.keys():
+                if data.get(name) is not None and (codec := codecs[name]):
                     arguments[name] = codec.decode(data[name])
             return arguments
 
@@ -296,6 +303,18 @@ class Signature:
 
 ITEM_MARKER = {ITEM: True}
 """An argument that stands for the current item of an array."""
+
+
+def _default_codec(name: str, default: Any, context: Any) -> Optional[Codec]:
+    """The codec for a parameter without an annotation. Only its default shows the type, so that must stay the same."""
+    kind, field = default.__class__, f"payload.{name}"
+    codec = codec_of_class(kind, field)
+    types = {f"type:{name}": kind.__name__} if codec and survives_json(default, codec) else {}
+    first = context._front().journal.remember("input", types).get(f"type:{name}", kind.__name__)
+    if first != kind.__name__:
+        problem = f"got a default of the type {first} earlier in this run, and now has no such type"
+        raise InvalidArgumentError(problem, field=field, next_step=f"give it an annotation that accepts a {first}")
+    return codec
 
 
 def _names_item(code: CodeType) -> bool:

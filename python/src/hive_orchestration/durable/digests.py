@@ -165,13 +165,12 @@ class _Encoder:
                 yield self.text(field.name) + text
 
     def _first_defaults(self, kind: type, fields: Sequence[_Field]) -> Mapping[str, str]:
-        """The hash of each field's default. A class without defaults records nothing."""
+        """The hash of each field's default. The lack of one counts too, because the field may gain one."""
         if self._remember is None:
             return {}
         if kind not in self._defaults:
-            texts = {one.name: _argument(one.value, self._remember) for one in fields if one.name != EXTRA_FIELDS}
-            has_defaults = any(text != _OPAQUE for text in texts.values())
-            hashes = {name: _hash_of(text) for name, text in texts.items()} if has_defaults else {}
+            declared = (one for one in fields if one.name != EXTRA_FIELDS)
+            hashes = {one.name: _hash_of(_argument(one.value, self._remember)) for one in declared}
             self._defaults[kind] = self._remember(f"class:{kind.__name__}", hashes)
         return self._defaults[kind]
 

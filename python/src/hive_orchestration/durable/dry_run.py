@@ -134,7 +134,9 @@ def _attempt(
 
     def call() -> Any:
         if arguments is not None:
-            return function.signature.call(function.function, context, tuple(arguments[0]), arguments[1])
+            args, kwargs = tuple(arguments[0]), arguments[1]
+            defaults = function.signature.first_defaults(context, args, kwargs)
+            return function.signature.call(function.function, context, args, {**defaults, **kwargs})
         is_workflow = function.durable.is_workflow
         keywords = function.signature.call_arguments(context, context.payload, context.inputs, is_workflow=is_workflow)
         return function.function(**keywords)

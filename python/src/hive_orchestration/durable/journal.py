@@ -207,8 +207,7 @@ class Journal:
         if not self.policy.keeps_values:
             return fields
         with self as machine:
-            may_send = self.policy.starts_work and machine.phase <= Phase.CLOSING
-            return machine.memos.add(subject, fields, may_send=may_send)
+            return machine.memos.add(subject, fields)
 
     def fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
         """Identifies a call's arguments in this run."""

@@ -11,9 +11,12 @@ from contextlib import suppress
 from typing import Any, Callable
 
 from ..errors import InvalidArgumentError
-from .class_fields import objects_in
+from .class_fields import is_root_model, names_by_key, objects_in
+from .codec import Codec
+from .comparison import parts_of
 from .set_order import with_sorted_sets
 from .time_zones import check_zones
+from .value_types import is_model, is_struct
 
 REPLAY_ADVICE = "use a type that accepts it; validators run in every replay, so compare with the clock only in a step"
 
@@ -22,14 +25,14 @@ Remember = Callable[[Mapping[str, Any]], Mapping[str, Any]]
 """Stores the fields that are new to it, and returns all that it has."""
 
 
-def written(value: Any) -> Any:
-    """The JSON form of any value, or None if it has none."""
+def survives_json(value: Any, codec: Codec | None) -> bool:
+    """Whether the value can be rebuilt from its JSON form."""
     try:
-        from .conversion import to_plain
-
-        return to_plain(value, "")
-    except Exception:  # a serializer can raise anything
-        return None
+        if codec is None:
+            return repr(json.loads(json.dumps(value))) == repr(value)  # an enum's member can equal its plain value
+        return bool(codec.received(value) == value)
+    except Exception:  # a validator can raise anything
+        return False
 
 
 def completed(value: Any) -> Any:
@@ -50,7 +53,7 @@ def with_first_defaults(data: Any, rebuild: Callable[[Any], Any], remember: Reme
     Raises InvalidArgumentError if the type does not take them back."""
     first = value = completed(rebuild(data))
     restored: dict[Path, Any] = {}
-    while (output := written(value)) != data:
+    while (output := _written(value)) != data:
         output = with_sorted_sets(output, value)
         for path, wanted in restored.items():
             _check_restored(output, path, wanted)
@@ -68,7 +71,62 @@ def with_first_defaults(data: Any, rebuild: Callable[[Any], Any], remember: Reme
         value = completed(rebuild(data))  # a restored object may lack newer fields in turn
     if restored:
         check_zones(first, "default", lambda _: value)
+        _repair_models(first, value, is_default=False)
     return value
+
+
+def _written(value: Any) -> Any:
+    """The JSON form of any value with all its defaults, or None if it has none."""
+    try:
+        from .conversion import to_plain
+
+        output = to_plain(value, "")
+    except Exception:  # a serializer can raise anything
+        return None
+    if any(is_struct(kind) and group[0].__struct_config__.omit_defaults for kind, group in objects_in(value)):
+        _add_omitted(output, value)
+    return output
+
+
+def _add_omitted(output: Any, value: Any) -> None:
+    """Adds the defaults that the structs in ``value`` have left out of its JSON form."""
+    if isinstance(value, (list, tuple, Mapping)) and isinstance(output, (list, tuple, dict)):
+        for (_, plain), (_, part) in zip(parts_of(output), parts_of(value)):
+            _add_omitted(plain, part)
+    elif isinstance(output, dict):
+        for key, name in names_by_key(value.__class__).items():
+            part = getattr(value, name, None)
+            if key in output:
+                _add_omitted(output[key], part)
+            elif is_struct(type(value)) and ((plain := _written(part)) is not None or part is None):
+                output[key] = plain
+
+
+def _repair_models(first: Any, value: Any, *, is_default: bool) -> None:
+    """``value`` is ``first`` with earlier defaults, which have come through JSON. Its models would count those as set,
+    and would have masks in the place of secrets."""
+    kind: Any = type(first)
+    if first is value or kind is not type(value):
+        return
+    if not is_model(kind) or is_root_model(kind):
+        if isinstance(first, Mapping):
+            pairs = [(part, value.get(key)) for key, part in first.items()]
+        else:
+            pairs = [(one, other) for (_, one), (_, other) in zip(parts_of(first), parts_of(value))]
+        for one, other in pairs:
+            _repair_models(one, other, is_default=is_default)
+        return
+    _set_fields(value).intersection_update(_set_fields(first))
+    wanted, output = (_written(first), _written(value)) if is_default else ({}, {})
+    for key, name in names_by_key(kind).items():
+        if isinstance(wanted, dict) and key in wanted and wanted[key] == output.get(key):
+            vars(value)[name] = getattr(first, name)
+        is_filled = is_default or name not in _set_fields(first)
+        _repair_models(getattr(first, name), getattr(value, name), is_default=is_filled)
+
+
+def _set_fields(model: Any) -> Any:
+    return model.model_fields_set if hasattr(model, "model_dump") else model.__fields_set__
 
 
 def _filled(data: Any, output: Any, path: Path) -> Iterator[tuple[Path, Any]]:
@@ -119,7 +177,7 @@ def _agrees(output: Any, wanted: Any) -> bool:
     if isinstance(output, (list, tuple)) and isinstance(wanted, list):
         is_same_set = sorted(map(repr, output)) == sorted(map(repr, wanted))
         return is_same_set or (len(output) >= len(wanted) and all(map(_agrees, output, wanted)))
-    return bool(output == wanted)
+    return output in (wanted, str(wanted))  # the default of a Decimal can be a plain number
 
 
 def _pointer(path: Path) -> str:

@@ -211,6 +211,7 @@ class Machine:
             self._warn_of_losses(has_failed=has_failed)
         if has_failed:
             self.restart_report = None
+        self._send_memos()
         self._enter(Phase.FINISHING)
 
     def reopen(self, policy: Policy) -> None:
@@ -395,6 +396,8 @@ class Machine:
         markers = work.false_markers(agenda) if work.new_markers and self.phase <= Phase.CLOSING else None
         if self.matcher.deferred and not markers:
             self.match_deferred()
+        if self.memos.unsent and not self.matcher.deferred:
+            self._send_memos()
         if not work.queue or self.phase >= Phase.PARKING:
             return
         jobs = [job for job in markers if job.call.key in work.queue] if markers else self._due_jobs(agenda, now, host)
@@ -411,6 +414,10 @@ class Machine:
             work.start(job, now, update)
             self.progress.note_start(is_marker=job.call.is_marker, is_inserted=job.is_inserted)
             update = None
+
+    def _send_memos(self) -> None:
+        if self.policy.starts_work and self.phase <= Phase.CLOSING:
+            self.memos.send()
 
     def _due_jobs(self, agenda: Agenda | None, now: float, host: Host) -> list[Job]:
         """A worker that wants to stop leaves new steps to the next attempt."""

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ...messages.entries import COMPLETED, MEMO_PREFIX, STEP, Key, derived_name
 from .ledger import Ledger
 from .records import Records
 
-_FIELDS_MAX = 1000  # of one entry
+_ENTRY_BYTES_MAX = 256 * 1024
 
 
 class Memos:
     """A memo is a JSON object that only gains fields. Its entries are markers that are never matched or delivered, so
-    they move no position. They are sent at once, and so precede the work that depends on them."""
+    they move no position."""
 
     def __init__(self, ledger: Ledger, records: Records) -> None:
+        self.unsent: dict[str, dict[str, Any]] = {}
         self._records = records
         self._fields: dict[str, dict[str, Any]] = {}
         self._counts: Counter[str] = Counter()
@@ -26,17 +28,33 @@ class Memos:
                 self._fields.setdefault(key.name, {}).update(entry.fields.get("value") or {})
                 self._counts[key.name] = max(self._counts[key.name], key.ordinal)
 
-    def add(self, subject: str, fields: Mapping[str, Any], *, may_send: bool) -> Mapping[str, Any]:
+    def add(self, subject: str, fields: Mapping[str, Any]) -> Mapping[str, Any]:
         """Adds the fields that the memo lacks, and returns all that it has."""
         name = derived_name(MEMO_PREFIX, subject)
         if not fields:
             return self._fields.get(name, {})
         known = self._fields.setdefault(name, {})
-        new = [item for item in fields.items() if item[0] not in known]
-        known.update(new)
-        for start in range(0, len(new) if may_send else 0, _FIELDS_MAX):
-            self._counts[name] += 1
-            step = {"outcome": COMPLETED, "value": dict(new[start : start + _FIELDS_MAX])}
-            record = {"key": Key(STEP, name, self._counts[name]).json(), "step": step, "is_marker": True}
-            self._records.send(record, None, None, is_quiet=False)
+        if new := {field: value for field, value in fields.items() if field not in known}:
+            known.update(new)
+            self.unsent.setdefault(name, {}).update(new)
         return known
+
+    def send(self) -> None:
+        """Records the new fields. Call before anything that depends on them, but only when the calls so far fit the
+        journal: a deployment that parks the run must not bind the one that corrects it."""
+        for name, fields in self.unsent.items():
+            for piece in _pieces(fields):
+                self._counts[name] += 1
+                step = {"outcome": COMPLETED, "value": piece}
+                record = {"key": Key(STEP, name, self._counts[name]).json(), "step": step, "is_marker": True}
+                self._records.send(record, None, None, is_quiet=False)
+        self.unsent.clear()
+
+
+def _pieces(fields: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    if len(fields) == 1 or len(json.dumps(fields)) <= _ENTRY_BYTES_MAX:
+        yield fields
+        return
+    items, half = list(fields.items()), len(fields) // 2
+    yield from _pieces(dict(items[:half]))
+    yield from _pieces(dict(items[half:]))
