@@ -147,6 +147,46 @@ test("a schema can still migrate the state of an idle entity", async () => {
   expect(await run.request("get")).toEqual({ name: "ADA" });
 });
 
+test("an entity's restarts keep its defaults, and it warns of a changed transform", async () => {
+  const app = newApp({ replayAlways: true });
+  const priced = (fee: number) =>
+    z.object({
+      id: newId,
+      plans: z.array(z.object({ fee: z.number().default(fee) })),
+      cents: z.number().default(5).transform((euros) => euros * 100),
+      scaled: z.number().transform((sent) => sent * fee),
+      state: z.object({}).optional(),
+    });
+  const { schema, deploy } = deployable<{ state?: object }>(priced(2));
+  const account = app.workflow("account", { input: schema }, ({ state = {}, ...terms }, ctx) =>
+    ctx.serve(state, { get: () => terms }, { restartEvery: 2 }),
+  );
+  await app.start();
+  const run = await account.submit({ plans: [{}], scaled: 1 });
+  const first = await run.request<object>("get");
+  expect(first).toEqual({ id: expect.any(String), plans: [{ fee: 2 }], cents: 500, scaled: 2 });
+  await run.waitUntilAsked("get");
+  deploy(priced(3));
+  expect(await run.request("get")).toEqual(first);
+  const get = () => run.waitUntilAsked("get").then(() => run.request("get"));
+  await expect.poll(get, { timeout: 20_000 }).toEqual({ ...first, scaled: 3 });
+  expect(JSON.stringify(await run.logs())).toContain("the schema will change input.scaled");
+});
+
+test("a restart may pass on fields that a deployment has removed or begun to transform", async () => {
+  const app = newApp({ replayAlways: true });
+  const { schema, deploy } = deployable(z.object({ name: z.string(), old: z.string().trim() }));
+  const flow = app.workflow("flow", { input: schema }, async (input, ctx) =>
+    (await ctx.signal("again")) ? ctx.restart(input) : input,
+  );
+  await app.start();
+  const run = await flow.submit({ name: "ada", old: " padded " });
+  await run.waitUntilAsked("again");
+  deploy(z.object({ name: z.string().toUpperCase() }));
+  for (const value of [true, false]) await run.signal("again", value);
+  expect(await run.result()).toEqual({ name: "ADA" });
+});
+
 async function drop(run: Handle): Promise<void> {
   const [, id, name] = (await bugOf(run))?.match(/hivectl task signal (\S+) (\S+) && hivectl task retry \1$/) ?? [];
   expect(id).toBe(run.id);

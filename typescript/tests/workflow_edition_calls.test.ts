@@ -103,9 +103,12 @@ describe("ctx.undo", () => {
     expect(undos).toBe(1);
   });
 
-  test("like any step, fails with a value that cannot be stored", async () => {
-    const run = invoke((ctx) => ctx.undo("refund", () => new Response("", { status: 503 }), decline));
-    await expect(run).rejects.toThrow(/the step refund failed.*JSON cannot hold a Response/);
+  test("may return what JSON cannot hold, but no failed response or uncalled function", async () => {
+    for (const success of [new Response(""), { rows: [], parsers: [Number] }]) {
+      const values = [new Response("", { status: 503 }), decline, success];
+      await expect(invoke((ctx) => ctx.undo("refund", () => values.shift(), decline))).rejects.toThrow(/^declined$/);
+      expect(values).toEqual([]);
+    }
   });
 
   test("gets the arguments as the block has left them, and ignores the function's retryIf", async () => {
@@ -213,10 +216,12 @@ describe("a signal and a race", () => {
   test.each<[string, Round]>([
     ...losers,
     ["a later wait", (ctx) => Promise.race([ctx.sleep("late", "30d1h").then(() => ctx.signal("stop")), month(ctx)])],
-  ])("a loser in %s that takes the signal before the return is a bug", async (_, round) => {
+  ])("a loser in %s that takes the signal before the return gets a warning", async (_, round) => {
     const rounds: Round[] = [round, async () => {}];
-    const run = invoke((ctx) => subscribe(ctx, () => (rounds.shift() as Round)(ctx), "31d"));
-    await expect(run).rejects.toThrow("the signal stop may be lost");
+    const logs: string[] = [];
+    const onLog = (text: string) => logs.push(text);
+    await invoke((ctx) => subscribe(ctx, () => (rounds.shift() as Round)(ctx), "31d"), { onLog });
+    expect(logs.join()).toContain("the signal stop may be lost");
   });
 
   test.each(["45d", "31d"] as const)("a loser that is awaited later has not lost a signal after %s", async (delay) => {
@@ -418,6 +423,8 @@ test("an entity's input schema must give the same value each time", async () => 
   const input = schemaOf<object>((given) => ({ ...given, id: ++count }));
   const flow = newApp().workflow("flow", { input }, (_, ctx) => ctx.serve({}, { go() {} }));
   await expect(flow.invoke({})).rejects.toThrow("the schema gives another value each time");
+  const released = workflow("old", { input }, (_, ctx) => ctx.serve({ open: true }, { go() {} }, { idle: "1s" }));
+  expect(await released.invoke({})).toEqual({ open: true });
 });
 
 test("a restart must not pass on a value that its schema would transform again", async () => {

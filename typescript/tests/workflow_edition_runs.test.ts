@@ -450,6 +450,20 @@ longTest("an undo waits for a try that ignores its timeout", async () => {
   expect(events).toEqual(["charge", "refund"]);
 });
 
+test("a return parks the run if the loser of a race has taken a signal that a successor would have got", async () => {
+  const app = newApp();
+  const cart = app.workflow("cart", async (_: object, ctx) => {
+    await ctx.step("open", () => {});
+    await Promise.race([ctx.signal("add").then(String), ctx.signal("close")]);
+    await ctx.signal("paid");
+  });
+  await app.start();
+  const keyed = cart.keyed(cart.type, {});
+  const run = await keyed.signal("close");
+  for (const name of ["add", "paid"]) await keyed.signal(name);
+  expect(await bugOf(run)).toContain("the signal add may be lost");
+});
+
 /** Starts the worker in programs/transfers.js, and resolves with its first two effects. */
 async function firstEffects(...args: string[]) {
   const program = fileURLToPath(new URL("programs/transfers.js", import.meta.url));
@@ -459,6 +473,19 @@ async function firstEffects(...args: string[]) {
   for await (const [line] of on(createInterface(worker.stdout), "line")) if (effects.push(line) === 2) break;
   return { worker, effects: effects.sort() };
 }
+
+longTest("after a kill, a step gets the same random defaults, even on a worker whose Promise is frozen", async () => {
+  const run = await client.submit("bank.payment", {});
+  await run.signal("card", {});
+  const first = await firstEffects("hang");
+  first.worker.kill("SIGKILL");
+  await once(first.worker, "exit");
+  const second = await firstEffects("frozen");
+  expect(second.effects).toEqual(first.effects);
+  await reaches(run, "completed");
+  second.worker.kill();
+  await once(second.worker, "exit");
+});
 
 longTest("after a kill, a single attempt is not repeated, and an undo is", async () => {
   const [wired, declined] = [await client.submit("bank.transfer", false), await client.submit("bank.transfer", true)];

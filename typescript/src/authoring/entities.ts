@@ -17,6 +17,7 @@ import {
 } from "../durable/extension.js";
 import { failureOf, TaskError } from "../reports/failures.js";
 import { halfDone, isDeliberate, isRefusal, keepSignal, Misfit } from "./entity_failures.js";
+import { withDefaults } from "./entity_input.js";
 import { EntityRecords, type Outcome } from "./entity_records.js";
 import { EntityRestarts } from "./entity_restarts.js";
 import {
@@ -256,12 +257,14 @@ export async function serveEntity(
     throw invalid("restartEvery", "must be an integer from 1");
   }
   const routes = routesOf(handlers);
-  const { runtime, payload } = attempt;
+  const { runtime } = attempt;
+  let { payload } = attempt;
   if (payload.schema && stateOf(payload.stored) !== undefined) runtime.seen.releaseState();
   let passed: PassedState;
   try {
     passed = new PassedState(state, attempt.context);
     if (passed.isFirstUse) await checkHandOver(payload, state);
+    if (runtime.hasEdition) payload = await withDefaults(payload, runtime);
   } catch (error) {
     if (stateOf(payload.stored) !== undefined) runtime.expectRequests();
     throw error;
@@ -270,7 +273,7 @@ export async function serveEntity(
   // A cancel must come between messages. After a handler's cleanup, the node would refuse to continue the entity.
   const shield = runtime.hasEdition ? runtime.newShield("ctx.serve") : undefined;
   try {
-    await serveMessages(new Entity(ctx, attempt, passed, routes), { idle, restartEvery }, shield);
+    await serveMessages(new Entity(ctx, { ...attempt, payload }, passed, routes), { idle, restartEvery }, shield);
     return state;
   } catch (error) {
     if (error instanceof Restarting || !runtime.isBug(error)) shield?.abandon();

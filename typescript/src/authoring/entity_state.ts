@@ -2,7 +2,6 @@
 import { hasCode, invalid, TooLargeError } from "../base/errors.js";
 import { copyOf, isPlain, isRecord, jsonBytes, parse, stringify } from "../base/json.js";
 import { type Schema, validate } from "../base/values.js";
-import { checkSteady } from "../durable/extension.js";
 import { Misfit } from "./entity_failures.js";
 
 const ORDINARY_DEPTH_MAX = 100;
@@ -124,10 +123,7 @@ export async function checkHandOver(payload: Payload, state: object): Promise<vo
     throw invalid("payload", "must be an object, because ctx.serve restarts the function with { ...input, state }");
   }
   const saved = stateOf(stored);
-  if (payload.schema) {
-    checkFields(stateOf(parsed), saved);
-    await checkSteady(payload.schema, stored);
-  }
+  if (payload.schema) checkFields(stateOf(parsed), saved);
   if (saved === undefined || saved === null) await nextInput(payload, stateText(state));
   else if (state !== stateOf(parsed) && !contains(state, saved)) {
     const nextStep = "write ctx.serve({ ...initial, ...input.state }, ...), and load a state only if there is none";

@@ -15,10 +15,10 @@ import type { SeenValues } from "./seen_values.js";
 export { checkName, Key, withSuffix } from "./entries.js";
 export type { Front } from "./front.js";
 export { batches, type Started } from "./handles.js";
-export { checkSteady } from "./inputs.js";
 export { misfitSignal, withdrawal } from "./outcomes.js";
 export { encodeReply, type IncomingRequest } from "./requests.js";
 export { Restarting } from "./restarts.js";
+export { formOf, hasFields, partOf } from "./seen_forms.js";
 export { Branch, type Call, Claim, countByName };
 
 /** Like `ctx.shield`, but it can be entered again. Code inside can cancel the calls of earlier visits. */

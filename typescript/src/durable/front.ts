@@ -160,7 +160,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
    *
    * `undo` also runs if the effect has never happened, as after a declined card, so it must check that. In an app it is
    * retried until it succeeds, unless `how` sets `maxAttempts`. To undo with a message or a child, pass `{ calls }`.
-   * As in any step, its value must be JSON or bytes, and it reports a failure by throwing.
+   * It fails by throwing, or by returning a `Response` that is not ok. Its value is not stored.
    *
    *     await ctx.undo("refund", () => refundIfCharged(id), async () => {
    *       await ctx.step("charge", () => charge(id));

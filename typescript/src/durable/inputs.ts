@@ -1,7 +1,7 @@
 // Checks of inputs. A run stores its input as it was sent, and its schema parses that again in every attempt.
 import { invalid } from "../base/errors.js";
-import { copyOf, isRecord, stringify } from "../base/json.js";
-import { outputOf, roundTrip, type Schema, validate } from "../base/values.js";
+import { isRecord, stringify } from "../base/json.js";
+import { outputOf, roundTrip, type Schema } from "../base/values.js";
 
 /** A run's input as it is stored, and as its schema has given it to the function. */
 export interface RunInput {
@@ -27,14 +27,6 @@ export function checkInput(schema: Schema, input: unknown): { parsed: unknown } 
   return undefined;
 }
 
-/** Throws if an entity's restart would give it another input, as from a random default. */
-export async function checkSteady(schema: Schema, stored: unknown): Promise<void> {
-  const parse = () => validate(schema, copyOf(stored), "payload");
-  if (!differ(await parse(), await parse())) return;
-  const advice = "in place of a random or timed default, put ctx.uuid() or ctx.now() into the state";
-  throw invalid("input", "the schema gives another value each time, and so would at each restart of ctx.serve", advice);
-}
-
 /** Throws if a restart would reset a part of the input, or transform it again. An explicit `undefined` resets it. */
 export function checkNextInput({ stored, parsed, schema }: RunInput, next: unknown): void {
   const fields = isRecord(stored) && !ArrayBuffer.isView(stored) ? Object.keys(stored) : undefined;
@@ -44,7 +36,9 @@ export function checkNextInput({ stored, parsed, schema }: RunInput, next: unkno
   if (lost) throw invalid("input", `this run was given ${lost}, which the restart leaves out`, advice);
   const after = schema && checkInput(schema, next);
   for (const name of after ? (fields ?? [""]) : []) {
-    const [now, passed, then] = [parsed, next, after?.parsed].map((value) => (fields ? Object(value)[name] : value));
+    const versions = [stored, parsed, next, after?.parsed];
+    const [sent, now, passed, then] = versions.map((value) => (fields ? Object(value)[name] : value));
+    if (then === undefined || !differ(passed, sent)) continue; // any difference comes from a newer schema
     if (differ(passed, now) || !differ(then, now)) continue;
     const problem = `the schema would transform ${name || "it"} a second time after the restart`;
     throw invalid("input", problem, "pass it as it was sent, or move the transform into the function");

@@ -22,7 +22,8 @@ const KINDS: Record<string, Kind> = {
 };
 
 const journals = new WeakMap<Activity, Journal>();
-let isInstalled = false;
+/** False if `Promise` is frozen. */
+let isInstalled: boolean | undefined;
 
 /** One call of such a function. */
 class Join {
@@ -72,18 +73,18 @@ class Join {
   }
 }
 
-function wrap(name: string, kind: Kind): void {
+function wrap(name: string, kind: Kind): boolean {
   const apply = (native: () => unknown, self: unknown, [members]: [Iterable<unknown>]) => {
     const scope = currentScope();
     const journal = self === Promise && scope?.activity.isFollowed && !scope.step && journals.get(scope.activity);
     return Reflect.apply(native, self, [journal ? new Join(journal, kind).promisesOf(members) : members]);
   };
-  Reflect.set(Promise, name, new Proxy(Reflect.get(Promise, name), { apply }));
+  return Reflect.set(Promise, name, new Proxy(Reflect.get(Promise, name), { apply }));
 }
 
 /** Follows the joins of this attempt from now on. */
 export function followJoins(journal: Journal): void {
-  if (!isInstalled) for (const [name, kind] of Object.entries(KINDS)) wrap(name, kind);
-  isInstalled = true;
+  isInstalled ??= Object.entries(KINDS).every(([name, kind]) => wrap(name, kind));
+  journal.strays.knowsLosers = isInstalled;
   journals.set(journal.link.activity, journal);
 }

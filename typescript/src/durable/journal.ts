@@ -35,7 +35,7 @@ export class Journal {
   readonly functionEnd: FunctionEnd;
   readonly outside: OutsideWork;
   readonly restart = new Restart(this);
-  readonly races = new Races((message) => this.findInCode("lost_signal", message));
+  readonly races = new Races((kind, message) => this.findInCode(kind, message));
   readonly strays = new Strays();
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */

@@ -5,7 +5,8 @@
 //
 // 1. The function has gone on after another result while the wait was pending, or the signal ends a known loser.
 // 2. The function does nothing on getting the signal, no join collects it, and it is not awaited again.
-// 3. The function has a later wait for the same name, or it restarts. With a known loser, a return counts too.
+// 3. The function has a later wait for the same name, or it restarts. With a known loser, a return counts too,
+//    but only warns if it would have dropped the signal anyway.
 import { watchAwaits } from "../base/interpreter.js";
 import { Call, type Wait } from "./machine/calls.js";
 
@@ -13,10 +14,10 @@ const ADVICE =
   "pass ctx.signal(...) itself to ctx.first, because a promise that has lost a race goes on waiting; " +
   "if no race is meant, use ctx.all";
 
-/** The names of the signals that a delivered wait has taken. */
-function signalsOf(wait: Wait): string[] {
+/** The calls whose signals a delivered wait has taken. */
+function signalsOf(wait: Wait): Call[] {
   if (!(wait instanceof Call)) return (wait.isAll ? wait.members : [wait.winner as Wait]).flatMap(signalsOf);
-  return wait.entry?.key.kind === "signal" && wait.entry.outcome === "completed" ? [wait.key.name] : [];
+  return wait.entry?.key.kind === "signal" && wait.entry.outcome === "completed" ? [wait] : [];
 }
 
 /** Follows one attempt. A turn lasts from one delivery to the next, so a replay finds the same. */
@@ -32,10 +33,10 @@ export class Races {
   /** The latest wait for each name. */
   readonly #latest = new Map<string, { call: Call; turn: number }>();
   /** The waits for which 1 and 2 hold so far. */
-  readonly #ignored = new Map<Wait, { names: string[]; watchedAt: number; hasLosers: boolean }>();
+  readonly #ignored = new Map<Wait, { signals: Call[]; watchedAt: number; hasLosers: boolean }>();
   #delivered: readonly Wait[] = [];
 
-  constructor(private readonly onLoss: (message: string) => void) {}
+  constructor(private readonly onLoss: (kind: "lost_signal" | "leftover", message: string) => void) {}
 
   /** The function does something with the result of this turn. */
   noteAction(): void {
@@ -99,24 +100,28 @@ export class Races {
 
   /** The function does nothing on getting the batch that has ended with this wait. */
   noteIgnored(call: Call): void {
-    this.#ignore(call, [call.key.name], 0);
+    this.#ignore(call, [call], 0);
   }
 
   check(when: "rest" | "restart" | "return"): void {
     if (when !== "rest") this.noteAction();
-    for (const [wait, { names, watchedAt, hasLosers }] of this.#ignored) {
-      const isLastChance = when === "restart" || (when === "return" && hasLosers);
-      const name = names.find((one) => isLastChance || this.#isAwaitedAgain(one, watchedAt));
+    for (const [wait, { signals, watchedAt, hasLosers }] of this.#ignored) {
+      const atReturn = when === "return" && hasLosers ? signals : [];
+      const missed =
+        signals.find(({ key }) => when === "restart" || this.#isAwaitedAgain(key.name, watchedAt)) ??
+        atReturn.find(({ entry }) => entry?.origin?.has_start); // a successor would have got it
+      const name = (missed ?? atReturn[0])?.key.name;
       if (!name) continue;
       this.#ignored.delete(wait);
-      this.onLoss(`the signal ${name} may be lost: a wait that the function has left behind has taken it; ${ADVICE}`);
+      const problem = `the signal ${name} may be lost: a wait that the function has left behind has taken it`;
+      this.onLoss(missed ? "lost_signal" : "leftover", `${problem}; ${ADVICE}`);
     }
   }
 
   /** Returns whether the wait has taken any signal. */
-  #ignore(wait: Wait, names: string[], watchedAt: number): boolean {
-    if (names.length > 0) this.#ignored.set(wait, { names, watchedAt, hasLosers: this.#hasLosers });
-    return names.length > 0;
+  #ignore(wait: Wait, signals: Call[], watchedAt: number): boolean {
+    if (signals.length > 0) this.#ignored.set(wait, { signals, watchedAt, hasLosers: this.#hasLosers });
+    return signals.length > 0;
   }
 
   #isAwaitedAgain(name: string, after: number): boolean {

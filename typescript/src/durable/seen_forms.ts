@@ -16,7 +16,7 @@ export type Form =
   | { digest: string }
   | { value?: unknown };
 
-function hasFields(value: unknown): value is Record<string, unknown> {
+export function hasFields(value: unknown): value is Record<string, unknown> {
   return isRecord(value) && isPlain(value);
 }
 

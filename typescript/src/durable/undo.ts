@@ -23,6 +23,15 @@ export interface UndoCalls {
   calls(): unknown;
 }
 
+/** Nobody can read an undo's value, so it need not be JSON. But `fetch` reports most failures only in its value. */
+function withoutValue(undo: StepFunction): StepFunction {
+  return async (...args: unknown[]) => {
+    const value: unknown = await Reflect.apply(undo, undefined, args);
+    if (typeof value === "function") throw new Error(`the undo has returned a function without calling it; ${USAGE}`);
+    if (value instanceof Response && !value.ok) throw new Error(`the undo has returned HTTP status ${value.status}`);
+  };
+}
+
 /** A block, from its entry to the end of its undo. */
 class Block {
   readonly branch = new Branch({ sparesDetached: true, isUndoable: true });
@@ -83,7 +92,7 @@ export class Undos {
   }
 
   #prepare(name: string, undo: StepFunction, how: GivenStepOptions): () => Promise<unknown> {
-    const prepare = () => prepareStep(this.journal, name, undo, how);
+    const prepare = () => prepareStep(this.journal, name, withoutValue(undo), how);
     prepare(); // checks the options
     const fingerprint = fingerprintOf(how.args);
     return () => {
