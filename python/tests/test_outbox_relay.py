@@ -166,6 +166,14 @@ def test_a_worker_without_a_submitter_token_says_so_and_runs_tasks(hive_server, 
     assert created_values(hive_server.client) == ["direct", "waits"]
 
 
+def test_a_relay_checks_its_rights_without_a_database(hive_server, tmp_path):
+    url = f"sqlite:///{tmp_path}/missing.db"
+    outbox.Relay(url).check_rights()
+    worker = Client(hive_server.url, token=hive_server.client.create_token("worker", "worker").secret)
+    with pytest.raises(PermissionError, match=r"may not create tasks.*HIVE_SUBMITTER_TOKEN"):
+        outbox.Relay(url, worker).check_rights()
+
+
 def test_a_lost_answer_doubles_nothing(hive_server, database):
     database.submit(1, 2, delay=60)
     with LossyProxy(hive_server.url) as proxy:

@@ -23,6 +23,7 @@ _PAUSE_SECONDS_MAX = 5.0
 _STOP_SECONDS = 5.0
 _WARN_EVERY_SECONDS = 60.0
 _OLD_ROW_SECONDS = 60.0
+_TOKEN_ADVICE = "set HIVE_SUBMITTER_TOKEN to a valid token with the role submitter"
 
 
 class Relay:
@@ -70,6 +71,15 @@ class Relay:
             while (outcomes := self._relay_batch(store, sender, due_ms)) != Outcomes():
                 created += len(outcomes.created)
         return created
+
+    def check_rights(self) -> None:
+        """Raises PermissionDeniedError if the relay may not create tasks, or another HiveError if no node answers."""
+        with closing(Sender(self._settings)) as sender:
+            try:
+                sender.check_rights()
+            except PermissionDeniedError as failure:
+                message = f"the outbox relay cannot create tasks: {failure.message}"
+                raise PermissionDeniedError(message, next_step=_TOKEN_ADVICE) from failure
 
     def __enter__(self) -> Relay:
         self.start()
@@ -126,7 +136,7 @@ class Relay:
     def _warn_of_node(self, failure: HiveError) -> None:
         if self._is_time_for(failure.code):
             is_denied = isinstance(failure, PermissionDeniedError)
-            advice = "; set HIVE_SUBMITTER_TOKEN to a valid token with the role submitter" if is_denied else ""
+            advice = f"; {_TOKEN_ADVICE}" if is_denied else ""
             _log.warning("the outbox relay cannot create tasks, so rows wait in the table: %s%s", failure, advice)
 
     def _back_off(self, stopping: threading.Event) -> None:
