@@ -16,7 +16,7 @@ from outbox_scene import DEADLINE_SECONDS, KINDS, Database, created_values, echo
 from sqlalchemy import orm
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
-from hive_orchestration import Client, InvalidArgumentError, NotFoundError, Worker, outbox, task
+from hive_orchestration import Client, Hive, InvalidArgumentError, NotFoundError, Worker, outbox, task
 
 AWKWARD = {"z": "'); DROP TABLE hive_outbox; -- %s %(key)s :key \0 \\ud800 \N{SNOWMAN}", "a": [2**70, 1e-7, None]}
 
@@ -155,6 +155,24 @@ def test_a_mistake_names_its_field_and_leaves_the_transaction_usable(hive_server
             outbox.submit(sqlalchemy.create_engine("sqlite://"), echo, 1)
         outbox.submit(connection, echo, 1)
     assert database.counts() == (1, 0)
+
+
+@pytest.mark.parametrize("choice", ["replace", "restart", "RESTART"])
+def test_an_option_that_needs_the_order_of_commits_is_refused_in_an_app_and_warns_elsewhere(tmp_path, caplog, choice):
+    database = Database("sqlite", tmp_path)
+    unique = {"key": "7", "on_conflict": choice}
+
+    @Hive("shop", edition=2027).task(unique=unique)
+    def publish() -> None: ...
+
+    with database.transaction() as connection, pytest.raises(InvalidArgumentError, match='"waiting"') as raised:
+        outbox.submit(connection, publish)
+    assert (raised.value.field, database.counts()) == ("unique.on_conflict", (0, 0))
+    database.call(outbox.submit, publish.with_options(unique={"key": "7", "on_conflict": "reject"}))
+    database.submit(1, 2, unique=unique)
+    assert database.counts() == (3, 0)
+    (warning,) = caplog.messages
+    assert warning.startswith(f'echo: unique.on_conflict: "{choice}" can cancel the task of a later commit')
 
 
 def test_a_transaction_can_turn_its_notification_off(tmp_path):

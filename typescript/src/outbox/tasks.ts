@@ -6,8 +6,9 @@ import { checkCreate } from "../base/creates.js";
 import { optionsFor } from "../base/edition.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
+import { consoleLogger, warnOnce } from "../base/logger.js";
 import { TASK_OPTIONS, type TaskOptions, taskSpec } from "../base/options.js";
-import { refOf, type Target, type TaskRef } from "../base/target.js";
+import { hasEdition, refOf, type Target, type TaskRef } from "../base/target.js";
 import { outputOf, roundTrip } from "../base/values.js";
 import { type Client, clientOf } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
@@ -66,6 +67,17 @@ function requestOf(spec: Api.TaskSpec, key: string, nowMs: number): string {
   throw invalid("payload", "is larger than the outbox's limit of 16 MiB", "store the data elsewhere, and pass its id");
 }
 
+/** Rows reach the node in any order, so the last one to arrive need not be the newest. */
+function checkOnConflict(task: TaskRef, { unique }: Api.TaskSpec): void {
+  const choice = String(unique?.on_conflict);
+  if (!["replace", "restart"].includes(choice.toLowerCase())) return;
+  const reason = "the outbox does not keep the order of commits";
+  const problem = `"${choice}" can cancel the task of a later commit, because ${reason}`;
+  const advice = 'set lasting to "waiting" instead, and let the task read the current data';
+  if (hasEdition(task)) throw invalid("unique.on_conflict", problem, advice);
+  warnOnce(consoleLogger, `${task.type}: unique.on_conflict: ${problem}; ${advice}`);
+}
+
 /** Inserts a row after an asynchronous validation, unless the caller's transaction has ended meanwhile. */
 async function insertAfter(validation: Promise<unknown>, connection: Queryable, row: unknown[]): Promise<void> {
   const readId = async () => (await rowsOf<{ id: string }>(connection, TRANSACTION_ID))[0]?.id;
@@ -98,6 +110,7 @@ export async function submit<Input = unknown>(
   const { type, config } = task;
   if (!type) throw invalid("task", "must not be empty");
   const spec = taskSpec(type, input, optionsFor(task, options));
+  checkOnConflict(task, spec);
   checkCreate(`the task ${type}`, spec.idempotency_key);
   // Without the prefix, the node would take the key for a client's temporary one, and purge it early.
   const key = spec.idempotency_key || `outbox-${randomBytes(16).toString("hex")}`;

@@ -8,7 +8,7 @@ import pg from "pg";
 import { describe, expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { longTest, test } from "../run_length.js";
-import { collect, gate, ownNode, sharedNode, temporaryFolder, work } from "../scene.js";
+import { collect, gate, newApp, ownNode, sharedNode, temporaryFolder, work } from "../scene.js";
 import { REPOSITORY } from "./postgres.js";
 import { COMMAND, kill, run, sharedDatabase, spawnNode, startRelay } from "./scene.js";
 import { openWire } from "./wire.js";
@@ -375,4 +375,22 @@ describe("rows pass unchanged", () => {
       expect(await collect(client.listTasks({ label: `hive.outbox=${key}` }))).toHaveLength(1);
     }
   });
+});
+
+test("an option that needs the order of commits is refused in an app, and warns elsewhere", async () => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const publish = newApp().task<number>("publish");
+  for (const on_conflict of ["replace", "restart"] as const) {
+    const options = { unique: { key: "7", on_conflict } };
+    await transaction((db) =>
+      expect(outbox.submit(db, publish, 1, options)).rejects.toMatchObject({ field: "unique.on_conflict" }),
+    );
+    await commit(1, options);
+    await commit(2, options);
+    expect(warn).toHaveBeenLastCalledWith(expect.stringContaining(`any: unique.on_conflict: "${on_conflict}" can`));
+  }
+  await transaction((db) => outbox.submit(db, publish, 1, { unique: { key: "7", on_conflict: "reject" } }));
+  expect(warn).toHaveBeenCalledTimes(2);
+  expect(await rows()).toHaveLength(5);
 });

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import logging
 import re
 import secrets
 from datetime import datetime, timedelta, timezone
@@ -21,6 +23,10 @@ if TYPE_CHECKING:
 
     P = ParamSpec("P")
 
+_log = logging.getLogger("hive_orchestration.outbox")
+
+_ORDER_ADVICE = 'set lasting to "waiting" instead, and let the task read the current data'
+_WARNINGS_MAX = 1000
 _LABELS_MAX = 31  # the key takes the last of the node's 32
 _DELAY_MS_MAX = 3650 * 86_400_000
 _CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f\ud800-\udfff]")
@@ -53,9 +59,9 @@ async def submit_async(
     return key
 
 
-def submit_spec(connection: Any, spec: Spec) -> str:
+def submit_spec(connection: Any, spec: Spec, *, has_edition: bool = False) -> str:
     """:func:`submit` for a spec, whose generated idempotency key is replaced."""
-    return _insert(connection, *_request_of(spec, ""))
+    return _insert(connection, *_request_of(spec, "", has_edition))
 
 
 def _insert(connection: Any, key: str, request: str) -> str:
@@ -86,10 +92,12 @@ def _request_of_call(function: object, args: Any, kwargs: Any) -> tuple[str, str
             next_step="pass the client to the relay instead",
         )
     with time_limit(or_default(function.submit_timeout)):  # for the upload of File arguments
-        return _request_of(function.spec_of(args, kwargs), function.options.get("idempotency_key", ""))
+        spec = function.spec_of(args, kwargs)
+        return _request_of(spec, function.options.get("idempotency_key", ""), function.durable.has_edition)
 
 
-def _request_of(spec: Spec, chosen_key: str) -> tuple[str, str]:
+def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, str]:
+    _check_on_conflict(spec, has_edition)
     # A node that needs room first purges tasks whose keys look generated. The prefix makes this one count as chosen.
     key = checked_key(chosen_key or f"outbox-{secrets.token_hex(16)}", "idempotency_key")
     labels = spec.get("labels", {})
@@ -107,6 +115,22 @@ def _request_of(spec: Spec, chosen_key: str) -> tuple[str, str]:
             next_step="store the data elsewhere, and pass its id",
         )
     return key, request.decode()
+
+
+def _check_on_conflict(spec: Spec, has_edition: bool) -> None:
+    """Rows reach the node in any order, so the last one to arrive need not be the newest."""
+    choice = spec.get("unique", {}).get("on_conflict")
+    if not isinstance(choice, str) or choice.lower() not in ("replace", "restart"):
+        return
+    problem = f'"{choice}" can cancel the task of a later commit, because the outbox does not keep the order of commits'
+    if has_edition:
+        raise InvalidArgumentError(problem, field="unique.on_conflict", next_step=_ORDER_ADVICE)
+    _warn_once(f"{spec['type']}: unique.on_conflict: {problem}; {_ORDER_ADVICE}")
+
+
+@functools.lru_cache(_WARNINGS_MAX)
+def _warn_once(message: str) -> None:
+    _log.warning("%s", message)
 
 
 def _make_start_absolute(spec: Spec) -> None:
