@@ -17,7 +17,7 @@ from hive_orchestration.__main__ import main
 from hive_orchestration.messages.exchange import change
 from hive_orchestration.outbox import stores
 from hive_orchestration.outbox.connections import Sql, execute
-from hive_orchestration.outbox.databases import connector_of
+from hive_orchestration.outbox.databases import POSTGRES_DEFAULTS, connector_of
 from hive_orchestration.outbox.table import now_ms
 from hive_orchestration.testing import Server
 
@@ -239,6 +239,23 @@ def test_an_unusable_database_is_refused_without_its_password(url):
     with pytest.raises(InvalidArgumentError, match="field: outbox") as raised:
         outbox.Relay(url)
     assert "secret" not in str(raised.value)
+
+
+@pytest.mark.parametrize(
+    ("query", "expected"),
+    [
+        ("prepared_statement_cache_size=0", {}),
+        ("ssl=verify-full&command_timeout=5&timeout=3", {"sslmode": "verify-full", "connect_timeout": "3"}),
+        ("ssl=true&password=a+b%26", {"sslmode": "require", "password": "a+b&"}),
+        ("host=a:1&host=b%3A2&database=shop", {"host": "a,b", "port": "1,2", "dbname": "shop"}),
+        ("host=/sockets/project:region:1", {"host": "/sockets/project:region:1"}),
+    ],
+)
+def test_the_options_of_an_asyncpg_url_are_translated(monkeypatch, query, expected):
+    monkeypatch.setattr(psycopg, "connect", dict)
+    assert connector_of(f"postgresql+asyncpg:///?{query}")() == {**POSTGRES_DEFAULTS, **expected}
+    with pytest.raises(InvalidArgumentError, match="libpq's parameters"):
+        connector_of(f"postgresql+asyncpg:///?{query}&sll=require")
 
 
 @pytest.mark.parametrize("kind", KINDS)

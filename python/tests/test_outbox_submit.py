@@ -75,6 +75,7 @@ def test_an_async_caller_submits_only_if_it_commits(hive_server, tmp_path, schem
     url = f"{scheme}:///{tmp_path}/app.db"
     if scheme.startswith("postgresql"):
         url = shared_postgres().url(shared_postgres().create_database()).replace("postgresql", scheme)
+        url += "?ssl=disable&prepared_statement_cache_size=0" if "asyncpg" in scheme else "?options=-c%20jit%3Doff"
 
     async def use():
         engine = create_async_engine(url, poolclass=sqlalchemy.NullPool) if "+" in scheme else None

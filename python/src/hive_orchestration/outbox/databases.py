@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import functools
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Protocol, Union
+from urllib.parse import unquote
 
 from ..errors import InvalidArgumentError
 from .connections import check_dialect, is_instance
@@ -31,6 +33,17 @@ POSTGRES_DEFAULTS = {
     "fallback_application_name": "hive-outbox",
 }
 
+# The relay connects with libpq, whichever driver the application uses. libpq refuses any other option that it does not
+# know, so a misspelled demand for TLS is never dropped.
+_LIBPQ_NAMES = {"ssl": "sslmode", "database": "dbname", "timeout": "connect_timeout"}
+_ASYNCPG_STATEMENT_OPTIONS = (
+    "command_timeout",
+    "max_cacheable_statement_size",
+    "max_cached_statement_lifetime",
+    "prepared_statement_cache_size",
+    "statement_cache_size",
+)
+
 
 def connector_of(database: Any, *, may_create: bool = False) -> Connect:
     """Checks a :data:`Database` without connecting. ``may_create`` lets SQLite create a missing file."""
@@ -40,9 +53,10 @@ def connector_of(database: Any, *, may_create: bool = False) -> Connect:
         return _engine_connector(database)
     if isinstance(database, str):
         scheme, _, rest = database.partition("://")
-        dialect = scheme.partition("+")[0]
+        dialect, _, driver = scheme.partition("+")
         if dialect in ("postgresql", "postgres"):
-            return _postgres_connector(f"postgresql://{rest}")
+            url = f"postgresql://{rest}"
+            return _postgres_connector(_from_asyncpg(url) if driver == "asyncpg" else url)
         if dialect == "sqlite" and rest.startswith("/"):
             return _sqlite_connector(rest[1:].partition("?")[0], may_create)
     elif callable(database) and not is_instance(database, "sqlite3", "Connection"):
@@ -60,7 +74,8 @@ def _engine_connector(engine: Any) -> Connect:
     if engine.dialect.name == "sqlite":
         return _sqlite_connector(engine.url.database or "", may_create=False)
     if engine.dialect.is_async or engine.dialect.driver not in ("psycopg", "psycopg2"):
-        return connector_of(engine.url.render_as_string(hide_password=False))
+        address, mark, query = engine.url.render_as_string(hide_password=False).partition("?")
+        return connector_of(address.replace(" ", "%20") + mark + query.replace("+", "%20"))  # libpq's form of a space
 
     def connect() -> Any:
         pooled = engine.raw_connection()
@@ -78,6 +93,24 @@ def _sqlite_connector(path: str, may_create: bool) -> Connect:
         )
     uri = f"{Path(path).absolute().as_uri()}?mode={'rwc' if may_create else 'rw'}"
     return functools.partial(import_module("sqlite3").connect, uri, uri=True)
+
+
+def _from_asyncpg(url: str) -> str:
+    """Translates the options of SQLAlchemy's URL for asyncpg."""
+    address, mark, query = url.partition("?")
+    options, hosts, ports = [], [], []
+    for option in query.split("&"):
+        name, _, value = option.partition("=")
+        if name == "host" and (server := re.fullmatch(r"([\w.-]+):(\d+)", unquote(value))):
+            hosts.append(server[1])
+            ports.append(server[2])
+        elif name in _LIBPQ_NAMES and option != "ssl=true":  # libpq reads that as sslmode=require
+            options.append(f"{_LIBPQ_NAMES[name]}={value}")
+        elif name not in _ASYNCPG_STATEMENT_OPTIONS:
+            options.append(option)
+    if hosts:
+        options += [f"host={','.join(hosts)}", f"port={','.join(ports)}"]
+    return address + mark + "&".join(options)
 
 
 def _postgres_connector(url: str) -> Connect:
