@@ -12,6 +12,8 @@ export interface Queryable {
 
 /** A client that was taken from a pool. */
 export interface PoolClient {
+  /** The process id that the server announced at the login. */
+  readonly processID?: number | null;
   query(config: { text: string; values?: unknown[] }): Promise<{ rows: unknown[] }>;
   on(event: "error", listener: (error: Error) => void): unknown;
   on(event: "notification", listener: () => void): unknown;

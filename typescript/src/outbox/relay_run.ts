@@ -7,7 +7,6 @@ import { RelayLog } from "./relay_log.js";
 import { Sender } from "./sender.js";
 import { type Outcome, Session } from "./session.js";
 
-const POLL_MS = 1000;
 const BACKOFF_MS = 50;
 const BACKOFF_MS_MAX = 5000;
 const STOP_MS = 5000;
@@ -85,7 +84,7 @@ export class RelayRun {
         failures = 0;
         await this.#inSession((session) => this.#log.remind(session));
         if (count > 0) continue;
-        const timer = setTimeout(this.#wake, POLL_MS);
+        const timer = setTimeout(this.#wake, this.#session?.pollMs);
         await woken;
         clearTimeout(timer);
       } catch (error) {
@@ -138,7 +137,7 @@ export class RelayRun {
       if (!this.#session) {
         this.#session = new Session(await connect(this.database), () => this.#wake());
         this.#closed.signal.throwIfAborted();
-        await this.#session.query("LISTEN hive_outbox");
+        await this.#session.listen();
       }
       return await action(this.#session);
     } catch (error) {

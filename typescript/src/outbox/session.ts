@@ -5,6 +5,8 @@ import { REQUEST_BYTES_MAX } from "./table.js";
 const BATCH_ROWS_MAX = 500;
 const BATCH_BYTES_MAX = 1 << 20;
 const ERROR_CHARACTERS_MAX = 2000;
+const POLL_MS = 1000;
+const POOLER_POLL_MS = 100;
 const POSTPONE_MS = 1000;
 const POSTPONE_MS_MAX = 30_000;
 /** Longer than the statement timeout. It detects a server that has vanished without closing the connection. */
@@ -60,6 +62,7 @@ export class Session implements Queryable {
   readonly #client: PoolClient;
   #failure: Error | undefined;
   #isClosed = false;
+  #isListening = false;
 
   /** `onWake` is called for each notification, and when the connection breaks. */
   constructor(client: PoolClient, onWake: () => void = () => {}) {
@@ -75,6 +78,19 @@ export class Session implements Queryable {
     if (this.#failure) throw this.#failure;
     const config = { text, values, query_timeout: QUERY_MS };
     return this.#client.query(config);
+  }
+
+  /** How long an idle relay waits for a notification before it looks for rows. */
+  get pollMs(): number {
+    return this.#isListening ? POLL_MS : POOLER_POLL_MS;
+  }
+
+  /** Asks for notifications, except through a pooler, which would lend the listening session to the application. */
+  async listen(): Promise<void> {
+    // A pooler announces a process id of its own at the login, because it has to route cancel requests.
+    const [serving] = await rowsOf<{ id: string }>(this, "SELECT pg_backend_pid()::text AS id");
+    this.#isListening = Number(serving?.id) === this.#client.processID;
+    if (this.#isListening) await this.query("LISTEN hive_outbox");
   }
 
   /** Begins a transaction, and locks a batch of the rows that are due at this time. */

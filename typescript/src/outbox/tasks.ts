@@ -20,9 +20,10 @@ const KEY_LABEL = "hive.outbox";
 const LABELS_MAX = 32;
 const DELAY_DAYS_MAX = 3650;
 const DAY_MS = 86_400_000;
+// pg_notify() returns void, which some ORMs cannot read.
 const INSERT = `WITH added AS (
   INSERT INTO hive_outbox (task_key, request, created_ms, due_ms, refusals, error) VALUES ($1, $2, $3, 0, 0, '')
-) SELECT pg_notify('hive_outbox', '') WHERE current_setting('hive.outbox_notify', true) IS DISTINCT FROM 'off'`;
+) SELECT pg_notify('hive_outbox', '')::text WHERE current_setting('hive.outbox_notify', true) IS DISTINCT FROM 'off'`;
 const TRANSACTION_ID = "SELECT txid_current()::text AS id";
 const INSERT_IN_TRANSACTION = `WITH added AS (
   INSERT INTO hive_outbox (task_key, request, created_ms, due_ms, refusals, error)

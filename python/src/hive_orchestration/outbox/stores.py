@@ -19,6 +19,7 @@ BATCH_ROWS_MAX = 500
 BATCH_BYTES = 1024 * 1024
 LOCK_SECONDS = 60
 POSTGRES_POLL_SECONDS = 1.0
+_POOLER_POLL_SECONDS = 0.1
 _SQLITE_POLL_SECONDS = 0.05
 _STOP_CHECK_SECONDS = 0.1
 _POSTPONE_SECONDS_MAX = 30
@@ -106,7 +107,15 @@ class _PostgresStore(Store):
             connection.pgconn.notify_handler = self._notifications.append
         else:
             connection.notifies = self._notifications
-        execute(connection, Sql("LISTEN hive_outbox"))
+        self._poll_seconds = _POOLER_POLL_SECONDS
+        if self._is_direct():  # a pooler would lend the listening session to the application
+            execute(connection, Sql("LISTEN hive_outbox"))
+            self._poll_seconds = POSTGRES_POLL_SECONDS
+
+    def _is_direct(self) -> bool:
+        """A pooler announces a process id of its own at the login, because it has to route cancel requests."""
+        serving = execute(self.connection, Sql("SELECT pg_backend_pid()", has_rows=True))
+        return serving == [(self.connection.info.backend_pid,)]
 
     def claim(self, due_ms: int) -> list[Row]:
         timeout = f"SET LOCAL idle_in_transaction_session_timeout = '{LOCK_SECONDS}s'"
@@ -121,7 +130,7 @@ class _PostgresStore(Store):
     def wait(self, stopping: threading.Event) -> None:
         with selectors.DefaultSelector() as selector:
             selector.register(self.connection.fileno(), selectors.EVENT_READ)
-            for _ in range(round(POSTGRES_POLL_SECONDS / _STOP_CHECK_SECONDS)):
+            for _ in range(round(self._poll_seconds / _STOP_CHECK_SECONDS)):
                 if self._notifications or stopping.is_set() or selector.select(_STOP_CHECK_SECONDS):
                     return
 
