@@ -44,6 +44,11 @@ def test_a_shield_returns_a_thenable_itself(run_program, release):
     assert "same=true rows=1,2" in run_program(release, "builder_of_a_shield.mjs")
 
 
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+def test_an_outbox_row_replaces_a_waiting_task(run_program, tmp_path, release):
+    assert "[200]" in run_program(release, "outbox_replaces_a_task.py", str(tmp_path / "shop.db"))
+
+
 def test_a_workflow_recognizes_its_child_plan_with_limit_units(run_program):
     (task,) = run_program("1.2.0", "child_plan_with_units.mjs")
     assert run_program("today", "child_plan_with_units.mjs", task) == ["published"]
