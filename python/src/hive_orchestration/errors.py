@@ -244,7 +244,9 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
         next_step=cache_remedy(str(message)) or problem.get("next") or "",
         retry_after=retry_after,
     )
-    if is_newer_field(failure):
+    if kind is DeadlineExceededError and not problem.get("code"):
+        failure.is_from_proxy = True
+    elif is_newer_field(failure):
         failure.next_step = "this option needs release 1.2.0 or later on all nodes"
     elif field.endswith("unique.is_type_checked"):
         failure.next_step = "in an app, a unique key without a prefix needs release 1.3.0 or later on all nodes"

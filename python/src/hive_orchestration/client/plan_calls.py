@@ -9,7 +9,7 @@ from ..context.creates import check_create
 from ..context.tracing import traced
 from ..messages.answers import Dependencies, Explanation, Plan, Step, Task
 from ..messages.durations import Duration
-from ..messages.exchange import QueryValue, Steps, change, get, in_path, once, seconds_text, texts_of
+from ..messages.exchange import QueryValue, Steps, change, get, in_path, once, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.records import Id, Items, Record
 from ..messages.specs import Limits, limit_uses, unique_key
@@ -19,6 +19,7 @@ from .plan_document import Document, PlanLike, plan_document, planner_fields
 from .plan_results import PlanCreated, steps_of
 from .rerun_calls import RerunCalls
 from .task_calls import list_with_payloads
+from .waiting import read_at_end
 
 if TYPE_CHECKING:
     from ..values.codec import Codec
@@ -73,9 +74,8 @@ class PlanCalls(RerunCalls, ClientCore):
 
         With ``wait`` it answers when the plan has ended, or after so many seconds as it is then.
         """
-        query: Dict[str, QueryValue] = {"wait": seconds_text(wait, "wait")} if wait else {}
         path = f"/plans/{in_path(parent_task_id, 'parent_task_id')}"
-        return self.ask(get(path, query, wait), lambda answer: Plan.of(answer["plan"]))
+        return self.run(read_at_end(path, lambda answer: Plan.of(answer["plan"]), wait))
 
     def list_plans(
         self,

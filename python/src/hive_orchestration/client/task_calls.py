@@ -13,7 +13,7 @@ from ..context.tracing import traced
 from ..errors import FailedPreconditionError, HiveError, InvalidArgumentError, NotFoundError
 from ..messages.answers import Explanation, Task, TaskChange, TaskCounts, by_priority
 from ..messages.durations import Duration
-from ..messages.exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, seconds_text, texts_of
+from ..messages.exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, texts_of
 from ..messages.list_filters import Time, life_query
 from ..messages.platform_fields import annotations_of, with_title_first
 from ..messages.records import Id, Items, Record
@@ -21,6 +21,7 @@ from ..messages.specs import ArrayItems, Limits, Spec, converted_spec
 from ..messages.states import state_to_set, states_of
 from ..transport.calls import Calls
 from .creating import create_all
+from .waiting import read_at_end
 
 _PAGE_MAX = 1000
 _UUID = re.compile("[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}", re.IGNORECASE)
@@ -130,8 +131,7 @@ class TaskCalls(Calls):
         """
         if isinstance(task_id, UUID) or (isinstance(task_id, str) and _UUID.fullmatch(task_id)):
             return self.run(_nothing())  # the platform's form of an id
-        query: Dict[str, QueryValue] = {"wait": seconds_text(wait, "wait")} if wait else {}
-        return self.run(_get_or_none(f"/tasks/{in_path(task_id, 'task_id')}", query, wait))
+        return self.run(_get_or_none(read_at_end(f"/tasks/{in_path(task_id, 'task_id')}", Task.of, wait)))
 
     def get_tasks_by_status(self, status: str, *, task_type: str = "", limit: int = 1000) -> Items[Task]:
         """Tasks in a status, oldest first, without payload and result.
@@ -418,9 +418,9 @@ def _create_tasks(specs: Sequence[Spec]) -> Steps[Items[Id]]:
     return ids
 
 
-def _get_or_none(path: str, query: Mapping[str, QueryValue], wait: Duration) -> Steps[Optional[Task]]:
+def _get_or_none(read: Steps[Task]) -> Steps[Optional[Task]]:
     try:
-        return Task.of((yield from once(get(path, query, wait))))
+        return (yield from read)
     except NotFoundError:
         return None
 

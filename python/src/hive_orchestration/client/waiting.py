@@ -6,14 +6,16 @@ import asyncio
 import math
 import time
 from collections import deque
-from typing import Any, Awaitable, Callable, Collection, Deque, Dict, List, Optional, Sequence, Set, Union
+from typing import Any, Awaitable, Callable, Collection, Deque, Dict, List, Optional, Sequence, Set, TypeVar, Union
 
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, error_of
-from ..messages.answers import Task
+from ..messages.answers import Plan, Task
 from ..messages.durations import Duration, seconds_of
-from ..messages.exchange import API, QueryValue, Request, Steps, encode, get, in_path, once, seconds_text
+from ..messages.exchange import API, QueryValue, Request, Steps, encode, get, in_path, milliseconds, once, seconds_text
 
-_WAIT_SECONDS = 30.0
+_Work = TypeVar("_Work", Task, Plan)
+
+_WAIT_SECONDS = 10.0  # load balancers end a request after as little as 15 s
 _TASKS_MAX = 1000
 _POLLS_MAX = 16
 _LONG_POLLS_MAX = 8  # the others come back soon, so that what joins the line meanwhile is not forgotten
@@ -51,6 +53,21 @@ def end_of(task_id: str, timeout: Optional[Duration] = None) -> Steps[Task]:
         if task.is_final:
             return task
         deadline.check()
+
+
+def read_at_end(path: str, parse: Callable[[Any], _Work], wait: Duration) -> Steps[_Work]:
+    """The task or plan at ``path`` once it has ended, or as it is after ``wait``. Checks ``wait`` at once."""
+    seconds = milliseconds(wait or 0, "wait") / 1000
+
+    def poll() -> Steps[_Work]:
+        deadline, part = Deadline(seconds), min(seconds, _WAIT_SECONDS)
+        while True:
+            work = parse((yield from once(get(path, {"wait": seconds_text(part, "wait") if part else ""}, part))))
+            part = deadline.next_wait()
+            if work.is_final or not part:
+                return work
+
+    return poll()
 
 
 Ends = Dict[str, Union[Task, HiveError]]

@@ -13,7 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Dict, List, Optional, Tuple, Union
 
-from ..errors import HiveError, InvalidArgumentError, PermissionDeniedError, UnavailableError
+from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, PermissionDeniedError, UnavailableError
 from ..messages.exchange import API, Reply
 
 _CHECK_SECONDS = 1.0
@@ -100,7 +100,7 @@ class CredentialSource:
         """The error to raise for ``failure`` of a request for ``path``. It is a temporary one if the refused
         credentials have been replaced since, are due to be, or are so new that the worker may not have registered
         with them."""
-        if self._was_accepted and failure.is_from_proxy:
+        if self._was_accepted and failure.is_from_proxy and not isinstance(failure, DeadlineExceededError):
             return UnavailableError(failure.message, next_step=failure.next_step)
         if not isinstance(failure, PermissionDeniedError):
             return failure

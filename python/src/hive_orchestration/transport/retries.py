@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import logging
+import re
 import time
 from typing import Sequence
 
@@ -20,7 +21,7 @@ from ..errors import (
     is_newer_field,
 )
 from ..messages import source_hashes, type_modules
-from ..messages.exchange import Request, encode, new_call_id
+from ..messages.exchange import Request, encode, new_call_id, seconds_text
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -30,6 +31,8 @@ _TRY_TIMEOUT = 10.0
 _WARN_AFTER = 3.0
 _OMIT_MODULES_SECONDS = 60.0  # the nodes can be upgraded at any time
 _LATE_SECONDS = 0.1  # the answer that there is nothing yet comes just after the caller's time
+_RETRY_WAIT_SECONDS = 1.0
+_WAIT_PARAMETER = re.compile(r"(?<=[?&]wait=)\d+ms")
 
 
 def pause_after(pause: float) -> float:
@@ -128,6 +131,7 @@ class Tries:
         if isinstance(failure, (UnavailableError, NotLeaderError)):
             self._nodes.leave(self.url)
         self.url = self._nodes.current
+        self._shorten_wait()
         self._failures += 1
         rounds = self._failures // len(self._nodes.urls)
         pause = min(_PAUSE_FIRST * 2.0 ** min(rounds - 1, 10), self._pause_max) if rounds else 0.0
@@ -142,6 +146,12 @@ class Tries:
             self._warns_at = self._ends_at
             _log.warning("%s; retrying for up to %.0f s", failure, self._ends_at - time.monotonic())
         return pause
+
+    def _shorten_wait(self) -> None:
+        """A proxy may end every long poll. A short one shows that the node is alive, and the caller then polls again."""
+        if self.request.wait > _RETRY_WAIT_SECONDS:
+            path = _WAIT_PARAMETER.sub(seconds_text(_RETRY_WAIT_SECONDS, "wait"), self.request.path)
+            self.request = dataclasses.replace(self.request, path=path)
 
     def _omit_modules(self) -> bool:
         """Whether that has changed the request."""
@@ -163,4 +173,5 @@ class Tries:
         if isinstance(failure, (NotReachedError, NotLeaderError, ResourceExhaustedError)):
             return True  # nothing was done
         self._has_lost_answer = True
-        return self.request.is_repeatable and isinstance(failure, UnavailableError)
+        is_gateway_timeout = isinstance(failure, DeadlineExceededError) and failure.is_from_proxy
+        return self.request.is_repeatable and (isinstance(failure, UnavailableError) or is_gateway_timeout)
