@@ -10,7 +10,7 @@ import pytest
 from programs import hivectl
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, Worker, task, workflow
+from hive_orchestration import Hive, InvalidArgumentError, UnavailableError, Worker, task, workflow
 from hive_orchestration.worker.schedules import keeper, reconciler
 
 OLD, NEW = "0 3 29 2 *", "0 4 29 2 *"
@@ -187,11 +187,63 @@ def test_a_removed_declaration_is_reported_when_its_last_worker_has_gone(client,
     with ExitStack() as later:
         with Worker(tasks=[declare(cron=OLD)], grace=SECONDS) as old:
             checked(old)
-            checked(later.enter_context(worker_with(cron=None)))
+            checked(later.enter_context(worker_with()))
             assert warnings_in(caplog) == []
         logged("no longer in the code name=clean")
     assert "hivectl schedule delete clean" in caplog.text
     assert client.get_schedule("clean").next_fire_at
+
+
+@pytest.mark.parametrize(
+    ("deploy", "off", "name"),
+    [(worker_with, {"every": None}, "clean"), (app_with, {}, "shop.clean")],
+    ids=["switched off", "removed from an app"],
+)
+def test_a_schedule_is_paused_while_no_worker_declares_it(client, logged, deploy, off, name):
+    def is_paused():
+        return client.get_schedule(name).is_paused
+
+    with ExitStack() as later:
+        with deploy(cron=OLD) as old:
+            checked(old)
+            checked(later.enter_context(deploy(**off)))
+            assert not is_paused()
+        logged(f"was paused name={name}")
+        assert is_paused()
+        with deploy(cron=OLD):
+            eventually(lambda: not is_paused(), "the rollback resumes the schedule")
+        eventually(is_paused, "the schedule is paused again")
+    run_once(deploy(cron=NEW))
+    assert not is_paused()
+
+
+def test_a_removal_and_its_rollback_keep_an_operators_pause(client):
+    run_once(app_with(cron=OLD))
+    client.pause_schedule("shop.clean")
+    run_once(app_with())
+    run_once(app_with(cron=OLD))
+    assert client.get_schedule("shop.clean").is_paused
+
+
+def test_a_worker_that_cannot_see_the_others_pauses_nothing(client, logged):
+    run_once(worker_with(cron=OLD))
+    token = client.create_token("scoped", "submitter", task_types=["clean"]).secret
+    run_once(Worker(tasks=[declare(cron=None)], submitter_token=token))
+    logged("no longer in the code name=clean")
+    assert not client.get_schedule("clean").is_paused
+
+
+def test_an_outage_only_delays_the_pause(client, logged, monkeypatch):
+    run_once(worker_with(cron=OLD))
+    may = reconciler.Reconciler.may
+
+    def fail_once(*_):
+        monkeypatch.setattr(reconciler.Reconciler, "may", may)
+        raise UnavailableError("no node answers")
+
+    monkeypatch.setattr(reconciler.Reconciler, "may", fail_once)
+    with worker_with(cron=None):
+        logged("was paused name=clean")
 
 
 def test_only_the_programs_own_schedules_are_reported_as_removed(client, caplog, monkeypatch):

@@ -8,17 +8,18 @@ import threading
 from collections.abc import Callable, Mapping
 from contextlib import closing
 
-from ...errors import HiveError, PermissionDeniedError
+from ...errors import DeadlineExceededError, HiveError, NotLeaderError, PermissionDeniedError, UnavailableError
 from ..options import WorkerOptions
 from .declarations import Function, declarations_of, labels_of
 from .reconciler import Reconciler
-from .removed import is_removed
+from .removed import is_removed, may_pause
 
 _log = logging.getLogger("hive_orchestration.worker")
 
 _PAUSE_SECONDS_FIRST = 1.0
 _PAUSE_SECONDS_MAX = 60.0
 _STOP_SECONDS = 1.0
+_OUTAGES = (DeadlineExceededError, NotLeaderError, UnavailableError)
 
 
 def keeper_of(
@@ -26,7 +27,7 @@ def keeper_of(
 ) -> ScheduleKeeper | None:
     """A worker that declares nothing has a keeper too, because the last declaration may have just left the code.
 
-    That check is only advice, so the worker does without it if the environment's credentials are unusable.
+    Such a worker does without the check if the environment's credentials are unusable.
     """
     if not options.schedules:
         return None
@@ -50,7 +51,11 @@ class ScheduleKeeper:
         self.labels = labels_of(self._declarations)
         """The worker must register with these before :meth:`start`."""
         self._client = options.submitter()
-        self._reconciler = Reconciler(self._client, functools.partial(is_removed, functions=functions, options=options))
+        self._reconciler = Reconciler(
+            self._client,
+            functools.partial(is_removed, functions=functions, options=options),
+            functools.partial(may_pause, functions=functions),
+        )
         self._is_ending = is_ending
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._keep, name="hive-schedules", daemon=True)
@@ -77,8 +82,9 @@ class ScheduleKeeper:
                 except Exception as failure:
                     if not self._declarations or self._is_ending():
                         _log.debug("the worker cannot check the schedules: %s", failure)
-                        return
-                    if type(failure) is not logged:
+                        if self._is_ending() or not isinstance(failure, _OUTAGES):
+                            return
+                    elif type(failure) is not logged:
                         logged = type(failure)
                         self._log_failure(failure)
                 if self._stopped.wait(pause):
@@ -95,7 +101,7 @@ class ScheduleKeeper:
             if self._is_ending():
                 return False
             self._reconciler.reconcile(declaration)
-        return self._reconciler.report_removed(self._declarations) or bool(self._declarations)
+        return self._reconciler.retire_removed(self._declarations) or bool(self._declarations)
 
     def _log_failure(self, failure: Exception) -> None:
         advice = "it keeps trying"

@@ -1,9 +1,11 @@
 """Brings the node's schedules in line with a worker's declarations.
 
-Every write is conditional on what was read, so any number of workers can do this at once. Two versions of the code run
+Every update is conditional on what was read, so any number of workers can do this at once. Two versions of the code run
 side by side during a deployment. The newer declaration replaces the older one at once, and the older one returns only
 when no running worker has the newer. So an old worker that restarts undoes nothing, and a rollback still takes effect.
 A token with a scope cannot list the workers, so it leaves the newer declaration in place and logs what to do.
+
+A schedule that has left the code is paused with a fixed message, and workers resume only a pause with that message.
 """
 
 from __future__ import annotations
@@ -30,18 +32,20 @@ from .declarations import APPLY_SET, Declaration, Mark, workers_by_digest
 
 _log = logging.getLogger("hive_orchestration.worker")
 
+_PAUSE_TEXT = "no running worker declares it"  # stored on nodes, so it must never change
 _INCIDENTAL = ("apply_set", "type_module", "trace_parent", "trace_state")  # these can change without an edit
 
 
 class Reconciler:
     """Remembers what one run of a worker has stored and logged. Its methods raise the client's errors."""
 
-    def __init__(self, client: Client, is_removed: Callable[[Mark], bool]) -> None:
+    def __init__(self, client: Client, is_removed: Callable[[Mark], bool], may_pause: Callable[[Mark], bool]) -> None:
         self._client = client
         self._is_removed = is_removed
+        self._may_pause = may_pause
         self._settled: set[str] = set()  # the schedules that have matched the code at some time
         self._logged: dict[str, str] = {}  # the last problem of each schedule
-        self._removed: list[Mark] | None = None  # not reported yet; None until the schedules have been listed
+        self._removed: list[Mark] | None = None  # still watched; None until the schedules have been listed
         self._running: dict[str, str] | None = None
 
     def may(self, operation: str) -> bool:
@@ -75,26 +79,33 @@ class Reconciler:
                 details = f"{refusal}; it is declared by {declaration.mark.origin}"
                 self._log_once(logging.ERROR, "the node refuses a declared schedule", name, details)
 
-    def report_removed(self, declarations: Sequence[Declaration]) -> bool:
-        """Warns of schedules that have left the code. Returns whether some are still declared by other workers."""
+    def retire_removed(self, declarations: Sequence[Declaration]) -> bool:
+        """Pauses schedules that have left the code, or warns of them. Returns whether some need another look later."""
         if self._removed is None:
             names = {one.mark.name for one in declarations}
             marks = (Mark.of(one.spec) for one in self._client.list_schedules(limit=sys.maxsize))
             self._removed = [mark for mark in marks if mark and mark.name not in names and self._is_removed(mark)]
-        waiting = []
-        for known in self._removed:
-            stored = self._read(known.name)
-            mark = None if stored is None else Mark.of(stored.spec)
-            if mark is None or not self._is_removed(mark):
-                continue
-            if self._worker_with(mark):
-                waiting.append(mark)
-                continue
-            command = f"hivectl schedule delete {shlex.quote(mark.name)}"
+        self._removed = [mark for mark in self._removed if self._retire(mark.name)]
+        return bool(self._removed)
+
+    def _retire(self, name: str) -> bool:
+        """Returns whether to look again. That includes a paused schedule, because an old worker may resume it."""
+        stored = self._read(name)
+        if stored is None or (mark := Mark.of(stored.spec)) is None or not self._is_removed(mark):
+            return False
+        may_pause = self._may_pause(mark)
+        if (may_pause and stored.is_paused) or (worker := self._worker_with(mark)):
+            return True
+        command = f"hivectl schedule delete {shlex.quote(name)}"
+        if not may_pause or worker is None or not self.may("PauseSchedule"):
             details = f"{mark.origin} declared it, and it stays until you run: {command}"
-            self._log_once(logging.WARNING, "a declared schedule is no longer in the code", mark.name, details)
-        self._removed = waiting
-        return bool(waiting)
+            self._log_once(logging.WARNING, "a declared schedule is no longer in the code", name, details)
+            return False
+        with suppress(NotFoundError):
+            self._client.pause_schedule(name, message=_PAUSE_TEXT)
+            details = f"{mark.origin} no longer declares it; to remove it, run: {command}"
+            _log.warning("a declared schedule was paused name=%s: %s", name, details)
+        return True
 
     def _reconcile(self, declaration: Declaration) -> None:
         name = declaration.mark.name
@@ -113,6 +124,8 @@ class Reconciler:
             self._replace(declaration, stored, mark)
         elif name not in self._settled:
             self._restore(declaration, stored, mark)
+        else:
+            self._resume(stored)
 
     def _replace(self, declaration: Declaration, stored: Schedule, other: Mark) -> None:
         own = declaration.mark
@@ -147,8 +160,14 @@ class Reconciler:
             restored = self._read(mark.name)
             if restored is not None and _essentials(restored.spec) != _essentials(stored.spec):
                 _log.warning("a declared schedule had been edited, and follows the code again name=%s", mark.name)
-        if stored.is_paused:
+        if stored.is_paused and stored.pause_text != _PAUSE_TEXT:
             _log.info("a declared schedule stays paused name=%s", mark.name)
+
+    def _resume(self, stored: Schedule) -> None:
+        """Ends a pause that a worker has made, and leaves an operator's alone."""
+        if stored.pause_text == _PAUSE_TEXT:
+            self._client.resume_schedule(stored.name)
+            _log.info("a declared schedule was resumed name=%s", stored.name)
 
     def _store(self, declaration: Declaration, history: Sequence[str], stored: Schedule | None) -> Schedule:
         def send(spec: Mapping[str, Any]) -> Schedule:
@@ -165,6 +184,7 @@ class Reconciler:
             schedule = send(spec)  # a member of the cluster runs release 1.1.0, which has no sets
         self._settled.add(schedule.name)
         self._logged.pop(schedule.name, None)
+        self._resume(schedule)
         return schedule
 
     def _read(self, name: str) -> Schedule | None:

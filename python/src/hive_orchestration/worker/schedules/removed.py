@@ -32,6 +32,13 @@ def is_removed(mark: Mark, functions: Mapping[str, Function], options: WorkerOpt
     return all(schedule_name(one, app) != mark.name for one in declared)
 
 
+def may_pause(mark: Mark, functions: Mapping[str, Function]) -> bool:
+    """Whether a removed schedule is to be paused: under the edition, or after ``cron=None`` or ``every=None``."""
+    own = functions.get(mark.task_type)
+    is_switched_off = own is not None and own.schedule is None and bool(own._own_options.keys() & {"cron", "every"})
+    return is_switched_off or any(function.durable.has_edition for function in functions.values())
+
+
 def _is_missing(module: str) -> bool:
     """Looks only below packages that are imported already, because ``find_spec`` would import the others."""
     for name in itertools.accumulate(module.split("."), lambda package, part: f"{package}.{part}"):
