@@ -16,6 +16,7 @@ from .authoring import tasks as _tasks
 from .authoring.executor import HiveExecutor
 from .authoring.file import File
 from .authoring.plan_builder import PlanBuilder
+from .authoring.submission import Submission
 from .authoring.tasks import TaskFunction, task, workflow
 from .base import providers
 from .base.moved_modules import keep_old_paths
@@ -188,6 +189,7 @@ __all__ = [
     "StepResult",
     "StreamItem",
     "StreamView",
+    "Submission",
     "Subscription",
     "Suspended",
     "Task",

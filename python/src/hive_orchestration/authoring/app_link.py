@@ -15,6 +15,7 @@ from ..messages.records import Record
 from ..messages.specs import Spec
 from ..values.codec import Codec
 from ..values.references import files_at
+from .submission import SubmitHook
 
 
 class AppLink:
@@ -24,6 +25,7 @@ class AppLink:
         self.name = name
         self.worker = worker
         """The ``Hive``; None after unpickling."""
+        self.submit_hooks: list[SubmitHook] = []
         self.point_to(url, None)
 
     def point_to(self, url: str | Sequence[str] | None, token: str | None) -> None:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any
 
 from ..client.submit_timeout import OutsideTasks
 from ..errors import InvalidArgumentError
 from ..messages.durations import seconds_of
+from ..messages.specs import limit_uses
 
 EDITION = 2027
 
@@ -20,6 +21,7 @@ START_METHOD = "spawn"
 
 _MAX_ATTEMPTS = 10  # about four minutes with the node's default backoff
 _KEY_BYTES_MAX = 128
+_LIMIT_KEY_BYTES_MAX = 256
 _ZERO_MEANS_DEFAULT = ("max_attempts", "backoff", "backoff_max", "backoff_multiplier")
 _TIME_WITH_ZONE = re.compile(r":[\d.]+ ?(Z|[+-][\d:]+)$", re.IGNORECASE)
 
@@ -57,15 +59,28 @@ def check_map(options: Mapping[str, Any]) -> None:
             )
 
 
-def options_of_call(options: Mapping[str, Any], key_prefix: str) -> dict[str, Any]:
+def options_of_call(options: Mapping[str, Any], key_prefix: str, *, hashes_key: bool = False) -> dict[str, Any]:
     """The options with the edition's retries, and with ``key_prefix`` before the unique key. A key without a prefix
-    refuses a holder of another type."""
+    refuses a holder of another type. If it is too long, it is hashed only with ``hashes_key``."""
     chosen = dict(options)
     has_retries = any(options.get(name) is not None for name in ("max_attempts", "max_retries"))
     if not has_retries and not options.get("queue"):  # Retries that are sent would override those of the queue.
         chosen["max_attempts"] = _MAX_ATTEMPTS
     if unique := options.get("unique"):
-        chosen["unique"] = _unique_of(unique if isinstance(unique, Mapping) else {"key": unique}, key_prefix)
+        settings = unique if isinstance(unique, Mapping) else {"key": unique}
+        chosen["unique"] = _unique_of(settings, key_prefix, hashes_key=hashes_key)
+    return chosen
+
+
+def with_short_keys(options: Mapping[str, Any]) -> dict[str, Any]:
+    """The options with a hash in place of each idempotency, fairness or limit key that is too long."""
+    chosen = dict(options)
+    for name in chosen.keys() & {"idempotency_key", "fair_key"}:
+        chosen[name] = _short_key(chosen[name])
+    if limits := chosen.get("limits"):
+        uses = limit_uses(limits)
+        short = [{**use, "key": _short_key(use["key"], _LIMIT_KEY_BYTES_MAX)} if "key" in use else use for use in uses]
+        chosen["limits"] = limits if short == uses and isinstance(limits, Collection) else short
     return chosen
 
 
@@ -77,15 +92,22 @@ def with_unique_settings(options: dict[str, Any], declared: object) -> dict[str,
     return options
 
 
-def _unique_of(unique: Mapping[str, Any], key_prefix: str) -> Mapping[str, Any]:
+def _unique_of(unique: Mapping[str, Any], key_prefix: str, *, hashes_key: bool) -> Mapping[str, Any]:
     key = unique.get("key", "")
     if not isinstance(key, str):
         raise InvalidArgumentError(f"must be a string, got {key!r:.200}", field="unique", next_step="pass str(key)")
-    if not key or not key_prefix:
-        return {"is_type_checked": True, **unique}
-    whole = (key_prefix + key).encode(errors="surrogatepass")
-    fits = len(whole) <= _KEY_BYTES_MAX or "${{" in key  # the node must read a template
-    return {**unique, "key": key_prefix + key if fits else hashlib.sha256(whole).hexdigest()}
+    if key and key_prefix:
+        return {**unique, "key": _short_key(key_prefix + key)}
+    if key and hashes_key:
+        unique = {**unique, "key": _short_key(key)}
+    return {"is_type_checked": True, **unique}
+
+
+def _short_key(key: object, bytes_max: int = _KEY_BYTES_MAX) -> object:
+    if not isinstance(key, str) or "${{" in key:  # the node must read a template
+        return key
+    encoded = key.encode(errors="surrogatepass")
+    return key if len(encoded) <= bytes_max else hashlib.sha256(encoded).hexdigest()
 
 
 def _lacks_zone(time: object) -> bool:

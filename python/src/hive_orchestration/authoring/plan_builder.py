@@ -114,7 +114,7 @@ class PlanBuilder:
         """
         needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
         with function._with_files():
-            payload, options = function.parts_of(args, kwargs, is_step=True)
+            payload, options = function._parts_to_send(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)
         if items_of := source_names(options.get("items_of")):
             select_earlier_items(payload, items_of)

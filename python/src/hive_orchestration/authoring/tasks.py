@@ -31,6 +31,7 @@ from ..client import Client, KeyedHandle, client_at, get_client
 from ..client.handles import Handle, handles_of
 from ..client.messaging import check_start_options
 from ..client.submit_timeout import SubmitClock, checked_timeout
+from ..client.targets import holder_of
 from ..client.task_calls import task_spec
 from ..context import Context, context_for_call
 from ..context.creates import check_create
@@ -38,6 +39,7 @@ from ..context.tracing import traced
 from ..errors import InvalidArgumentError
 from ..messages.celery_hints import FUNCTION_ATTRIBUTES, missing_attribute
 from ..messages.entries import check_name
+from ..messages.exchange import Steps, text_of
 from ..messages.specs import Spec
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from ..values.set_order import with_sorted_sets
@@ -48,6 +50,7 @@ from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
 from .function_source import FunctionSource
 from .schedule_options import ScheduleOptions
 from .signatures import ITEM_MARKER, Signature
+from .submission import run_hooks
 from .task_options import UnknownOptionError, split_options
 
 if TYPE_CHECKING:
@@ -107,7 +110,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         self._has_prefix = self._app is not None and _checked_prefix(options.pop("prefix", True))
         if has_edition := self._app is not None:
             edition.check_options(options)
-            options = {**edition.FUNCTION_DEFAULTS, **options}
+            options = {**edition.FUNCTION_DEFAULTS, **edition.with_short_keys(options)}
         self._name: str = task_type or function.__name__
         self.task_type = f"{self._app.name}.{self._name}" if self._app and self._has_prefix else self._name
         self.is_default_type = not task_type
@@ -198,6 +201,16 @@ class TaskFunction(Generic[P, Returned, Result]):
             return AppHandle(task_id, client or self._sender(), self.signature.result_codec, self.submit_timeout)
         return Handle(task_id, client or self._sender(), self.signature.result_codec)
 
+    def find(self, key: str, /) -> Optional[Handle[Result]]:
+        """The handle of this function's task that holds the unique ``key``; None if there is none.
+
+        Pass the key as you pass it to ``unique``. Blocks; in ``async def`` use :meth:`find_async`."""
+        return self._sender().blocking.run(self._find(key))
+
+    async def find_async(self, key: str, /) -> Optional[Handle[Result]]:
+        """The same for ``async def``."""
+        return await self._sender().here().run(self._find(key))
+
     def keyed(self, key: str, /, *args: P.args, **kwargs: P.kwargs) -> KeyedHandle:
         """The handle of whichever task holds the unique ``key``. This call sends nothing.
 
@@ -230,7 +243,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         if self.durable.has_edition:
             edition.check_options(options)
             self.declared.check_attempts(options)
-            options = edition.with_unique_settings(options, self.options.get("unique"))
+            options = edition.with_unique_settings(edition.with_short_keys(options), self.options.get("unique"))
         other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
         vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
         other.submit_timeout = submit_timeout
@@ -254,6 +267,26 @@ class TaskFunction(Generic[P, Returned, Result]):
     def _sender(self) -> Client:
         return self._client or (self._app.client() if self._app else get_client())
 
+    def _find(self, key: str) -> Steps[Optional[Handle[Result]]]:
+        unique = self._with_edition({"unique": {"key": text_of(key, "key")}})["unique"]
+        holder = yield from holder_of(unique["key"])
+        return self.handle(holder.id) if holder is not None and holder.task_type == self.task_type else None
+
+    def _with_edition(self, options: Dict[str, Any]) -> Dict[str, Any]:
+        if not self.durable.has_edition:
+            return options
+        # Anybody can send a workflow a message by its key, so that key must stay as its senders know it.
+        is_task = not self.durable.is_workflow
+        prefix = f"{self.task_type}:" if self._has_prefix and is_task else ""
+        return edition.options_of_call(options, prefix, hashes_key=is_task)
+
+    def _parts_to_send(self, args: Any, kwargs: Any, *, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
+        """As :meth:`parts_of`, after the app's submit hooks."""
+        payload, options = self.parts_of(args, kwargs, is_step)
+        if self._app is not None and self._app.submit_hooks:
+            options = run_hooks(self._app.submit_hooks, self.task_type, payload, options)
+        return payload, options
+
     def _note_journal_use(self) -> None:
         self.has_used_journal = self.may_use_journal = True
 
@@ -267,7 +300,7 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def _spec(self, args: Any, kwargs: Any) -> Spec:
         with self._with_files():
-            payload, options = self.parts_of(args, kwargs)
+            payload, options = self._parts_to_send(args, kwargs)
             return with_module(traced(task_spec(self.task_type, payload, **options)), self.type_module)
 
     def _start_spec(self, args: Any, kwargs: Any) -> Spec:
@@ -280,11 +313,7 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
-        options, items = self.options, self.options.get("items")
-        if self.durable.has_edition:
-            # Anybody can send a workflow a message by its key, so that key must stay as its senders know it.
-            prefixes_key = self._has_prefix and not self.durable.is_workflow
-            options = edition.options_of_call(options, f"{self.task_type}:" if prefixes_key else "")
+        options, items = self._with_edition(self.options), self.options.get("items")
         if is_step and options.get("cache"):
             options = {**options, "cache": self._source.cache_option(options["cache"], self.task_type) or True}
         is_array = items is not None or options.get("items_of")

@@ -8,6 +8,7 @@ from typing import Any
 
 from ..base import providers
 from ..errors import DeadlineExceededError, FailedPreconditionError, HiveError, InvalidArgumentError, NotFoundError
+from ..messages.answers import Task
 from ..messages.durations import Duration
 from ..messages.exchange import QueryValue, Request, Steps, get, in_path, milliseconds, once, seconds_text, text_of
 from ..values.codec import Codec
@@ -56,6 +57,19 @@ class Target:
                 f"eager mode cannot talk to {self}, because it runs each task to its end when it is submitted",
                 next_step="test this with a node, such as the fixture hive_server",
             )
+
+
+def holder_of(unique_key: str) -> Steps[Task | None]:
+    """The task that holds a unique key; None if the key is free."""
+    target = Target(unique_key=checked_key(unique_key, "unique_key"), runs_eagerly=True)
+    try:
+        published = yield from target.read("published", {}, None)
+        answer = yield from once(get(f"/tasks/{published['task_id']}"))
+    except NotFoundError:
+        return None
+    # For a free key, the node names the last holder that has published something.
+    task, lasting = Task.of(answer), answer["spec"].get("unique", {}).get("lasting")
+    return task if not task.is_final or lasting == "always" else None
 
 
 def checked_key(key: str, field: str) -> str:

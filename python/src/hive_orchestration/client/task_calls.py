@@ -21,6 +21,7 @@ from ..messages.specs import ArrayItems, Limits, Spec, converted_spec
 from ..messages.states import state_to_set, states_of
 from ..transport.calls import Calls
 from .creating import create_all
+from .targets import holder_of
 from .waiting import read_at_end
 
 _PAGE_MAX = 1000
@@ -132,6 +133,13 @@ class TaskCalls(Calls):
         if isinstance(task_id, UUID) or (isinstance(task_id, str) and _UUID.fullmatch(task_id)):
             return self.run(_nothing())  # the platform's form of an id
         return self.run(_get_or_none(read_at_end(f"/tasks/{in_path(task_id, 'task_id')}", Task.of, wait)))
+
+    def find_task(self, unique_key: str) -> Union[Task, Any]:
+        """The task that holds a unique key; None if the key is free.
+
+        For a task of an app, use :meth:`TaskFunction.find`, which adds the key's prefix.
+        """
+        return self.run(holder_of(unique_key))
 
     def get_tasks_by_status(self, status: str, *, task_type: str = "", limit: int = 1000) -> Items[Task]:
         """Tasks in a status, oldest first, without payload and result.

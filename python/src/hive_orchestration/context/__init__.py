@@ -188,6 +188,11 @@ class Context(DurableCalls):
         return str(self._assignment["spec"].get("title", ""))
 
     @property
+    def labels(self) -> Mapping[str, str]:
+        """The labels that the task was created with."""
+        return dict(self._assignment["spec"].get("labels", {}))
+
+    @property
     def payload(self) -> Any:
         """The whole payload."""
         spec = self._assignment["spec"]

@@ -37,7 +37,7 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_mo
     if isinstance(target, TaskFunction):
 
         def call() -> dict[str, Any]:
-            payload, options = target.parts_of(tuple(args), kwargs)
+            payload, options = target._parts_to_send(tuple(args), kwargs)
             made = _task(target.task_type, payload, **options)
             with_module(made["task"], target.type_module if has_modules else "")
             return {**made, **flags}

@@ -9,6 +9,7 @@ from ..authoring.app_link import AppLink
 from ..authoring.durable_options import DURABLE_OPTIONS, WORKFLOW_DEFAULTS
 from ..authoring.edition import START_METHOD, WORKER_DEFAULTS, check_edition
 from ..authoring.plan_builder import PlanBuilder
+from ..authoring.submission import SubmitHook, check_hook
 from ..authoring.tasks import TaskFunction, TaskMaker
 from ..client import Client
 from ..context import Context
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
     P = ParamSpec("P")
 Result = TypeVar("Result")
+Hook = TypeVar("Hook", bound=SubmitHook)
 
 
 class Hive(Worker):
@@ -164,6 +166,16 @@ class Hive(Worker):
         a library's, keeps its type and its defaults."""
         for function in functions:
             super().add(function if isinstance(function, TaskFunction) else TaskFunction(function, _app=self._link))
+
+    def on_submit(self, hook: Hook) -> Hook:
+        """Decorator: call a plain function with a :class:`Submission` before each call of the app's functions is sent.
+
+        The hook runs in the code that submits, so it can copy a request's context into the task's labels. If it
+        raises, the caller gets the exception and nothing is sent. It also runs for ``map``, the outbox, ``plan.call``,
+        a workflow's children and each message through ``keyed``, but not for schedules or calls by type name."""
+        check_hook(hook)
+        self._link.submit_hooks.append(hook)
+        return hook
 
     def plan(self, name: str = "", **options: Any) -> PlanBuilder:
         """A strict :class:`PlanBuilder` with these options, which submits through :attr:`client`."""

@@ -145,7 +145,7 @@ def _run(function: TaskFunction[Any, Any, Any], attempts: Attempts) -> Task:
         run = next(attempts)
         while True:
             with run:
-                report = run.execute()
+                report = run.isolate(contextvars.copy_context(), Run.execute)
             run = attempts.send(report)
     except StopIteration as end:
         return cast(Task, end.value)

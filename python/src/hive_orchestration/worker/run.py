@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import contextvars
 import functools
 import logging
 import os
@@ -14,7 +15,7 @@ from contextlib import AsyncExitStack, ExitStack, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..base.interpreter import unhandled_error_of
-from ..context import Context, TaskError, TaskStoppedError
+from ..context import Context, TaskError, TaskStoppedError, current
 from ..durable.activity import Activity, is_standard_loop, watch
 from ..durable.bugs import is_bug
 from ..durable.creates import FunctionCode
@@ -145,6 +146,14 @@ class Run(Context):
         """Tells the function's journal that a cancel is pending; None while it uses none."""
         self._log_bytes = 0
         self._log_lock = threading.Lock()
+
+    def isolate(self, variables: contextvars.Context, execute: Callable[[Run], Report]) -> Report:
+        """Calls ``execute``. Under the edition it runs in a copy of ``variables``, so no other task sees its changes."""
+        if not self.function.durable.has_edition:
+            return execute(self)
+        own = variables.copy()
+        own.run(current.set, self)
+        return own.run(execute, self)
 
     @sentry.in_own_scope
     def execute(self) -> Report:

@@ -186,7 +186,12 @@ class Slots:
     def _work(self) -> None:
         """A thread: waits for a task, runs it and all that follow in its slot."""
         separate_loop()
-        call = Run.execute if self._processes is None else self._processes.call
+        variables = contextvars.copy_context()
+
+        def execute(run: Run) -> Report:
+            return run.isolate(variables, Run.execute)
+
+        call = execute if self._processes is None else self._processes.call
         run = self._plain.get()
         while run is not None:
             while run is not None and not (run.function.is_async and self._has_loop):

@@ -1,0 +1,42 @@
+"""The hooks that an app runs before it sends a call of one of its functions."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Callable
+
+from ..errors import InvalidArgumentError
+
+
+@dataclass(frozen=True)
+class Submission:
+    """A call that is about to be sent, as a hook of :meth:`Hive.on_submit` sees it."""
+
+    task_type: str
+    """The function's type, such as ``shop.ship``."""
+    payload: Any
+    """The encoded arguments, by name. Do not change them."""
+    labels: dict[str, str]
+    """The task's labels. A hook can change them, and the task reads them as ``ctx.labels``."""
+
+
+SubmitHook = Callable[[Submission], object]
+
+
+def check_hook(hook: SubmitHook) -> None:
+    """Raises InvalidArgumentError if a call of ``hook`` would not run its body."""
+    kinds = (inspect.iscoroutinefunction, inspect.isgeneratorfunction, inspect.isasyncgenfunction)
+    if not callable(hook) or any(is_kind(hook) for is_kind in kinds):
+        raise InvalidArgumentError(
+            "must be a plain function", field="hook", next_step="write it with def, and without yield"
+        )
+
+
+def run_hooks(hooks: Sequence[SubmitHook], task_type: str, payload: Any, options: Mapping[str, Any]) -> dict[str, Any]:
+    """The options of a call, with the labels that the hooks have chosen. Raises what a hook raises."""
+    submission = Submission(task_type, payload, dict(options.get("labels") or {}))
+    for hook in hooks:
+        hook(submission)
+    return {**options, "labels": submission.labels}

@@ -1,0 +1,85 @@
+"""What reaches an app's task from outside: the labels of a submit hook, and no other task's context variables."""
+
+import asyncio
+from contextvars import ContextVar
+
+import pytest
+from waiting_for import SECONDS
+
+from hive_orchestration import Context, Hive, InvalidArgumentError, Submission, Worker, task
+from hive_orchestration.testing import eager
+
+tenant = ContextVar("tenant", default="nobody")
+
+
+def swap_tenant(name: str) -> str:
+    before = tenant.get()
+    tenant.set(name)
+    return before
+
+
+def read_labels(ctx: Context, number: int) -> dict[str, str]:
+    return dict(ctx.labels)
+
+
+def test_a_submit_hook_labels_each_call_once(hive_server):
+    app, seen = Hive("shop", edition=2027, replay_always=True), []
+    schedule = {"cron": "0 3 29 2 *", "schedule": {"arguments": {"number": 0}}}
+    function = app.task(labels={"team": "a"}, **schedule)(read_labels)
+
+    @app.on_submit
+    def label(submission: Submission) -> None:
+        seen.append(submission)
+        submission.labels["count"] = str(len(seen))
+
+    @app.workflow
+    def parent(ctx: Context) -> dict[str, str]:
+        return ctx.call(function, 6)
+
+    with app:
+        plan = app.plan()
+        handles = [function.submit(1), asyncio.run(function.submit_async(2)), *function.map([3])]
+        plan.call(function, 4)
+        results = [handle.result(SECONDS) for handle in (*handles, plan.submit(), parent.submit())]
+    assert results == [{"team": "a", "count": count} for count in "12346"]
+    assert seen[5:] == [Submission("shop.read_labels", {"number": 6}, {"team": "a", "count": "6"})]
+    assert function.options["labels"] == {"team": "a"}
+    with eager():
+        assert function.submit(7).result()["count"] == "7"
+
+
+def test_nothing_is_sent_if_a_submit_hook_raises(hive_server):
+    app = Hive("shop", edition=2027)
+    app.on_submit(lambda submission: 1 / submission.payload["number"])
+    with pytest.raises(ZeroDivisionError):
+        app.task(read_labels).map([1, 0])
+    assert app.client.list_tasks() == []
+
+
+def test_a_submit_hook_that_would_never_run_is_refused():
+    async def coroutine(_):
+        pass
+
+    def generator(_):
+        yield
+
+    for hook in (coroutine, generator, "name"):
+        with pytest.raises(InvalidArgumentError, match=r"must be a plain function \(field: hook"):
+            Hive("shop", edition=2027).on_submit(hook)
+
+
+@pytest.mark.parametrize("processes", [0, 1])
+def test_a_context_variable_never_reaches_the_next_task_of_an_app(hive_server, processes):
+    function, released = Hive("shop", edition=2027).task(swap_tenant), task(swap_tenant)
+    handles = [function.submit("a"), released.submit("b"), function.submit("c"), function.submit("d")]
+    with Worker(tasks=[function, released], processes=processes):
+        assert [handle.result(SECONDS) for handle in handles] == ["nobody"] * 4
+
+
+def test_an_eager_task_changes_the_callers_variables_only_outside_an_app():
+    token = tenant.set("caller")
+    with eager():
+        function = Hive("shop", edition=2027).task(swap_tenant)
+        assert [handle.result() for handle in function.map("ab")] == ["caller", "caller"]
+        assert [handle.result() for handle in task(swap_tenant).map("ab")] == ["caller", "a"]
+    tenant.reset(token)
