@@ -100,7 +100,7 @@ def test_a_wait_for_a_plan_outlasts_them_too(gateway):
     plan = app.plan()
     plan.call(app.task("work")(lambda: gateway.has_ended_several.wait(SECONDS)))
     with app, closing(Client(gateway.url)) as client:
-        assert client.get_execution_plan_status(plan.submit().parent_task_id, wait="5m").status == "completed"
+        assert client.get_execution_plan_status(plan.submit().plan_id, wait="5m").status == "completed"
     assert max(gateway.ended_waits) == 10_000
 
 

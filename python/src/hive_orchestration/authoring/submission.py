@@ -27,8 +27,8 @@ SubmitHook = Callable[[Submission], object]
 
 def check_hook(hook: SubmitHook) -> None:
     """Raises InvalidArgumentError if a call of ``hook`` would not run its body."""
-    kinds = (inspect.iscoroutinefunction, inspect.isgeneratorfunction, inspect.isasyncgenfunction)
-    if not callable(hook) or any(is_kind(hook) for is_kind in kinds):
+    is_async = inspect.iscoroutinefunction(hook) or inspect.isasyncgenfunction(hook)
+    if not callable(hook) or is_async or inspect.isgeneratorfunction(hook):
         raise InvalidArgumentError(
             "must be a plain function", field="hook", next_step="write it with def, and without yield"
         )
