@@ -278,6 +278,30 @@ def test_the_result_of_a_plan_is_its_expression_or_its_last_step(plan):
     assert asyncio.run(main()) == 1
 
 
+def test_error_handlers_that_did_not_run_are_not_the_result_of_a_plan(plan):
+    work = plan.call(square, 3)
+    handler = plan.call(same.with_options(trigger="failed"), "alert", needs=[work])
+    assert plan.submit().result(SECONDS) == 9
+    plan.call(same, handler)
+    plan.call(same.with_options(is_finally=True), "tidy")
+    created = plan.submit()
+    assert created.result(SECONDS) == 9
+    with pytest.raises(TaskCanceledError):
+        created.result(SECONDS, step=handler)
+    get_client().define_plan({**plan.document(), "name": "handled"})
+    assert get_client().run_definition("handled").result(SECONDS) == 9
+    plan.call(square, 4)
+    assert submit_plan({**plan.document(), "targets": [handler.name]}).result(SECONDS) == 9
+
+
+def test_an_earlier_result_does_not_stand_in_for_a_step_that_its_condition_skips(plan):
+    last = plan.call(square.with_options(condition="1 == 2"), plan.call(square, 3))
+    plan.call(same.with_options(trigger="failed"), "alert", needs=[last])
+    with pytest.raises(TaskCanceledError) as skipped:
+        plan.submit().result(SECONDS)
+    assert skipped.value.task["step_name"] == last.name
+
+
 def test_a_plan_without_a_result_raises(plan):
     plan.call(same, plan.call(square, -1))
     with pytest.raises(TaskFailedError, match="negative") as failed:

@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from ..messages.answers import Task
-from ..messages.durations import Duration
 from ..messages.exchange import Steps, get, once
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Record
-from ..values.codec import Codec
 from .plan_results import PlanCreated
 
 
@@ -20,9 +17,8 @@ class PlanStarted(PlanCreated):
     version: int
     """The definition's version; 0 for a plan file."""
 
-    def _outcome(self, timeout: Optional[Duration], step: str) -> Steps[tuple[Task, Optional[Codec]]]:
-        name = step or self._last_step or (yield from _result_step(self.plan_id))
-        return (yield from super()._outcome(timeout, name))
+    def _default_step(self) -> Steps[str]:
+        return self._last_step or (yield from _result_step(self.plan_id))
 
 
 class PlanChecked(Record):

@@ -60,8 +60,10 @@ class PlanCreated(Record):
         """Blocks until the plan has ended, and returns the result of ``step``.
 
         The default is the plan's ``result`` expression if it has one, or else its last step, not counting ``finally``
-        steps. Raises :class:`TaskFailedError` with the step that failed the plan, :class:`TaskCanceledError` if the
-        plan was canceled or ``step`` was skipped, and :class:`DeadlineExceededError` after ``timeout`` seconds.
+        steps and error handlers that had no failure to handle.
+
+        Raises :class:`TaskFailedError` with the step that failed the plan, :class:`TaskCanceledError` if the plan was
+        canceled or the step was skipped, and :class:`DeadlineExceededError` after ``timeout`` seconds.
         """
         with self._connected()._with_files():
             return result_of(*self._connected().blocking.run(self._outcome(timeout, step)))
@@ -78,16 +80,24 @@ class PlanCreated(Record):
         client: ClientCore = self._client or providers.find_client(self._urls)
         return client
 
+    def _default_step(self) -> Steps[str]:
+        """The last step; empty if the plan has a ``result`` expression."""
+        yield from ()
+        return self._last_step
+
     def _outcome(self, timeout: Optional[Duration], step: str) -> Steps[tuple[Task, Optional[Codec]]]:
         """Waits for the plan, and returns the task that has the wanted result or the plan's failure, with its codec."""
         plan = yield from end_of(self.plan_id, timeout)
-        name = str(step) or self._last_step
+        name = str(step) or (yield from self._default_step())
         found: Optional[str] = None
         if plan.state == "failed":
             answer = yield from once(get(f"/plans/{plan.id}"))
             found = answer["plan"].get("failed_step_task_id") or (yield from _failed_step_by_released_words(plan))
         elif plan.state == "completed" and name:
-            found = next((one.id for one in (yield from steps_of(plan.id)) if one.name == name), None)
+            views = yield from _step_views(plan.id)
+            if not step:
+                name = _before_unused_handlers(name, views)
+            found = next((one["task_id"] for one in views if one["name"] == name), None)
             if not found:
                 raise InvalidArgumentError(f"the plan has no step named {name!r}", field="step")
         task = yield from end_of(found or plan.id, None)
@@ -95,6 +105,23 @@ class PlanCreated(Record):
         if lacks_items(task):
             yield from add_items(task, codec)
         return task, codec
+
+
+def _before_unused_handlers(name: str, views: list[dict[str, Any]]) -> str:
+    """``name``, or the last step of the plan's regular work if ``name`` would only have run after a failure."""
+    unused: set[str] = set()
+    for one in views:
+        follows_handlers = one.get("reason") == "branch_not_taken" and unused.issuperset(one["needs"])
+        if one.get("reason") == "nothing_failed" or follows_handlers:
+            unused.add(one["name"])
+    if name not in unused:
+        return name
+    regular: dict[int, str] = {
+        one["position"]: one["name"]
+        for one in views
+        if one["name"] not in unused and not one.get("is_finally") and one.get("reason") != "not_targeted"
+    }
+    return regular[max(regular)] if regular else name
 
 
 def _failed_step_by_released_words(plan: Task) -> Steps[Optional[str]]:
@@ -105,12 +132,18 @@ def _failed_step_by_released_words(plan: Task) -> Steps[Optional[str]]:
 
 def steps_of(plan_id: str) -> Steps[Items[Step]]:
     """All steps of a plan, without payloads."""
-    steps: Items[Step] = Items()
+    views = yield from _step_views(plan_id)
+    return Items(Step.of(one) for one in views)
+
+
+def _step_views(plan_id: str) -> Steps[list[dict[str, Any]]]:
+    """All steps of a plan as the node lists them, each after those that it needs."""
+    steps: list[dict[str, Any]] = []
     offset = 0
     while True:
         page = get(f"/plans/{plan_id}", {"with_steps": True, "steps_offset": offset, "steps_limit": _PAGE})
         answer = yield from once(page)
-        steps.extend(Step.of(step) for step in answer.get("steps", []))
+        steps.extend(answer.get("steps", []))
         offset = answer.get("next_steps_offset", 0)
         if not offset:
             return steps
