@@ -302,6 +302,19 @@ def test_an_earlier_result_does_not_stand_in_for_a_step_that_its_condition_skips
     assert skipped.value.task["step_name"] == last.name
 
 
+@pytest.mark.usefixtures("plan")
+def test_a_plan_that_went_on_after_a_failure_raises_the_error_of_the_step():
+    plan = PlanBuilder(failure_policy="continue")
+    allowed = plan.call(square.with_options(allow_failure=True), -1)
+    fatal = plan.call(square, -2, needs=[allowed])
+    created = plan.submit()
+    with pytest.raises(TaskFailedError, match="negative") as failed:
+        created.result(SECONDS)
+    assert failed.value.task["id"] == created.plan_id
+    assert failed.value.task["failed_item"].step_name == fatal.name
+    assert "negative" in failed.value.remote_traceback
+
+
 def test_a_plan_without_a_result_raises(plan):
     plan.call(same, plan.call(square, -1))
     with pytest.raises(TaskFailedError, match="negative") as failed:

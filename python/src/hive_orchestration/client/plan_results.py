@@ -62,7 +62,7 @@ class PlanCreated(Record):
         The default is the plan's ``result`` expression if it has one, or else its last step, not counting ``finally``
         steps and error handlers that had no failure to handle.
 
-        Raises :class:`TaskFailedError` with the step that failed the plan, :class:`TaskCanceledError` if the plan was
+        Raises :class:`TaskFailedError` with the error of a failed step, :class:`TaskCanceledError` if the plan was
         canceled or the step was skipped, and :class:`DeadlineExceededError` after ``timeout`` seconds.
         """
         with self._connected()._with_files():
@@ -104,7 +104,20 @@ class PlanCreated(Record):
         codec = self._codecs.get(name)
         if lacks_items(task):
             yield from add_items(task, codec)
+        if not found and plan.reason == "plan_failed":
+            yield from _add_cause(task)
         return task, codec
+
+
+def _add_cause(plan: Task) -> Steps[None]:
+    """Gives a plan that went on after failures the error of a step, as an array gets that of an item."""
+    page = yield from once(get("/tasks", {"plan_id": plan.id, "state": "failed", "limit": _PAGE}))
+    failed = [one["id"] for one in page["tasks"] if one["id"] != plan.id and not one["status"].get("allows_failure")]
+    if failed:
+        step = yield from end_of(failed[0], None)
+        if lacks_items(step):
+            yield from add_items(step, None)
+        plan["failed_item"], plan["error"] = step, step.error
 
 
 def _before_unused_handlers(name: str, views: list[dict[str, Any]]) -> str:
