@@ -46,7 +46,7 @@ describe("workers", { concurrency: 3 }, () => {
   });
 
   compare("lost workers", ["A worker dies"], async (pair) => {
-    const { job, handle } = await pair.add("block");
+    const { job, handle } = await pair.add("hang");
     for (const system of ["hive", "bullmq", "hive", "bullmq", "hive"]) {
       const child = pair.spawn(system);
       await once(child.stdout, "data");
@@ -393,14 +393,23 @@ describe("flows and job schedulers", () => {
       await queue.upsertJobScheduler(name, repeat);
       await client.setSchedule(name, times, { task, input: "a" });
       const first = await nextTime(name);
-      return [(await queue.getJobScheduler(name))?.next, first && Date.parse(first)];
+      return [(await queue.getJobScheduler(name)).next, Date.parse(first)];
     }
-    const [cron, zone, end] = ["0 12 1 7 *", "Asia/Kolkata", new Date(Date.now() + 60_000)];
+    const [cron, zone] = ["0 12 1 7 *", "Asia/Kolkata"];
     deepEqual((await firstTimes({ pattern: cron }, { cron })).map((time) => new Date(time).getUTCHours()), [3, 12]);
     equal(...(await firstTimes({ pattern: cron, tz: zone }, { cron, timeZone: zone })));
     const [inBullmq, inHive] = await firstTimes({ every: HOUR }, options("every"));
     deepEqual([inBullmq <= Date.now(), inHive % HOUR], [true, 0]);
-    deepEqual(await firstTimes({ pattern: cron, endDate: end }, { cron, end }), [undefined, undefined]);
+  });
+
+  compare("a schedule stops at its end", ["pattern"], async (pair) => {
+    await pair.start();
+    const end = new Date(Date.now() + 5000);
+    await pair.queue.upsertJobScheduler(pair.name, { every: 1000, endDate: end }, { data: "a" });
+    await client.setSchedule(pair.name, { every: "1s", end }, { task: pair.task, input: "a" });
+    await pair.begun(1);
+    await until(async () => (await pair.queue.getJobCountByTypes("waiting", "delayed", "active")) === 0);
+    await until(async () => !(await nextTime(pair.name)));
   });
 
   compare("only BullMQ lets runs overlap", ["queue.upsertJobScheduler"], async (pair) => {
