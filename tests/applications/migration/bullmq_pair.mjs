@@ -97,13 +97,13 @@ class Pair {
   }
 
   async add(action, jobOptions = {}, taskOptions = {}, task = this.task) {
-    const [job, handle] = await Promise.all([this.queue.add("job", action, jobOptions), task.submit(action, taskOptions)]);
-    return { job, handle };
+    return { job: await this.queue.add("job", action, jobOptions), handle: await task.submit(action, taskOptions) };
   }
 
   async list(...states) {
     const handles = [];
-    for await (const { id } of this.app.client.listTasks({ queue: this.name, states })) handles.push(this.task.handle(id));
+    for await (const { id } of this.app.client.listTasks({ queue: this.name, states }))
+      handles.push(this.task.handle(id));
     return handles;
   }
 

@@ -68,7 +68,7 @@ describe("workers", { concurrency: 3 }, () => {
     await pair.ran(["in a process", "block"], ["in a process"]);
   });
 
-  compare("a worker of one queue runs only tasks that name it", ["new Queue", "new Worker", "Queues that"], async (pair) => {
+  compare("a task must name its worker's queue", ["new Queue", "new Worker", "Queues that"], async (pair) => {
     const app = new Hive("cars", { edition: 2027, queues: ["cars"], slots: 8 });
     const unserved = await pair.define("other", {}, app).submit("unserved");
     await pair.open("FlowProducer").add({ name: "job", queueName: "other", data: "unserved" });
@@ -212,7 +212,8 @@ describe("adding and managing jobs", () => {
       await pair.add("second", { priority: 1 }, { priority: -1 }),
       await pair.add("first"),
     ];
-    const states = await Promise.all(added.map(async (one) => `${await one.job.getState()} ${await stateOf(one.handle)}`));
+    const states = [];
+    for (const { job, handle } of added) states.push(`${await job.getState()} ${await stateOf(handle)}`);
     deepEqual(states, ["delayed scheduled", "prioritized queued", "prioritized queued", "waiting queued"]);
     await pair.queue.resume();
     await client.resumeQueue(pair.name);
@@ -245,7 +246,7 @@ describe("adding and managing jobs", () => {
     await pair.add("later", { delay: HOUR }, { delay: "1h" });
     await pair.queue.drain();
     for (const handle of await pair.list("queued")) await handle.cancel();
-    deepEqual(await Promise.all(["active", "wait", "delayed"].map((one) => pair.queue.getJobCountByTypes(one))), [1, 0, 1]);
+    deepEqual(await pair.queue.getJobCounts("active", "wait", "delayed"), { active: 1, wait: 0, delayed: 1 });
     await until(async () => (await pair.list("running", "scheduled")).length === 2);
     await run("hivectl", ["task", "cancel", "--queue", pair.name]);
     await until(async () => (await pair.list("canceled")).length === 3);

@@ -4,7 +4,6 @@ import json
 import os
 
 from celery import Celery, shared_task, signals
-
 from jobs import note, work
 
 URL = f"redis://127.0.0.1:{os.environ['REDIS_PORT']}"

@@ -49,7 +49,7 @@ def started():
 
 
 @app.around_task
-def around(ctx):
+def around(_ctx):
     note("hive.around", "before")
     try:
         yield
@@ -58,5 +58,5 @@ def around(ctx):
 
 
 @app.on_failure
-def failed(ctx, error):
+def failed(_ctx, error):
     note("hive.failure", repr(error))

@@ -9,19 +9,18 @@ import sys
 import time
 import tomllib
 from contextlib import ExitStack, contextmanager, suppress
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import celery
 import django
+import on_celery as old
+import on_hive as new
 import pytest
 from celery.exceptions import ChordError, SoftTimeLimitExceeded, TimeLimitExceeded, WorkerLostError
 from celery.schedules import crontab, schedule
+from celery_guide import UNTESTED, options, rows
 from django.conf import settings
 from django.db import transaction
-
-import on_celery as old
-import on_hive as new
-from celery_guide import UNTESTED, options, rows
 from hive_orchestration import (
     Hive,
     InvalidArgumentError,
@@ -179,7 +178,7 @@ class TestTasks:
 
     @rows("countdown")
     def test_later_starts(self):
-        due = datetime.now(timezone.utc) + timedelta(seconds=2)
+        due = datetime.now(UTC) + timedelta(seconds=2)
         results = [old.plain.apply_async(["a"], **how) for how in ({"countdown": 2}, {"eta": due})]
         handles = [new.plain.with_options(**how).submit("a") for how in ({"delay": 2}, {"start_at": due})]
         assert [result.get(SECONDS) for result in results] == wait_all(handles, SECONDS)
@@ -237,7 +236,6 @@ class TestTasks:
         settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
         django.setup()
         from celery.contrib.django.task import DjangoTask
-
         from hive_orchestration.django import submit_on_commit
 
         for outcome in ("rollback", "commit"):
@@ -308,7 +306,7 @@ def test_a_start_time_without_a_zone(start, zone):
     sender.send_task(old.plain.name, ["a"], eta=datetime(2100, 1, 1))
     inspect = old.app.control.inspect(limit=1)
     (task,) = until(lambda: next(iter((inspect.scheduled() or {}).values()), None))
-    assert datetime.fromisoformat(task["eta"]) == datetime(2100, 1, 1, tzinfo=timezone.utc)
+    assert datetime.fromisoformat(task["eta"]) == datetime(2100, 1, 1, tzinfo=UTC)
     with pytest.raises(InvalidArgumentError, match="time zone"):
         new.plain.with_options(start_at=datetime(2100, 1, 1)).submit("a")
 
