@@ -1,3 +1,5 @@
+import { createServer, request } from "node:http";
+import type { AddressInfo } from "node:net";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { launch, open } from "./browser";
@@ -159,6 +161,39 @@ test("the overview and the cluster page end with the node's notices and their co
     expect(await notice.locator("code").textContent()).toBe("hivectl cluster status");
     await page.close();
   } finally {
+    await system.stop();
+  }
+});
+
+test.each(["end", "destroy"] as const)("a page stays live and misses no event when a proxy cuts its stream (%s)", async (how) => {
+  const system = await System.start();
+  let stream: { stall: () => void; cut: () => void } | undefined;
+  const proxy = createServer((asked, answer) => {
+    const upstream = request(system.node.http + asked.url, { headers: asked.headers }, (response) => {
+      response.pipe(answer.writeHead(response.statusCode ?? 502, response.headers));
+      if (asked.headers.accept === "text/event-stream" && asked.url?.includes("task.created")) stream = { stall: () => response.unpipe(), cut: () => answer[how]() };
+    });
+    upstream.on("error", () => answer.destroy()).end();
+  });
+  try {
+    await new Promise<void>((listening) => proxy.listen(0, "127.0.0.1", listening));
+    await system.node.api("POST", "/tasks", { type: "before" });
+    const { page } = await open(browser, `http://127.0.0.1:${(proxy.address() as AddressInfo).port}/events?name=task.created`);
+    await page.getByText("before").waitFor();
+    const seen = await page.evaluateHandle(() => {
+      const seen = { wasStale: false };
+      new MutationObserver(() => (seen.wasStale ||= document.body.innerText.includes("This data is stale"))).observe(document.body, { childList: true, subtree: true });
+      return seen;
+    });
+    stream!.stall();
+    await system.node.api("POST", "/tasks", { type: "meanwhile" });
+    stream!.cut();
+    await page.getByText("meanwhile").waitFor();
+    expect(await page.getByRole("table").getAttribute("aria-rowcount")).toBe("3"); // a head, and each event once
+    expect(await seen.jsonValue()).toEqual({ wasStale: false });
+    await page.close();
+  } finally {
+    proxy.close().closeAllConnections();
     await system.stop();
   }
 });

@@ -26,6 +26,8 @@ const periodsKept = 180;
 const silentAfter = 4_500;
 const deadAfter = 10_000;
 const pauseMax = 8_000;
+/** Streams that are cut more often than this count as an outage. */
+const resumeIntervalMin = 1_000;
 const pollInterval = 2_000;
 /** A cursor that no log reaches. */
 export const farBehind = "e999999999999999";
@@ -89,6 +91,7 @@ async function pollLogEnd(signal: AbortSignal, onWord: () => void) {
 
 async function run(own: AbortController) {
   let wait = 500;
+  let resumedAt = 0;
   const onWord = () => {
     lastWord = Date.now();
     wait = 500;
@@ -103,6 +106,7 @@ async function run(own: AbortController) {
     }, 1_000);
     lastWord = Date.now();
     let why = "the event stream ended";
+    let isResumable = false;
     try {
       caller.value = await get<Caller>("/whoami", attempt.signal);
       const hasStatus = may("GetStatus");
@@ -119,6 +123,7 @@ async function run(own: AbortController) {
         cursor,
         attempt.signal,
         (event) => {
+          isResumable = event.name !== "end";
           if (event.id) cursor = event.id;
           if (event.name === "status") {
             const told = JSON.parse(event.data);
@@ -142,6 +147,11 @@ async function run(own: AbortController) {
       own.signal.removeEventListener("abort", stop);
     }
     if (own.signal.aborted) return;
+    // Proxies end healthy streams after a fixed time. The page is offline only if it cannot open the next one.
+    if (isResumable && link.value.state === "live" && Date.now() - resumedAt > resumeIntervalMin) {
+      resumedAt = Date.now();
+      continue;
+    }
     if (link.value.state !== "offline") link.value = { state: "offline", since: lastWord, why };
     if (loginNeeded.value !== null) return;
     await pause(wait, own.signal);
