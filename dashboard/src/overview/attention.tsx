@@ -1,7 +1,7 @@
 // What an operator should look at, each with a link to it.
 import type { ComponentChildren } from "preact";
 import { cluster } from "../api/live";
-import { useQuery, useRead } from "../api/query";
+import { type Query, useQuery, useRead } from "../api/query";
 import { queryOf } from "../api/request";
 import { type Found, scan, taskPages } from "../api/scan";
 import type { ErrorGroup, GetDemandResponse, ListHoldsResponse, ListPlansResponse } from "../api/schema_types";
@@ -114,6 +114,25 @@ function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
   }));
 }
 
+/** One item for each task type, with the error of its newest task. */
+function retryItems({ items, next }: Found<Task>): Item[] {
+  const byType = new Map<string | undefined, Task[]>();
+  for (const task of items) byType.set(task.spec.type, [...(byType.get(task.spec.type) ?? []), task]);
+  return [...byType].map(([type, tasks]) => ({
+    key: `retrying ${type}`,
+    kind: "Retrying",
+    tone: "failed",
+    at: tasks[0].status.updated_at,
+    text: (
+      <>
+        {next && "At least "}
+        <a href={`tasks${queryOf({ state: "scheduled", type })}`}>{plural(tasks.length, `${type} task`)}</a> {tasks.length === 1 ? "is" : "are"} waiting for a retry.
+        <small>{tasks[0].status.reason_text || words(tasks[0].status.failure_reason)}</small>
+      </>
+    ),
+  }));
+}
+
 const unmatchedItem = (group: GetDemandResponse["unmatched"][number]): Item => ({
   key: `unmatched ${group.task_id}`,
   kind: "No worker",
@@ -173,7 +192,7 @@ const errorItem = (group: ErrorGroup): Item => ({
   ),
 });
 
-export function Attention({ status }: { status: Status }) {
+export function Attention({ status, retries }: { status: Status; retries: Query<Found<Task>> }) {
   const approvals = useRead("approvals", (signal) => scan(taskPages({ ...approvalFilter, limit: shownMax + 1 }), shownMax + 1, signal));
   const asking = approvals.data?.items ?? [];
   // A step does not know its plan's name. One list has the names of all but the oldest active plans.
@@ -189,6 +208,7 @@ export function Attention({ status }: { status: Status }) {
     ...nodeItems(status),
     ...noticeItems(status),
     ...limited(parkedItems(parked.data?.items ?? [], hasMoreParked), "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
+    ...limited(retries.data ? retryItems(retries.data) : [], "tasks?state=scheduled", "All scheduled tasks"),
     ...limited(asking.map((task) => approvalItem(task, active?.plans.find((one) => one.id === task.status.plan_id))), `tasks${queryOf(approvalFilter)}`, "All approvals"),
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),
     ...limited(holds.data?.holds.map(holdItem) ?? [], "queues", "All holds"),
@@ -196,7 +216,7 @@ export function Attention({ status }: { status: Status }) {
     ...limited(planItems(failures.data?.open ?? [], hasMorePlans), "plans?state=failed", "All failed plans", hasMorePlans),
     ...limited(failures.data?.errors.map(errorItem) ?? [], "tasks?view=errors&finished_after=1h", "All errors"),
   ];
-  const unread = [approvals, parked, demand, holds, failures].filter((one) => !one.data);
+  const unread = [approvals, parked, retries, demand, holds, failures].filter((one) => !one.data);
   return (
     <section aria-label="Needs attention" aria-busy={unread.length > 0}>
       <h2>Needs attention</h2>

@@ -64,6 +64,18 @@ export function BulkWork({ action, settings, filter, what, onClose }: { action: 
       <p>
         {names[action]} {what}? This will {action === "purge" ? "permanently delete" : action} <b>{plural(found.changed, "task")}</b>.
       </p>
+      {found.refused > 0 && (
+        <>
+          <p>{plural(found.refused, "matching task")} cannot be {past[action]}:</p>
+          <ul class="quiet">
+            {found.refusals.map((one) => (
+              <li key={one.task_id}>
+                {plural(one.count, "task")}: {one.message}
+              </li>
+            ))}
+          </ul>
+        </>
+      )}
       <footer>
         <button type="button" onClick={onClose}>
           Back

@@ -1,5 +1,5 @@
 import { cluster, status } from "../api/live";
-import { useQuery } from "../api/query";
+import { useQuery, useRead } from "../api/query";
 import type { TaskList } from "../api/types";
 import { Attention } from "../overview/attention";
 import { Charts } from "../overview/charts";
@@ -11,10 +11,16 @@ import { TaskName } from "../parts/task_name";
 import { count, short } from "../parts/text";
 import { Ago } from "../parts/time";
 import { shownState } from "../task/parking";
+import { retryPages } from "../task/run_now";
+
+/** The node does not count the tasks that wait for a retry. The page looks for them among this many scheduled tasks. */
+const scheduledMax = 200;
 
 export function OverviewPage() {
   const told = status.value;
   const recent = useQuery<TaskList>("/tasks?newest_first=true&limit=6");
+  const retries = useRead("retries", (signal) => retryPages({}, scheduledMax)(undefined, signal));
+  const retrying = retries.data?.items.length ?? 0;
   if (!told)
     return (
       <Page title="Overview" name="Overview">
@@ -34,6 +40,7 @@ export function OverviewPage() {
               <b>{short((all[state] ?? 0) + (state === "running" ? (all.leased ?? 0) : 0))}</b>
               <State state={state} />
               {state === "queued" && heldUp > 0 && <small>{short(heldUp)} held by limits</small>}
+              {state === "scheduled" && retrying > 0 && <small>{count(retrying)}{retries.data?.next && "+"} retrying</small>}
             </a>
           </li>
         ))}
@@ -63,7 +70,7 @@ export function OverviewPage() {
       </ul>
       <div class="columns">
         <div>
-          <Attention status={told} />
+          <Attention status={told} retries={retries} />
           <section>
             <h2>Newest tasks</h2>
             {recent.data ? (

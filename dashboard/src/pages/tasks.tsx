@@ -13,6 +13,7 @@ import { count, plural, short, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
 import { stateOfGroup } from "../task/lost_work";
 import { shownState } from "../task/parking";
+import { RunRetriesButton } from "../task/run_now";
 import { StartTaskButton } from "../task/start";
 import { BulkActions } from "./bulk";
 
@@ -164,6 +165,11 @@ export function TasksPage() {
               </button>
             ))}
           </div>
+          {(states.length === 0 || states.includes("scheduled")) && (
+            <span class="bulk">
+              <RunRetriesButton filter={filter} />
+            </span>
+          )}{" "}
           <BulkActions filter={{ ...filter, ...(states.length ? { state: states.join(",") } : {}) }} actions={["cancel", "retry", "purge"]} what="all tasks that match the filter" />
           {list.isFrozen && (
             <p class="quiet">

@@ -15,6 +15,7 @@ import { MoveRunButton } from "../versions/move";
 import { withoutCommands } from "./advice";
 import { LostWork } from "./lost_work";
 import { Parking } from "./parking";
+import { RunNowButton } from "./run_now";
 
 /** Reads a task with everything that these sections need. */
 export const useTask = (id?: string) => useQuery<Task>(id ? `/tasks/${encodeURIComponent(id)}?with_payload=true&with_result=true&with_item_states=true` : null);
@@ -30,6 +31,7 @@ export function TaskActions({ task, onChange, children }: { task: Task; onChange
     <>
       {status.state === "completed" && task.items && task.items.failed + task.items.canceled > 0 && <Action isMain label="Retry failed items" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Retrying failed items" onDone={onChange} />}
       {(status.state === "failed" || status.state === "canceled") && (!status.plan_id || task.array_task_id) && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={onChange} />}
+      <RunNowButton task={task} onDone={onChange} />
       {isOver && isFunction && !status.plan_id && <RerunButton id={id} />}
       {children}
       {isFunction && status.state !== "completed" && status.state !== "skipped" && <MoveRunButton task={task} onDone={onChange} />}

@@ -1,0 +1,90 @@
+// Tasks that wait for a retry, and what bulk actions promise.
+import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import type { Task, TaskList } from "../src/api/types";
+import { launch, open } from "./browser";
+import { checkLooks } from "./looks";
+import { System } from "./node";
+
+let system: System;
+let browser: Browser;
+
+beforeAll(async () => {
+  [system, browser] = await Promise.all([System.start(), launch()]);
+});
+afterAll(async () => {
+  await browser?.close();
+  await system?.stop();
+});
+
+const hourMs = 3_600_000;
+const message = "PermissionError: <b>401</b>";
+const api = <T>(method: string, path: string, body?: unknown) => system.node.api<T>(method, path, body);
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const statesOf = (ids: string[]) => Promise.all(ids.map(async (id) => (await api<Task>("GET", `/tasks/${id}`)).status.state));
+const create = async (spec: object) => (await api<{ task_id: string }>("POST", "/tasks", spec)).task_id;
+
+/** Fails one attempt of each queued task of a type, with a backoff that outlasts the test. */
+async function failQueued(type: string): Promise<void> {
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: type, slots: 1, task_types: [type], grace_ms: 600_000 });
+  while ((await api<TaskList>("GET", `/tasks?type=${type}&state=queued,leased`)).tasks.length > 0) {
+    const [{ task_id, attempt }] = (await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
+    const reports = [{ started: {} }, { failed: { message, is_retryable: true, retry_after_ms: hourMs } }];
+    await api("POST", `/sessions/${session_id}/reports`, { reports: reports.map((one) => ({ task_id, attempt, ...one })) });
+  }
+  await api("DELETE", `/sessions/${session_id}`);
+}
+
+test("tasks that wait for a retry need attention, and only they are run now", async () => {
+  const [single, first, second, postponed, other] = await Promise.all(["push", "push", "push", "push", "mail"].map((type) => create({ type })));
+  const later = await create({ type: "push", title: "Reminder", delay_ms: hourMs });
+  await api("POST", "/plans", { document: { steps: [{ name: "notify", task: { type: "push", retry: { max_attempts: 3 } } }] } });
+  await Promise.all([failQueued("push"), failQueued("mail")]);
+
+  const { page, faults } = await open(browser, system.node.http);
+  await page.getByText("6 retrying").waitFor();
+  const item = page.getByLabel("Needs attention").locator("li", { hasText: "5 push tasks are waiting for a retry." });
+  expect(await item.locator("small").textContent()).toBe(message);
+  await checkLooks(page, "retries-overview");
+
+  await item.getByRole("link").click();
+  await page.getByRole("table").getByRole("link", { name: "Reminder" }).click();
+  await page.getByRole("heading", { name: "Reminder scheduled" }).waitFor();
+  expect(await button(page, "Run now").count()).toBe(0);
+  await page.goBack();
+  await page.locator(`a[href="tasks/${single}"]`).click();
+  await page.getByRole("heading", { name: "retrying" }).waitFor();
+  await checkLooks(page, "retries-task");
+  await button(page, "Run now").click();
+  await page.getByRole("heading", { name: "queued" }).waitFor();
+
+  await page.goBack();
+  await button(page, "Run retries now").click();
+  await page.getByText("1 task in a plan or an array cannot be run early.").waitFor();
+  await checkLooks(page, "retries-dialog");
+  await page.route("**/move", (route) => route.abort(), { times: 1 });
+  await button(page, "Run 3 now").click();
+  await page.getByText("Stopped after requeuing 0 of 3 tasks: The node is not responding.").waitFor();
+
+  await button(page, "Run retries now").click();
+  await button(page, "Run 3 now").waitFor();
+  await api("POST", `/tasks/${postponed}/move`, { delay_ms: 2 * hourMs });
+  await button(page, "Run 3 now").click();
+  await page.getByText("2 tasks requeued, 1 had changed in the meantime").waitFor();
+  expect(await statesOf([first, second])).toEqual(["queued", "queued"]);
+  expect(await statesOf([later, postponed, other])).toEqual(["scheduled", "scheduled", "scheduled"]);
+  expect(faults).toEqual([]);
+  await page.close();
+});
+
+test("a bulk action shows beforehand which tasks it cannot change", async () => {
+  await api("POST", "/plans", { document: { steps: [{ name: "load", task: { type: "import", retry: { max_attempts: 1 } } }] } });
+  await failQueued("import");
+  const { page } = await open(browser, `${system.node.http}/tasks?type=import`);
+  await button(page, "Retry all…").click();
+  await page.getByText("1 matching task cannot be requeued:").waitFor();
+  expect(await page.getByRole("dialog").getByRole("listitem").textContent()).toBe("1 task: its plan is failed: retry the plan");
+  expect(await button(page, "Retry 0").isDisabled()).toBe(true);
+  await checkLooks(page, "retries-refused");
+  await page.close();
+});
