@@ -7,7 +7,10 @@ FINAL_STATES = ("completed", "failed", "canceled")
 _UNSTABLE_FIELDS = {"id", "at", "due_at", "opened_at", "closed_at", "worker_id", "attempt", "by", "traceback", "$file"}
 _END = re.compile(r"(\S+) (completed|failed|canceled) (\{.*)")
 # Release 1.2.0 was silent in these cases.
-_NEW_WARNING = re.compile("has not awaited these children|which counts as its result|without any cleanup step")
+_NEW_WARNING = re.compile(
+    "has not awaited these children|returned without awaiting it|which counts as its result|without any cleanup step"
+)
+_NEW_ADVICE = "; a field's changed default, a default_factory and a new keyword count as differences too"
 _JOURNAL_FIELDS = ("generation", "untaken_signals", "needed")
 
 
@@ -19,7 +22,7 @@ def _text(value):
 
     if isinstance(value, dict):
         value = {name: one for name, one in value.items() if one or name in ("value", "result")}
-    return json.dumps(json.loads(json.dumps(value), object_hook=stable), sort_keys=True)
+    return json.dumps(json.loads(json.dumps(value), object_hook=stable), sort_keys=True).replace(_NEW_ADVICE, "")
 
 
 def _name_of(entry):
@@ -80,7 +83,7 @@ class Observation:
         if "stream" in self.status:
             yield "stream " + _text([item.get("value", item["kind"]) for item in self._read("stream").get("items", [])])
         if self.status.get("log_bytes"):
-            log = self._api.raw("GET", f"/tasks/{self.id}/logs").decode(errors="replace")
+            log = self._api.raw("GET", f"/tasks/{self.id}/logs").decode(errors="replace").replace(_NEW_ADVICE, "")
             warnings = {line for line in log.splitlines() if line.startswith("hive: ")}
             yield from sorted(f"log {line}" for line in warnings if not _NEW_WARNING.search(line))
 
