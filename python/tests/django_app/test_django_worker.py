@@ -187,3 +187,19 @@ def test_an_app_runs_beside_the_other_tasks_of_a_project(project, flags):
         assert result_of("store.total") == 14
         assert result_of("shop.tasks.query", args=["SELECT 1"]) == result_of("plain_query", sql="SELECT 1") == 1
     assert len(get_client().list_tasks(task_type="store.count")) == 2
+
+
+@needs_tasks_api
+@pytest.mark.long
+def test_with_an_edition_the_worker_waits_for_a_node_to_check_its_rights(project, hive_server):
+    project.append("settings.py", "TASKS['default']['OPTIONS'] = {'edition': 2027}")
+    project.environment["HIVE_TOKEN"] = hive_server.client.create_token("worker", "worker").secret
+    hive_server.stop()
+    with project.worker() as stopped:
+        wait_for(lambda: "waits for a node" in project.log())
+    assert stopped.returncode == 0
+    with project.worker() as refused:
+        wait_for(lambda: project.log().count("waits for a node") == 2)
+        hive_server.start()
+        assert refused.wait(SECONDS) == 1
+    assert "HIVE_SUBMITTER_TOKEN" in project.log()

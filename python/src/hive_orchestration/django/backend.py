@@ -9,20 +9,24 @@ from typing import Any
 from asgiref.sync import sync_to_async
 from django.core.exceptions import ImproperlyConfigured
 
+from ..authoring import edition, tasks
 from ..authoring.tasks import TaskFunction
 from ..base.time_limit import time_limit
 from ..client import get_client
 from ..client.submit_timeout import or_default
-from ..errors import InvalidArgumentError, NotFoundError
+from ..errors import InvalidArgumentError, NotFoundError, PermissionDeniedError
 from ..messages.durations import seconds_of
-from ..messages.exchange import get, in_path, once
+from ..messages.exchange import Steps, get, in_path, once
 from ..messages.specs import Spec
 from .declared import TYPE_BYTES_MAX, declare, find_task
-from .results import aware, payload_of, ready_result, set_fields, stored_result
+from .deferred import defer, find_unsent, is_key
+from .results import aware, payload_of, ready_result, set_fields, stored_result, unsent_result
 from .running import DjangoFunction
 from .tasks_api import BaseTaskBackend, InvalidTask, Task, TaskResult, TaskResultDoesNotExist, signals, task_backends
+from .transactions import atomic_aliases
 
 _OPTIONS = (
+    "edition",
     *("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter"),
     *("run_timeout", "queue_timeout", "total_timeout", "submit_timeout"),
     *("labels", "limits", "resources", "required_capabilities", "worker_selector"),
@@ -30,7 +34,10 @@ _OPTIONS = (
 
 
 class HiveBackend(BaseTaskBackend):
-    """Sends Django's tasks to the default client's node. ``OPTIONS`` has hive's options for all of these tasks."""
+    """Sends Django's tasks to the default client's node. ``OPTIONS`` has hive's options for all of these tasks.
+
+    With ``"OPTIONS": {"edition": 2027}``, a task that is enqueued inside ``atomic`` starts only after the commit.
+    """
 
     supports_defer = True
     supports_async_task = True
@@ -39,6 +46,7 @@ class HiveBackend(BaseTaskBackend):
 
     def __init__(self, alias: str, params: Mapping[str, Any]) -> None:
         super().__init__(alias, params)
+        self._has_edition = "edition" in self.options
         try:
             _check_options(self.options)
         except (InvalidArgumentError, TypeError) as failure:
@@ -52,12 +60,18 @@ class HiveBackend(BaseTaskBackend):
         declare(task)
 
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
-        """Returns when the task is on disk. Raises UnavailableError if the submit timeout passes first."""
-        return self.enqueue_spec(task, self.spec_of(task, args, kwargs))
+        """Returns when the task is on disk. Raises UnavailableError if the submit timeout passes first.
+
+        With an edition, a call inside ``atomic`` needs no node: the task is committed or rolled back with the block.
+        """
+        spec = self.spec_of(task, args, kwargs)
+        return self._join_transaction(task, spec) or self.enqueue_spec(task, spec)
 
     async def aenqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         """Like :meth:`enqueue`. Concurrent calls are sent in batches."""
         spec = self.spec_of(task, args, kwargs)
+        if self._has_edition and (result := await sync_to_async(self._join_transaction)(task, spec)):
+            return result
         handle = await self._function_of(task).submit_spec_async(spec)
         return await sync_to_async(self._enqueued)(task, spec, handle)
 
@@ -71,24 +85,39 @@ class HiveBackend(BaseTaskBackend):
         return self._enqueued(task, spec, self._function_of(task).submit_spec(spec))
 
     def get_result(self, result_id: str) -> TaskResult:
-        """Raises TaskResultDoesNotExist unless the id belongs to a Django task that this project declares."""
-        connections = get_client().blocking
-        try:
-            with time_limit(or_default(seconds_of(self.options.get("submit_timeout")))):
-                answer = connections.run(once(get(f"/tasks/{in_path(result_id, 'result_id')}")))
-        except (NotFoundError, InvalidArgumentError) as failure:
-            raise TaskResultDoesNotExist(result_id) from failure
-        task = find_task(answer.get("spec", {}).get("type", ""))
-        if task is None:
-            raise TaskResultDoesNotExist(f"{result_id} is not one of this project's Django tasks")
-        result = stored_result(task, answer)
+        """Raises TaskResultDoesNotExist unless the id belongs to a Django task that this project declares, and that
+        lies in the scope of its token."""
+        if is_key(result_id) and (unsent := find_unsent(result_id)):
+            result = unsent_result(_declared_task(result_id, unsent.spec), result_id, unsent)
+        else:
+            answer = self._fetch(result_id)
+            result = stored_result(_declared_task(result_id, answer.get("spec", {})), answer)
         if result.backend not in task_backends or not isinstance(task_backends[result.backend], HiveBackend):
             for part in (result, result.task):  # refresh() must come back to hive
                 set_fields(part, backend=self.alias)
         return result
 
+    def _fetch(self, result_id: str) -> Any:
+        connections = get_client().blocking
+        try:
+            with time_limit(or_default(seconds_of(self.options.get("submit_timeout")))):
+                return connections.run(_read_task(result_id))
+        except (NotFoundError, InvalidArgumentError) as failure:
+            raise TaskResultDoesNotExist(result_id) from failure
+        except PermissionDeniedError as failure:
+            if "is outside your scope" not in failure.message:  # a revoked token or a wrong role has the same code
+                raise
+            raise TaskResultDoesNotExist(result_id) from failure
+
+    def _join_transaction(self, task: Task, spec: Spec) -> TaskResult | None:
+        """Returns None if the task is to be sent at once."""
+        is_eager = tasks.submit_hook is not None
+        if not self._has_edition or is_eager or not (aliases := atomic_aliases()):
+            return None
+        return self._announce(task, spec, defer(spec, aliases, self._function_of(task).submit_spec))
+
     def _function_of(self, task: Task) -> TaskFunction[Any, Any, Any]:
-        options: dict[str, Any] = {"max_attempts": 1, **self.options}
+        options: dict[str, Any] = {"max_attempts": 1, **_task_options(self.options)}
         return DjangoFunction(task).with_options(
             **options,
             priority=int(task.priority),
@@ -97,12 +126,34 @@ class HiveBackend(BaseTaskBackend):
         )
 
     def _enqueued(self, task: Task, spec: Spec, handle: Any) -> TaskResult:
-        result = ready_result(task, handle.task_id, spec)
-        set_fields(result, task=task)
-        signals.task_enqueued.send_robust(type(self), task_result=result)  # the task exists, whatever a receiver raises
+        result = self._announce(task, spec, handle.task_id)
         if handle.ended is not None:  # eager mode
             result.refresh()
         return result
+
+    def _announce(self, task: Task, spec: Spec, result_id: str) -> TaskResult:
+        result = ready_result(task, result_id, spec)
+        set_fields(result, task=task)
+        signals.task_enqueued.send_robust(type(self), task_result=result)  # the task exists, whatever a receiver raises
+        return result
+
+
+def _read_task(result_id: str) -> Steps[Any]:
+    if is_key(result_id):
+        holder = yield from once(get("/published", {"unique_key": result_id}))
+        result_id = holder["task_id"]
+    return (yield from once(get(f"/tasks/{in_path(result_id, 'result_id')}")))
+
+
+def _declared_task(result_id: str, spec: Spec) -> Task:
+    task = find_task(spec.get("type", ""))
+    if task is None:
+        raise TaskResultDoesNotExist(f"{result_id} is not one of this project's Django tasks")
+    return task
+
+
+def _task_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in options.items() if name != "edition"}
 
 
 def _check_options(options: Mapping[str, Any]) -> None:
@@ -114,5 +165,13 @@ def _check_options(options: Mapping[str, Any]) -> None:
         if name.lower() in ("url", "token"):
             hint = f"set the environment variable HIVE_{name.upper()}"
         raise InvalidArgumentError("unknown option", field=name, next_step=hint)
-    if options:
-        TaskFunction(lambda: None, idempotency_key="never sent", **options).spec_of((), {})
+    if "edition" in options:
+        if options["edition"] != edition.EDITION:
+            raise InvalidArgumentError(
+                f"must be {edition.EDITION}, got {options['edition']!r:.200}",
+                field="edition",
+                next_step="write it as a number; a later edition needs a newer package",
+            )
+        edition.check_options(options)
+    if task_options := _task_options(options):
+        TaskFunction(lambda: None, idempotency_key="never sent", **task_options).spec_of((), {})

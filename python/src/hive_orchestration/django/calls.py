@@ -28,7 +28,7 @@ def prepare_call(task: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) ->
     """Checks and copies the arguments. Raises InvalidArgumentError if hive cannot run ``task``."""
     if isinstance(task, TaskFunction):
         with time_limit(or_default(task.submit_timeout)):  # for the upload of File arguments
-            spec = _snapshot(task.spec_of(args, kwargs))
+            spec = snapshot(task.spec_of(args, kwargs))
         return PreparedCall(spec, lambda: task.submit_spec(spec))
     if not hasattr(task, "get_backend"):
         raise InvalidArgumentError(
@@ -41,7 +41,7 @@ def prepare_call(task: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) ->
             next_step='set its BACKEND in TASKS to "hive_orchestration.django.HiveBackend"',
         )
     backend = task.get_backend()
-    spec = _snapshot(backend.spec_of(task, args, kwargs))
+    spec = snapshot(backend.spec_of(task, args, kwargs))
     return PreparedCall(spec, lambda: backend.enqueue_spec(task, spec))
 
 
@@ -68,6 +68,7 @@ def _has_other_backend(task: Any) -> bool:
     return hasattr(task, "get_backend") and not hasattr(task.get_backend(), "enqueue_spec")
 
 
-def _snapshot(spec: Spec) -> Spec:
-    encode(spec)  # raises for values that JSON cannot hold
+def snapshot(spec: Spec) -> Spec:
+    """A copy that later changes to the arguments do not reach. Raises for values that JSON cannot hold."""
+    encode(spec)
     return copy.deepcopy(spec)

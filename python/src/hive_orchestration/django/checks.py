@@ -5,7 +5,7 @@ from __future__ import annotations
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 
-_SETTING = 'TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}}'
+_SETTING = 'TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2027}}}'
 
 
 def check_tasks_setting(**_: object) -> list[checks.CheckMessage]:

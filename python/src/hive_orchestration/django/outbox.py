@@ -27,6 +27,8 @@ from .transactions import check_default_is_meant
 
 __all__ = ["Outbox", "SetAsideError", "database", "find", "find_async", "status", "submit", "submit_async", "using"]
 
+VENDORS = ("postgresql", "sqlite")
+
 
 @dataclass(frozen=True)
 class Outbox:
@@ -94,7 +96,7 @@ def _connection(alias: str) -> Any:
     if alias not in connections:
         raise ImproperlyConfigured(f"The outbox's database {alias!r} is not in DATABASES.")
     connection = connections[alias]
-    if connection.vendor not in ("postgresql", "sqlite"):
+    if connection.vendor not in VENDORS:
         raise ImproperlyConfigured(
             f"The outbox needs PostgreSQL or SQLite, but the database {alias!r} is {connection.display_name}. "
             "Use submit_on_commit instead."

@@ -16,6 +16,7 @@ from django.utils import timezone
 
 from ..errors import InvalidArgumentError
 from ..messages.answers import result_of
+from .deferred import Unsent, result_id_of
 from .tasks_api import Task, TaskError, TaskResult, TaskResultStatus, normalize_json
 
 _DEFAULT = "default"  # the name of Django's default backend, and of the default queue in both systems
@@ -80,13 +81,22 @@ def ready_result(declared: Task, task_id: str, spec: Mapping[str, Any]) -> TaskR
     )
 
 
+def unsent_result(declared: Task, key: str, unsent: Unsent) -> TaskResult:
+    """The result of a task that waits for a commit or a relay, or that the node has refused."""
+    result = ready_result(declared, key, unsent.spec)
+    if unsent.refusal:
+        error = {"type": "hive_orchestration.outbox.SetAsideError", "traceback": f"SetAsideError: {unsent.refusal}\n"}
+        set_fields(result, status=TaskResultStatus.FAILED, errors=[error_of(error)])
+    return result
+
+
 def stored_result(declared: Task, answer: Mapping[str, Any]) -> TaskResult:
     """The result for a task as the HTTP API returns it."""
     status = answer["status"]
     attempts = [*status.get("past_attempts", ()), status]
     workers = {one.get("attempt"): one["worker_id"] for one in attempts if one.get("worker_id")}
     starts = [_time_of(one["started_at"]) for one in attempts if one.get("started_at")] or [None]
-    result = ready_result(declared, answer["id"], answer["spec"])
+    result = ready_result(declared, result_id_of(answer["id"], answer["spec"]), answer["spec"])
     set_fields(
         result,
         status=_STATUS_BY_STATE.get(status["state"], TaskResultStatus.READY),

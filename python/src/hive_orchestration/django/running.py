@@ -19,6 +19,7 @@ from ..worker import sentry
 from ..worker.run import STOPS, TIMED_OUT, Run
 from .connections import inner_scope
 from .declared import tasks_to_run
+from .deferred import result_id_of
 from .results import error_of, ready_result, set_fields
 from .tasks_api import Task, TaskContext, TaskResultStatus, normalize_json, signals, task_backends
 from .transactions import open_transactions, raise_if_rolled_back, roll_back_since
@@ -63,7 +64,8 @@ class _Attempt:
 
     def __init__(self, task: Task, context: Context) -> None:
         self._context = context
-        self._result = ready_result(task, context.task_id, context._assignment["spec"])
+        spec = context._assignment["spec"]
+        self._result = ready_result(task, result_id_of(context.task_id, spec), spec)
         alias = self._result.backend if self._result.backend in task_backends else task.backend
         self._sender = type(task_backends[alias])
         now = timezone.now()

@@ -46,13 +46,18 @@ def raise_if_rolled_back(aliases: Sequence[str]) -> None:
         )
 
 
-def check_default_is_meant(explicit_call: str) -> None:
-    """Refuses a submit that would ignore the caller's only transaction. ``explicit_call`` has ``{}`` for an alias."""
-    aliases = [
+def atomic_aliases() -> list[str]:
+    """The databases with an open ``atomic`` block. That of a ``TestCase`` does not count, because it never commits."""
+    return [
         one.alias
         for one in connections.all(initialized_only=True)
         if any(not getattr(block, "_from_testcase", False) for block in one.atomic_blocks)
     ]
+
+
+def check_default_is_meant(explicit_call: str) -> None:
+    """Refuses a submit that would ignore the caller's only transaction. ``explicit_call`` has ``{}`` for an alias."""
+    aliases = atomic_aliases()
     if aliases and DEFAULT_DB_ALIAS not in aliases:
         raise FailedPreconditionError(
             f"the open transaction is on the database {aliases[0]!r}, but this call uses the default database, so the "

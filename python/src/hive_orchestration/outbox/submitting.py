@@ -59,9 +59,9 @@ async def submit_async(
     return key
 
 
-def submit_spec(connection: Any, spec: Spec, *, has_edition: bool = False) -> str:
-    """:func:`submit` for a spec, whose generated idempotency key is replaced."""
-    return _insert(connection, *_request_of(spec, "", has_edition))
+def submit_spec(connection: Any, spec: Spec, *, key: str = "", has_edition: bool = False) -> str:
+    """:func:`submit` for a spec, whose generated idempotency key is replaced by ``key`` or a new one."""
+    return _insert(connection, *_request_of(spec, key, has_edition))
 
 
 def _insert(connection: Any, key: str, request: str) -> str:

@@ -18,6 +18,7 @@ from ....errors import HiveError, InvalidArgumentError
 from ....worker import Worker
 from ... import outbox
 from ...loading import project_worker
+from ...relaying import require_rights, required_aliases
 from ...reloading import repeat_arguments
 
 
@@ -33,7 +34,7 @@ class Command(BaseCommand):
         add("--dev", action="store_true", help="also run a local node, and restart the worker when its source changes")
         add_node_flags(parser)
         add_worker_flags(parser, version_flag="--code-version")
-        outbox_help = "also relay the outbox of this database (default: %(const)s); repeatable"
+        outbox_help = "relay this database's outbox even if TASKS has no edition (default: %(const)s); repeatable"
         add("--outbox", action="append", nargs="?", const=DEFAULT_DB_ALIAS, metavar="ALIAS", help=outbox_help)
         add("--skip-checks", action="store_true", help="skip the system checks")
 
@@ -65,9 +66,21 @@ class Command(BaseCommand):
         if not options["skip_checks"]:
             self.check()
         worker = project_worker(options["modules"])
-        if options["outbox"]:
-            worker._override(outbox=[outbox.database(alias) for alias in options["outbox"]])
+        _add_relays(worker, options)
         if not settings.LOGGING:  # the worker logs to the console too, so each of Django's lines would appear twice
             logger = logging.getLogger("django")
             logger.handlers = [handler for handler in logger.handlers if handler.name != "console"]
         return worker
+
+
+def _add_relays(worker: Worker, options: dict[str, Any]) -> None:
+    """``--outbox`` replaces the outboxes of the project's own Worker. Those that the edition needs are added."""
+    named, required = options["outbox"] or [], required_aliases()
+    databases: list[Any] = [outbox.database(alias) for alias in dict.fromkeys([*named, *required])]
+    if not named and worker._outbox is not None:
+        databases += worker._outbox if isinstance(worker._outbox, list) else [worker._outbox]
+    worker._override(outbox=databases)
+    if required and not options.get("detect"):
+        if options.get("url"):  # the flags are applied only after loading
+            worker._override(url=options["url"])
+        require_rights(worker._new_relays()[0])  # all relays have the same credentials

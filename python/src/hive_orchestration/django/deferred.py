@@ -1,0 +1,114 @@
+"""Holds a task that is enqueued inside ``atomic`` until the commit.
+
+The node has not given such a task an id yet. Its result's id is therefore a unique key, by which the node finds it
+later. The key also tells which database has the task's outbox row.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import secrets
+import weakref
+import zlib
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from django.db import connections, transaction
+
+from ..messages.specs import Spec
+from ..outbox import submitting
+from ..outbox.connections import Sql, execute
+from .calls import snapshot
+from .relaying import outbox_aliases
+
+_KEY = re.compile("django-[0-9a-f]{8}-[0-9a-f]{32}")
+_ROW_OF_KEY = Sql("SELECT request, due_ms, error FROM hive_outbox WHERE task_key = :key", has_rows=True)
+
+_migrated: set[tuple[str, str]] = set()
+# Only Django's on_commit lists keep an entry alive, so a rollback removes it.
+_uncommitted: weakref.WeakValueDictionary[str, _Countdown] = weakref.WeakValueDictionary()
+
+
+class Unsent(NamedTuple):
+    """A task that has not reached the node. ``refusal`` is empty unless the relay has set its row aside."""
+
+    spec: Spec
+    refusal: str = ""
+
+
+class _Countdown:
+    """Delivers a task when the last of its transactions has committed."""
+
+    def __init__(self, spec: Spec, deliver: Callable[[], object], transactions: int) -> None:
+        self.spec = spec
+        self._deliver = deliver
+        self.transactions_left = transactions
+
+    def note_commit(self) -> None:
+        self.transactions_left -= 1
+        if self.transactions_left == 0:
+            self._deliver()
+
+
+def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) -> str:
+    """Creates the task if the open transactions of all ``aliases`` commit, and returns its key.
+
+    ``send`` takes it to the node if none of these databases has an outbox.
+    """
+    home = next(filter(_has_outbox, aliases), "")
+    key = _key_prefix(home) + secrets.token_hex(16)
+    spec = snapshot({**spec, "unique": {"key": key, "lasting": "always"}})
+
+    def deliver() -> None:
+        if home:
+            submitting.submit_spec(connections[home], spec, key=key, has_edition=True)
+        else:
+            send(spec)
+
+    if home and len(aliases) == 1:
+        deliver()
+    else:  # with several transactions, a row in one of them could be relayed before the others commit
+        countdown = _uncommitted[key] = _Countdown(spec, deliver, len(aliases))
+        for alias in aliases:
+            transaction.on_commit(countdown.note_commit, using=alias)
+    return key
+
+
+def is_key(result_id: object) -> bool:
+    """Whether this id has the form that :func:`defer` returns."""
+    return isinstance(result_id, str) and _KEY.fullmatch(result_id) is not None
+
+
+def result_id_of(task_id: str, spec: Mapping[str, Any]) -> str:
+    """The id that ``enqueue`` has returned for this task."""
+    key: str = spec.get("unique", {}).get("key", "")
+    return key if is_key(key) else task_id
+
+
+def find_unsent(key: str) -> Unsent | None:
+    """Call this before asking the node, because a row is deleted only after its task exists."""
+    countdown = _uncommitted.get(key)
+    if countdown is not None and countdown.transactions_left:
+        return Unsent(countdown.spec)
+    for alias in connections:
+        if key.startswith(_key_prefix(alias)) and _has_outbox(alias):
+            for request, due_ms, error in execute(connections[alias], _ROW_OF_KEY, key=key):
+                return Unsent(json.loads(request), error if due_ms is None else "")
+    return None
+
+
+def _key_prefix(alias: str) -> str:
+    """Django limits an id to 63 characters, which an alias could exceed."""
+    return f"django-{zlib.crc32(alias.encode()):08x}-"
+
+
+def _has_outbox(alias: str) -> bool:
+    """Looks for the table, because another app's migration can enqueue a task before ours has run."""
+    if alias not in outbox_aliases():
+        return False
+    connection = connections[alias]
+    database = alias, connection.settings_dict["NAME"]  # the test runner changes the name
+    if database not in _migrated and "hive_outbox" in connection.introspection.table_names():
+        _migrated.add(database)
+    return database in _migrated
