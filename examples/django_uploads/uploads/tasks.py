@@ -3,12 +3,14 @@
 from datetime import timedelta
 
 from django.utils import timezone
-from hive_orchestration import Context, task
+from hive_orchestration import Context, Hive
 
 from .models import Upload
 
+app = Hive("uploads", edition=2027)
 
-@task(max_attempts=3, no_retry_on=(UnicodeDecodeError, Upload.DoesNotExist))
+
+@app.task(no_retry_on=(UnicodeDecodeError, Upload.DoesNotExist))
 def count_words(ctx: Context, upload_id: int) -> None:
     upload = Upload.objects.get(pk=upload_id)
     words = bytes_read = reported = 0
@@ -23,7 +25,7 @@ def count_words(ctx: Context, upload_id: int) -> None:
     Upload.objects.filter(pk=upload_id).update(words=words)
 
 
-@task(cron="0 3 * * *")
+@app.task(cron="0 3 * * *")
 def delete_old_uploads() -> None:
     for upload in Upload.objects.filter(created_at__lt=timezone.now() - timedelta(days=7)):
         upload.file.delete(save=False)

@@ -42,7 +42,7 @@ def check_example():
 
     os.remove("media/a.txt")
     os.mkfifo("media/a.txt")  # lets the test hold the task at half of its file
-    with subprocess.Popen([sys.executable, "manage.py", "hive_worker", "--outbox", "--grace=60"]) as worker:
+    with subprocess.Popen([sys.executable, "manage.py", "hive_worker", "--grace=60"]) as worker:
         try:
             with open("media/a.txt", "r+b", buffering=0) as pipe:
                 pipe.write(b"one two\n")
@@ -50,11 +50,11 @@ def check_example():
                 pipe.write(b"six ten\n")
             assert REFRESH not in page_with(ada, text, "Done: 4 words")
             assert REFRESH not in page_with(bob, binary, "could not be processed")
-            assert len(hive.list_tasks(task_type="count_words")) == 2
+            assert len(hive.list_tasks(task_type="uploads.count_words")) == 2
 
             Upload.objects.filter(owner__username="ada").update(created_at=timezone.now() - timedelta(days=8))
             wait_for(hive.list_schedules)
-            hive.trigger_schedule("delete_old_uploads")
+            hive.trigger_schedule("uploads.delete_old_uploads")
             wait_for(lambda: Upload.objects.count() == 1)
             assert os.listdir("media") == ["b.bin"]
         finally:
