@@ -3,6 +3,7 @@
 # ruff: noqa: F811 - the fixtures are imported
 
 from contextlib import closing, contextmanager
+from contextvars import ContextVar
 
 import pytest
 from asgiref.sync import async_to_sync
@@ -107,7 +108,7 @@ def test_a_task_in_two_transactions_needs_both_commits(node, outer, inner):
 
 
 class OnlyDefault:
-    def allow_migrate(self, alias, app_label, **_):
+    def allow_migrate(self, alias, _app_label, **_):
         return alias == "default"
 
 
@@ -138,6 +139,21 @@ def test_a_task_that_the_node_refuses_has_failed(node):
     assert (relay(), status_of(result)) == (0, "FAILED")
     assert result.errors[0].exception_class is outbox.SetAsideError
     assert "payload" in result.errors[0].traceback
+
+
+def test_a_context_variable_does_not_reach_the_next_task(worker):
+    tenant, seen = ContextVar("tenant", default="public"), []
+
+    @worker.around_task
+    def switch_tenant(_):
+        seen.append(tenant.get())
+        tenant.set("acme")
+        yield
+
+    results = [tasks.echo.enqueue(), tasks.echo.enqueue()]
+    with worker:
+        wait_for(lambda: all(status_of(one) == "SUCCESSFUL" for one in results))
+    assert seen == ["public", "public"]
 
 
 def test_eager_mode_bypasses_the_outbox(hive_eager):

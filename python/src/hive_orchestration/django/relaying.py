@@ -27,15 +27,18 @@ def outbox_aliases() -> list[str]:
     ]
 
 
+def has_edition(backend: object) -> bool:
+    """Whether this is a HiveBackend with an edition in its ``OPTIONS``."""
+    return bool(getattr(backend, "_has_edition", False))
+
+
 def required_aliases() -> list[str]:
     """The databases that need a relay even without ``--outbox``."""
     try:
-        from .backend import HiveBackend
         from .tasks_api import task_backends
     except ImportError:  # Django's tasks API is not installed, and the system check says so
         return []
-    has_edition = any(isinstance(one, HiveBackend) and one._has_edition for one in task_backends.all())
-    return outbox_aliases() if has_edition else []
+    return outbox_aliases() if any(map(has_edition, task_backends.all())) else []
 
 
 def require_rights(relay: Relay) -> None:
