@@ -23,7 +23,7 @@ import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { Connection, inPath, pause, type Query, REQUEST_OPTIONS, type RequestOptions } from "../http/connection.js";
-import { nodeSender, sendWithFetch } from "../http/send.js";
+import { nodeSender } from "../http/send.js";
 import { CLIENT_OPTIONS, type ClientOptions, consoleLogger, readSettings } from "../http/settings.js";
 import { ITEM_MARKER } from "../base/markers.js";
 import {
@@ -112,7 +112,6 @@ export class Client {
   /** Uploads and downloads files and folders. */
   readonly files: Files;
   readonly #connection: Connection;
-  readonly #direct: Connection;
   /** By submit timeout, because the creates of a batch share theirs. */
   readonly #creators = new Map<number | undefined, Creator>();
   readonly #waiter: Waiter;
@@ -125,9 +124,7 @@ export class Client {
       const due = dueIn(body, connection);
       return due.length > 0 ? Files.renew(this.files, due) : undefined;
     };
-    const direct = new Connection(settings, logger, nodeSender(settings.tls), renewFiles);
-    this.#connection = settings.tls ? direct : new Connection(settings, logger, sendWithFetch, renewFiles);
-    this.#direct = direct; // fetch would add about a sixth to the time until a task starts
+    this.#connection = new Connection(settings, logger, nodeSender(settings.tls), renewFiles);
     this.#waiter = new Waiter(this.#connection);
     this.files = new Files(this.#connection);
   }
@@ -137,9 +134,9 @@ export class Client {
     return client.#connection;
   }
 
-  /** For requests, published state and streams, where fetch would add to the latency. */
+  /** For handles, which cannot import this class. */
   [CONNECTION](): Connection {
-    return this.#direct;
+    return this.#connection;
   }
 
   /** Calls any route below `/api/v1`, and logs the response's warnings. The type `Api` has the bodies. */
@@ -461,7 +458,7 @@ export class Client {
 
   async #create<Result>({ app, config }: TaskRef, spec: Api.TaskSpec): Promise<Handle<Result>> {
     const timeoutMs = app?.submitTimeoutMs();
-    const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#direct, timeoutMs);
+    const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#connection, timeoutMs);
     this.#creators.set(timeoutMs, creator);
     const created = await creator.create(spec);
     if (app && created.holder_type) {
