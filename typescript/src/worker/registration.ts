@@ -1,3 +1,4 @@
+import http from "node:http";
 import { Worker as Thread } from "node:worker_threads";
 import { errorOf, HiveError, hasCode } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
@@ -145,7 +146,9 @@ export class Registration {
     const started = { ns: clockNs(), wallMs: Date.now() };
     const workerData: ThreadData = { ...worker, settings: connection.settings, memory: this.#shared.memory, started };
     // The thread needs none of the program's loaders and preloaded modules.
-    const options = { workerData, execArgv: [], env: { ...process.env, NODE_OPTIONS: "" } };
+    const env: NodeJS.ProcessEnv = { ...process.env, NODE_OPTIONS: "" };
+    if (Reflect.get(http.globalAgent, "options")?.proxyEnv) env.NODE_USE_ENV_PROXY = "1"; // for --use-env-proxy
+    const options = { workerData, execArgv: [], env };
     this.#thread = new Thread(SESSION_THREAD_SOURCE, { ...options, eval: true });
     this.#thread.on("message", (message: ThreadMessage) => this.#heed(message));
     this.#thread.on("error", (cause) => {
