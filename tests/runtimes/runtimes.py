@@ -14,6 +14,7 @@ TEST_PYTHON = ROOT / "scripts/dev/suites/test-python"
 TEST_FILES = (
     *("changed_arguments", "cut_short", "deployments", "direct", "durable", "entit", "journal_cache", "rehearsal"),
     *("interpreter", "replayed_", "requests", "saved_journals", "streams", "typed_errors", "workflow_"),
+    *("app_hooks", "proxies"),
 )
 
 Command = list[str | Path]

@@ -5,7 +5,7 @@ import type { Schema } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type Query, type Request } from "../http/connection.js";
 
-/** How long one HTTP request waits for news. A longer wait would be slower to notice a node that hangs. */
+/** How long one HTTP request waits for news. Proxies end longer ones, and a node that hangs would be noticed later. */
 export const LONG_POLL_MS = 10_000;
 const WARN_AFTER_MS = 3000;
 
@@ -33,7 +33,8 @@ export function nameOf({ taskId, uniqueKey }: Address): string {
 /** A read of an address that waits up to `waitMs` for news. */
 export function readOf({ taskId, uniqueKey }: Address, what: string, query: Query, waitMs: number): Request {
   const path = uniqueKey === undefined ? `/tasks/${inPath(taskId as string, "taskId")}/${what}` : `/${what}`;
-  return { method: "GET", path, query: { ...query, unique_key: uniqueKey, wait: waitText(waitMs) }, waitMs };
+  const wait = waitText(waitMs);
+  return { method: "GET", path, query: { ...query, unique_key: uniqueKey, wait }, waitMs, isPoll: true };
 }
 
 export function waitText(waitMs: number): string | undefined {

@@ -56,7 +56,8 @@ export async function post(
   const body = isKeyed ? { ...message, name, unique_key: uniqueKey, start } : message;
   const submitTimeoutMs = app?.submitTimeoutMs();
   const waitMs = submitTimeoutMs ? Math.min(replyWaitMs, FIRST_WAIT_MS) : replyWaitMs;
-  const request = { body, query: { wait: waitText(waitMs) }, isRepeatable: true, waitMs, submitTimeoutMs, signal };
+  const query = { wait: waitText(waitMs) };
+  const request = { body, query, isRepeatable: true, isPoll: true, waitMs, submitTimeoutMs, signal };
   const response = await connection
     .json<Api.SignalTaskResponse>("POST", path, request)
     .catch((error) => rethrowForOldNode(error, message.is_request ? "a request" : "a signal with a start"));
@@ -117,7 +118,7 @@ class Exchange {
       if (response.reply || waitMs === 0) return response.reply;
       const { idempotency_key } = this.message;
       const query = { task_id: taskId, unique_key: uniqueKey, idempotency_key, wait: waitText(waitMs) };
-      response = await connection.json("GET", "/replies", { query, waitMs, signal });
+      response = await connection.json("GET", "/replies", { query, isPoll: true, waitMs, signal });
     }
   }
 

@@ -5,11 +5,11 @@ import { errorOf, HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
 import { Queue } from "../base/queue.js";
+import { LONG_POLL_MS } from "./address.js";
 
 const TASKS_MAX = 1000;
 const POLLS_MAX = 32;
 const LONG_POLLS_MAX = 16; // the others return soon, and pick up what has joined the line meanwhile
-const LONG_POLL_MS = 30_000;
 const SHORT_POLL_MS = 250;
 
 /** Ends the wait, but not the task. */
@@ -118,7 +118,7 @@ export class Waiter {
   async #ask(ids: string[], waitMs: number, signal: AbortSignal): Promise<void> {
     try {
       const body = { task_ids: ids, with_result: true };
-      const request = { query: { wait: `${waitMs}ms` }, body, isRepeatable: true, waitMs, signal };
+      const request = { query: { wait: `${waitMs}ms` }, body, isRepeatable: true, isPoll: true, waitMs, signal };
       const { items } = await this.connection.json<Api.TaskWaitResult>("POST", "/tasks/wait", request);
       for (const { task, task_id, status } of items) {
         if (task) this.#settle(task.id, (listener) => listener.resolve(task));

@@ -44,13 +44,15 @@ export interface Request extends RequestOptions {
   onWait?: (error: HiveError) => void;
   /** Lets a try outlast its timeout while it makes progress. */
   allowsSlowLink?: boolean;
+  /** The caller asks again after an answer without news, so a repeat may drop the `wait` of the query. */
+  isPoll?: boolean;
 }
 
 /** `client.request` passes its options on, so JavaScript programs can set those of any request. */
 export const REQUEST_OPTIONS = optionsOf<Request>()(
   [
     "query", "body", "isRepeatable", "waitMs", "signal", "method", "path", "callId", "headers", "onWait",
-    "allowsSlowLink", "submitTimeoutMs",
+    "allowsSlowLink", "submitTimeoutMs", "isPoll",
   ],
   { hazards: [isRejectFlag, isIdempotencyKey], advice: "put the fields of the request into body" },
 );
@@ -232,13 +234,13 @@ export class Connection {
   }
 
   /** Sends a request to any node, repeats it while that is safe, and parses the response. */
-  async json<Body>(method: string, path: string, options: RequestOptions = {}): Promise<Body> {
+  async json<Body>(method: string, path: string, options: Partial<Request> = {}): Promise<Body> {
     return jsonOf(await this.bytes({ method, path, ...options }));
   }
 
   async bytes(asked: Request): Promise<Buffer> {
     const { waitMs = 0, isRepeatable = asked.method === "GET", onWait, submitTimeoutMs } = asked;
-    const request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
+    let request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
     const body = this.#bodyOf(request);
     const prepared = typeof body === "string" && this.prepare?.(body, this);
     if (prepared) await prepared;
@@ -265,6 +267,8 @@ export class Connection {
         if (now + pauseMs >= endsAt) throw submitTimeoutMs ? new SubmitTimeoutError(submitTimeoutMs, error) : error;
         // The request or its response may be large for a slow link.
         if (now - sentAt >= tryMs + waitMs) tryMs = Math.min(2 * tryMs, TRY_MS_MAX);
+        // A proxy may end every long poll. A quick answer tells that from an outage.
+        if (request.isPoll && request.query?.wait) request = { ...request, query: { ...request.query, wait: "0ms" } };
         if (onWait) onWait(error);
         else if (now >= warnsAt) {
           warnsAt = endsAt;
