@@ -1,5 +1,6 @@
 // What an app sends, what it refuses, and how it works with other senders and workers.
 import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { promisify } from "node:util";
 import { type Api, Client, type Handle, Hive, outbox, PlanBuilder, task, TaskError } from "hive-orchestration";
@@ -73,6 +74,39 @@ test("a key that another type holds is an error in an app, and a warning elsewhe
     await expect(order.submit(undefined, { unique: { key, on_conflict } })).rejects.toMatchObject(refusal);
   expect((await client.submit("invoice", 1, { unique: key })).id).toBe(holder.id);
   expect(warnings).toContainEqual(expect.stringContaining("email"));
+});
+
+test("an app hashes long keys, except a workflow's unique key", async () => {
+  const app = newApp({}, "long");
+  const hash = (text: string) => createHash("sha256").update(text).digest("hex");
+  const [fits, path] = ["é".repeat(64), "é".repeat(65)];
+  const moved = app.task("moved", { prefix: false });
+  for (const [given, key] of [[fits, fits], [path, hash(path)]]) {
+    const spec = await specOf(moved.submit(undefined, { unique: given, idempotencyKey: given, fairKey: given }));
+    expect(spec).toMatchObject({ unique: { key }, idempotency_key: key, fairness: { key } });
+  }
+  const scan = app.task("scan");
+  expect((await specOf(scan.submit(undefined, { unique: path }))).unique?.key).toBe(hash(`long.scan:${path}`));
+  for (const other of [app.workflow("order"), task("plain")])
+    await expect(client.submit(other, undefined, { unique: path })).rejects.toMatchObject({ field: "unique.key" });
+});
+
+test("find gives the unfinished task of a function's key", async () => {
+  const app = newApp({}, "find");
+  const [scan, order, path] = [app.task("scan"), app.workflow("order"), "/folder".repeat(40)];
+  for (const [one, key] of [[scan, "7"], [scan, path], [order, "7"], [task("plain"), "8"]] as const) {
+    expect(await one.find(key)).toBeUndefined();
+    const handle = await client.submit(one, undefined, { unique: key });
+    expect((await one.find(key))?.id).toBe(handle.id);
+    await handle.cancel();
+    expect(await one.find(key)).toBeUndefined();
+  }
+  const kept = await scan.submit(undefined, { unique: { key: "9", lasting: "always" } });
+  await kept.cancel();
+  expect((await client.findTask("find.scan:9"))?.id).toBe(kept.id);
+  expect(await order.find("find.scan:9")).toBeUndefined();
+  await expect(scan.find(7 as never)).rejects.toThrow("key: must be the string");
+  await expect(client.findTask(path)).rejects.toThrow("uniqueKey: must be a string of 1 to 128 bytes");
 });
 
 test("the compiler and the app refuse a wrong name, edition or option", () => {

@@ -1,9 +1,10 @@
 // The values that travel, or must not travel, between an app's submits and its tasks.
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { Handle } from "hive-orchestration";
 import { expect, onTestFinished, test } from "vitest";
-import { newApp, sharedNode } from "./scene.js";
+import { collect, newApp, sharedNode } from "./scene.js";
 
-await sharedNode();
+const { client } = await sharedNode();
 
 function newStorage(): AsyncLocalStorage<string> {
   const storage = new AsyncLocalStorage<string>();
@@ -27,4 +28,63 @@ test("each task and failure hook starts with the AsyncLocalStorage values of the
   await user.run("nobody", () => app.start());
   await expect.poll(() => seen.length).toBe(8);
   expect(seen).toEqual(Array(8).fill("nobody"));
+});
+
+test("a submit hook labels each call in its caller's context", async () => {
+  const [app, user] = [newApp(), newStorage()];
+  const ship = app.task<number>("ship", { labels: { team: "shop" } });
+  const cart = app.workflow<number>("cart").keyed("cart-1", 4);
+  app.onSubmit(({ taskType, payload, labels }) => {
+    labels.call = `${user.getStore()} ${taskType} ${payload}`;
+  });
+  const handles: Handle[] = await Promise.all([
+    user.run("Ada", () => ship.submit(1)),
+    user.run("Bob", () => ship.submitArray([2, 3])),
+    user.run("Cy", () => cart.signal("add")),
+    client.submit(ship.type, 5),
+  ]);
+  expect(await Promise.all(handles.map(async (handle) => (await handle.get()).spec.labels))).toEqual([
+    { team: "shop", call: `Ada ${ship.type} 1` },
+    { team: "shop", call: `Bob ${ship.type} 2,3` },
+    { call: `Cy ${app.appName}.cart 4` },
+    {},
+  ]);
+  expect(ship.options.labels).toEqual({ team: "shop" });
+});
+
+test("a replay runs no hook for a recorded child or message, and recognizes a plan with other labels", async () => {
+  const app = newApp({ replayAlways: true });
+  const payloads: unknown[] = [];
+  app.onSubmit(({ payload, labels }) => {
+    labels.count = String(payloads.push(payload));
+  });
+  const read = app.task("read", (_: string, ctx) => ctx.labels.count);
+  const inbox = app.workflow<string>("inbox");
+  const parent = app.workflow("parent", async (_, ctx) => {
+    const counts = [await ctx.call(read, "child"), await ctx.call(read, "child")];
+    await ctx.send(inbox.keyed("inbox-1", "message"), "go");
+    const plan = app.plan("more");
+    plan.call(read, "step");
+    await ctx.call(plan, { result: false });
+    return counts;
+  });
+  await app.start();
+  expect(await parent.run()).toEqual(["2", "3"]);
+  expect(payloads.filter((payload) => payload !== "step")).toEqual([undefined, "child", "child", "message"]);
+  expect((await client.findTask("inbox-1"))?.spec.labels).toEqual({ count: "4" });
+  expect(await collect(client.listTasks({ type: read.type, label: "count=5" }))).toHaveLength(1);
+});
+
+test("a submit hook that throws or returns a promise stops the submit", async () => {
+  const app = newApp();
+  const ship = app.task<boolean>("ship");
+  const refusal = "onSubmit: must get a function that is not async";
+  for (const hook of [async () => {}, undefined]) expect(() => app.onSubmit(hook as never)).toThrow(refusal);
+  app.onSubmit(({ payload }) => {
+    if (payload) return Promise.resolve();
+    throw new RangeError("no user");
+  });
+  await expect(ship.submit(false)).rejects.toThrow(RangeError);
+  await expect(ship.submit(true)).rejects.toThrow(refusal);
+  expect(await collect(client.listTasks({ type: ship.type }))).toEqual([]);
 });

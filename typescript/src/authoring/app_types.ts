@@ -66,4 +66,5 @@ export interface AppFunction<Input, Result, Parsed = Input, Output = Result, Ctx
   submitArray(items: Items<Input>, options?: WithUnits<ArrayOptions>): Promise<AppHandle<Result[]>>;
   keyed(key: string, input: Input, options?: WithUnits<KeyedOptions>): AppKeyedHandle<Result>;
   handle(taskId: string): AppHandle<Result>;
+  find(key: string): Promise<AppHandle<Result> | undefined>;
 }

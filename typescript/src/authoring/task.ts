@@ -12,6 +12,7 @@ import {
 import { type Client, clientOf } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import type { KeyedHandle, KeyedOptions } from "../client/keyed.js";
+import { uniqueKeyOf } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import {
   ARRAY_OPTIONS,
@@ -100,6 +101,16 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
   handle(taskId: string): Handle<Result> {
     return clientOf(this).handle(taskId, this);
   }
+
+  /**
+   * Finds the unfinished task of this kind that was submitted with a unique key; undefined if there is none. With
+   * `lasting: "always"`, an ended one counts too.
+   */
+  async find(key: string): Promise<Handle<Result> | undefined> {
+    if (typeof key !== "string" || !key) throw invalid("key", "must be the string that the option unique was given");
+    const found = await clientOf(this).findTask(uniqueKeyOf(this, key));
+    return found?.spec.type === this.type ? this.handle(found.id) : undefined;
+  }
 }
 
 checkMethods("task", TaskFunction, {
@@ -110,6 +121,7 @@ checkMethods("task", TaskFunction, {
   submitArray: changes(ITEMS, ARRAY_OPTIONS),
   keyed: takes("key", "input", TASK_OPTIONS),
   handle: takes("taskId"),
+  find: promises("key"),
 });
 
 /** Not strict, because a worker never reads the options of a submit. An unknown one throws at the first submit. */

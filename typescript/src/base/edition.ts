@@ -3,21 +3,37 @@ import { createHash } from "node:crypto";
 import { invalid } from "./errors.js";
 import { checkOptionValues } from "./option_values.js";
 import type { TaskOptions } from "./options.js";
-import { hasEdition, type TaskRef } from "./target.js";
+import { hasEdition, isWorkflow, type TaskRef } from "./target.js";
 
-export const UNIQUE_KEY_BYTES_MAX = 128;
+const KEY_BYTES_MAX = 128;
 /** With the node's default backoff, these take about 4 minutes. */
 const MAX_ATTEMPTS = 10;
 
+/** Throws unless a node could have this unique key. */
+export function checkUniqueKey(key: string, field: string): void {
+  if (typeof key === "string" && key && key.isWellFormed() && Buffer.byteLength(key) <= KEY_BYTES_MAX) return;
+  throw invalid(field, `must be a string of 1 to ${KEY_BYTES_MAX} bytes`);
+}
+
+/** Hashes a key that is too long for the node. The node must read a template, and refuses an invalid key. */
+function shortened(key: string): string {
+  const stays = typeof key !== "string" || Buffer.byteLength(key) <= KEY_BYTES_MAX || key.includes("${{");
+  return stays || !key.isWellFormed() ? key : createHash("sha256").update(key).digest("hex");
+}
+
+/** A function's unique key as the node has it. A workflow's never changes, because any sender must reach its run. */
+export function uniqueKeyOf(task: TaskRef, key: string): string {
+  if (!task.app || isWorkflow(task)) return key;
+  return shortened(task.app.prefixesKeys ? `${task.type}:${key}` : key);
+}
+
 /** Keeps a unique key from reaching a task of another type. A bare key gets the declared settings. */
-function ownUnique({ type, app, options }: TaskRef, given: TaskOptions["unique"]): TaskOptions["unique"] {
-  const declared = typeof options.unique === "object" ? options.unique : {};
+function ownUnique(task: TaskRef, given: TaskOptions["unique"]): TaskOptions["unique"] {
+  const declared = typeof task.options.unique === "object" ? task.options.unique : {};
   const unique = typeof given === "string" ? { ...declared, key: given } : given;
   if (typeof unique?.key !== "string" || !unique.key) return given; // that of keyed(), or an invalid one
-  if (!app?.prefixesKeys) return { is_type_checked: true, ...unique };
-  const key = `${type}:${unique.key}`;
-  const fits = Buffer.byteLength(key) <= UNIQUE_KEY_BYTES_MAX || key.includes("${{"); // the node must read a template
-  return { ...unique, key: fits ? key : createHash("sha256").update(key).digest("hex") };
+  const key = uniqueKeyOf(task, unique.key);
+  return task.app?.prefixesKeys ? { ...unique, key } : { is_type_checked: true, ...unique, key };
 }
 
 /** The worker would not make more attempts than the function declares. */
@@ -39,6 +55,9 @@ export function optionsFor(task: TaskRef, given: TaskOptions = {}, isFromApp = f
   const options = { ...task.options, ...stated(given) };
   if (hasEdition(task)) checkAttempts(task.options.maxAttempts, options.maxAttempts);
   if (!options.queue) options.maxAttempts ??= MAX_ATTEMPTS; // it would override the queue's policy
-  if (hasEdition(task)) options.unique = ownUnique(task, options.unique);
+  if (!hasEdition(task)) return options;
+  options.unique = ownUnique(task, options.unique);
+  options.idempotencyKey &&= shortened(options.idempotencyKey);
+  options.fairKey &&= shortened(options.fairKey);
   return options;
 }

@@ -144,8 +144,8 @@ export function amountTexts(amounts: Record<string, number | string | readonly (
   return Object.fromEntries(Object.entries(amounts).map(([name, amount]) => [name, textOf(name, amount)]));
 }
 
-/** What release 1.2.0 made of each `"name=units"`. The digests of child plans in stored journals cover that form. */
-export const digestForms = new WeakMap<object, Api.LimitUse>();
+/** What the digest of a child plan covers in place of an object, such as release 1.2.0's form of `"name=units"`. */
+export const digestForms = new WeakMap<object, unknown>();
 
 /** After a colon, `=` is part of the key, as in Base64. */
 export function limitUse(limit: string | Api.LimitUse): Api.LimitUse {

@@ -1,5 +1,6 @@
 import { invalid } from "./errors.js";
 import type { TaskOptions } from "./options.js";
+import type { SubmitHooks } from "./submit_hooks.js";
 import type { Schema } from "./values.js";
 
 /** How a worker runs a durable function. `task` and `workflow` differ only in these defaults. */
@@ -44,7 +45,7 @@ export interface AppSender<Client = unknown> {
 }
 
 /** What an app decides for one of its functions. */
-export interface AppRules<Client = unknown> extends AppSender<Client> {
+export interface AppRules<Client = unknown> extends AppSender<Client>, SubmitHooks {
   /** The function's type without the app's prefix. */
   readonly name: string;
   /** Whether the function's type goes before its unique keys. */

@@ -20,7 +20,8 @@ export interface Address {
 
 /** Signals to an address with a unique key carry the task to start. */
 export interface KeyedAddress extends Address {
-  readonly start?: Api.TaskSpec;
+  /** Call it once for each message, because it runs the submit hooks. */
+  readonly start?: () => Api.TaskSpec;
   /** That task's input, if it has a schema to be checked against. */
   readonly input?: { schema: Schema; value: unknown };
 }

@@ -15,7 +15,7 @@ import {
 } from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { optionsFor } from "../base/edition.js";
+import { checkUniqueKey, optionsFor } from "../base/edition.js";
 import { HiveError, hasCode, invalid, isNewerField } from "../base/errors.js";
 import { isIdempotencyKey, isPart } from "../base/hazards.js";
 import { decodeText } from "../base/text.js";
@@ -37,6 +37,7 @@ import {
   type TaskOptions,
   taskSpec,
 } from "../base/options.js";
+import { runSubmitHooks } from "../base/submit_hooks.js";
 import { APP, type AppSender, refOf, type Target, type TaskRef } from "../base/target.js";
 import { encodeJson, roundTrip, validate } from "../base/values.js";
 import { IGNORED_SOURCE, withoutSourceHashes } from "./cache.js";
@@ -45,6 +46,7 @@ import { EVENT_OPTIONS, type EventOptions, followEvents, type HiveEvent } from "
 import { CONNECTION, Handle, PlanHandle, TOKEN_OPTIONS } from "./handle.js";
 import { KeyedHandle, type KeyedOptions } from "./keyed.js";
 import { documentOf, type PlanLike, splitDefinition } from "./plan.js";
+import { FINAL_STATES, readState } from "./published.js";
 import * as specs from "./specs.js";
 import { WAIT_OPTIONS, Waiter, type WaitOptions } from "./waiter.js";
 
@@ -168,7 +170,7 @@ export class Client {
     const spec = taskSpec(type, input, optionsFor(task, options));
     checkCreate(`the task ${type}`, spec.idempotency_key);
     if (config.input) await validate(config.input, roundTrip(input, "payload"), "payload");
-    return this.#create(task, spec);
+    return this.#create(task, runSubmitHooks(task.app, spec, input));
   }
 
   /** Creates an array: one record that runs a task for each of up to a million items. Each item is a task's input. */
@@ -185,7 +187,7 @@ export class Client {
       const list = roundTrip(items, "items") as unknown[];
       for (const [index, item] of list.entries()) await validate(config.input, item, `items[${index}]`);
     }
-    return this.#create(task, spec);
+    return this.#create(task, runSubmitHooks(task.app, spec, items));
   }
 
   /** The handle of a task that exists. The task function gives the result its type. */
@@ -211,6 +213,17 @@ export class Client {
       if (hasCode(error, "not_found")) return undefined;
       throw error;
     }
+  }
+
+  /**
+   * The unfinished task with a unique key; undefined if there is none. With `lasting: "always"`, an ended one counts too.
+   * Give the whole key, such as `shop.ship:42`, or use the `find` of the task function.
+   */
+  async findTask(uniqueKey: string): Promise<Api.Task | undefined> {
+    checkUniqueKey(uniqueKey, "uniqueKey");
+    const { taskId } = await readState({ connection: this.#connection, uniqueKey }, {});
+    const task = taskId ? await this.getTask(taskId) : undefined;
+    return FINAL_STATES.includes(task?.status.state) && task?.spec.unique?.lasting !== "always" ? undefined : task;
   }
 
   /** A token for a browser that follows one task; see {@link Handle.createToken}. */
@@ -524,6 +537,7 @@ checkMethods("client", Client, {
   handle: takes("taskId", "task"),
   keyed: takes("target", "key", "input", TASK_OPTIONS),
   getTask: promises("taskId"),
+  findTask: promises("uniqueKey"),
   createTaskToken: changes("taskId", TOKEN_OPTIONS),
   waitForTask: promises("taskId", WAIT_OPTIONS),
   listTasks: yields("filter"),

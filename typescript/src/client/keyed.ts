@@ -1,7 +1,8 @@
 import { changes, checkMethods } from "../base/arguments.js";
-import { optionsFor, UNIQUE_KEY_BYTES_MAX } from "../base/edition.js";
+import { checkUniqueKey, optionsFor } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import { type TaskOptions, taskSpec } from "../base/options.js";
+import { runSubmitHooks } from "../base/submit_hooks.js";
 import type { TaskRef } from "../base/target.js";
 import { roundTrip, validate } from "../base/values.js";
 import type { KeyedAddress } from "./address.js";
@@ -36,17 +37,16 @@ export class KeyedHandle<Result = unknown> extends Reader {
 
   constructor(client: TaskClient, task: TaskRef, key: string, input: unknown, options?: KeyedOptions) {
     super();
-    if (typeof key !== "string" || !key || !key.isWellFormed() || Buffer.byteLength(key) > UNIQUE_KEY_BYTES_MAX) {
-      throw invalid("key", `must be a string of 1 to ${UNIQUE_KEY_BYTES_MAX} bytes`);
-    }
+    checkUniqueKey(key, "key");
     const all = optionsFor(task, options as TaskOptions);
     checkKeys(all);
     this.key = key;
     this.#client = client;
     this.#config = task.config;
-    const start = taskSpec(task.type, input, all);
+    const spec = taskSpec(task.type, input, all);
     const checked = task.config.input && { schema: task.config.input, value: roundTrip(input, "payload") };
-    start.unique &&= { ...start.unique, key };
+    spec.unique &&= { ...spec.unique, key };
+    const start = () => runSubmitHooks(task.app, spec, input);
     this.#address = { connection: client[CONNECTION](), app: task.app, uniqueKey: key, start, input: checked };
   }
 

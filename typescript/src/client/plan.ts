@@ -17,6 +17,7 @@ import {
   taskSpec,
 } from "../base/options.js";
 import { ITEM_ONLY, UNREAD_INPUTS, WHOLE_LIST } from "../base/source_hashes.js";
+import { runSubmitHooks } from "../base/submit_hooks.js";
 import { refOf, type Target } from "../base/target.js";
 import { roundTrip, type Schema } from "../base/values.js";
 import type * as Api from "../generated/api.js";
@@ -143,7 +144,7 @@ export class PlanBuilder<Time extends Duration = Duration> {
     options: StepOptions & WithUnits<TaskOptions, Time> = {},
   ): StepRef<Result> {
     const { type, config } = refOf(target);
-    const name = this.#addTask(target, stepsIn(input), options, (all) => taskSpec(type, input, all));
+    const name = this.#addTask(target, input, stepsIn(input), options, (all) => taskSpec(type, input, all));
     return new StepRef(name, config.output);
   }
 
@@ -159,7 +160,7 @@ export class PlanBuilder<Time extends Duration = Duration> {
     if (!isStep && needs.length > 0)
       throw invalid("items", "cannot contain steps", "pass one step that returns the list");
     const list = isStep ? items.template : options.hasTemplates ? items : asData(roundTrip(items, "items"));
-    const name = this.#addTask(target, needs, options, (all) => arraySpec(type, ITEM_MARKER, list, all));
+    const name = this.#addTask(target, items, needs, options, (all) => arraySpec(type, ITEM_MARKER, list, all));
     const policy = this.#steps.get(name)?.task?.cache;
     const itemOnly = typeof options.cache === "object" ? options.cache.itemOnly : undefined;
     const guess = mayReadInputs(target) ? "" : UNREAD_INPUTS;
@@ -185,7 +186,9 @@ export class PlanBuilder<Time extends Duration = Duration> {
         ? StepRef.earlierItemOf(arrays)
         : Object.fromEntries(Object.entries(arrays).map(([key, array]) => [key, StepRef.earlierItemOf(array)]));
     const itemsOf = [...new Set(stepsIn(input))];
-    const name = this.#addTask(target, [...itemsOf], options, (all) => arraySpec(type, input, { itemsOf }, all));
+    const name = this.#addTask(target, arrays, [...itemsOf], options, (all) =>
+      arraySpec(type, input, { itemsOf }, all),
+    );
     return new StepRef(name, config.output, true);
   }
 
@@ -205,6 +208,7 @@ export class PlanBuilder<Time extends Duration = Duration> {
 
   #addTask(
     target: Target<never, unknown>,
+    payload: unknown,
     used: string[],
     options: StepOptions,
     specOf: (all: TaskOptions) => Api.TaskSpec,
@@ -213,7 +217,7 @@ export class PlanBuilder<Time extends Duration = Duration> {
     const { cache, sameWorkerAs, ...rest } = more;
     const placement = sameWorkerAs === undefined ? undefined : placementOf(sameWorkerAs);
     if (placement) used.push(placement.same_worker_as);
-    const task = specOf(optionsFor(refOf(target), rest));
+    const task = runSubmitHooks(refOf(target).app, specOf(optionsFor(refOf(target), rest)), payload);
     if (cache) task.cache = cachePolicy(target, cache);
     const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
     for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });

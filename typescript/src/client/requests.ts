@@ -53,7 +53,7 @@ export async function post(
 ): Promise<Api.SignalTaskResponse> {
   const isKeyed = uniqueKey !== undefined;
   const path = isKeyed ? "/signals" : `/tasks/${inPath(taskId as string, "taskId")}/signals/${inPath(name, "name")}`;
-  const body = isKeyed ? { ...message, name, unique_key: uniqueKey, start } : message;
+  const body = isKeyed ? { ...message, name, unique_key: uniqueKey, start: start?.() } : message;
   const submitTimeoutMs = app?.submitTimeoutMs();
   const waitMs = submitTimeoutMs ? Math.min(replyWaitMs, FIRST_WAIT_MS) : replyWaitMs;
   const query = { wait: waitText(waitMs) };

@@ -52,6 +52,8 @@ export interface Child {
   args: unknown;
   /** Undefined for a plan. */
   task?: TaskRef;
+  /** A task's input, or an array's items. */
+  payload?: unknown;
   outcome(entry: Entry): unknown;
   /** The schema of its result. */
   output?: Schema;
@@ -81,7 +83,7 @@ function arrayChild({ task, items }: ChildArray<unknown>, isFromApp: boolean, ho
   const { detach, name, result: _, ...given } = how;
   const ref = refOf(task);
   const spec = arraySpec(ref.type, ITEM_MARKER, items, optionsFor(ref, given, isFromApp));
-  return { ...taskChild(spec, { items }, { detach, name }), task: ref };
+  return { ...taskChild(spec, { items }, { detach, name }), task: ref, payload: items };
 }
 
 function planChild(plan: ChildPlan, isFromApp: boolean, how: ChildOptions = {}): Child {
@@ -134,5 +136,5 @@ export function childOf(target: unknown, second?: unknown, how: object = {}, isF
   const { input, output } = task.config;
   if (input && isFromApp) checkInput(input, second);
   const spec = taskSpec(task.type, second, optionsFor(task, given, isFromApp));
-  return { ...taskChild(spec, second, { detach, name }), task, output };
+  return { ...taskChild(spec, second, { detach, name }), task, payload: second, output };
 }

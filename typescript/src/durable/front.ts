@@ -4,6 +4,7 @@ import { type Duration, requireUnit, type WithUnits } from "../base/duration.js"
 import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../base/errors.js";
 import { Raw, stringify } from "../base/json.js";
 import * as options from "../base/options.js";
+import { runSubmitHooks } from "../base/submit_hooks.js";
 import type { Target } from "../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
 import { IGNORED_SOURCE, withoutSourceHashes } from "../client/cache.js";
@@ -492,12 +493,15 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   }
 
   #call([target, second, how]: ChildArguments): Promise<unknown> {
-    const { name, call, args, outcome, output, task } = childOf(target, second, how, this.#source.policy.refusesMisuse);
-    const { link, seen } = this.#journal;
+    const child = childOf(target, second, how, this.#source.policy.refusesMisuse);
+    const { name, call, args, outcome, output, task } = child;
+    const { link, seen, machine } = this.#journal;
     if (task?.handler) link.noteChild?.(task);
     const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;
-    const body = snapshotOf({ call: sent }); // only arguments that can be stored have a fingerprint
+    let body = snapshotOf({ call: sent }); // only arguments that can be stored have a fingerprint
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
+    if (call.task && task?.app?.submitHooks.length && !machine.matcher.isRecorded({ kind: "call", name, fingerprint }))
+      body = snapshotOf({ call: { ...call, task: runSubmitHooks(task.app, call.task, child.payload) } });
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
     return Pending.of(this.#journal, this.#journal.call(spec), (entry) => {
       const result = outcome(entry);

@@ -2,6 +2,7 @@
 import type { Duration } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import { encodeJson, type Schema } from "../base/values.js";
+import type { KeyedAddress } from "../client/address.js";
 import type { Handle } from "../client/handle.js";
 import type { KeyedHandle } from "../client/keyed.js";
 import { addressOf, Reader } from "../client/reader.js";
@@ -9,7 +10,7 @@ import { fingerprintOf } from "./digests.js";
 import { checkName, cutName } from "./entries.js";
 import { checkInput } from "./inputs.js";
 import type { Journal } from "./journal.js";
-import type { Call, RecordBody } from "./machine/calls.js";
+import type { Call, CallSpec, RecordBody } from "./machine/calls.js";
 import { stepOutcome } from "./outcomes.js";
 import { Pending } from "./pending.js";
 import { requireUndoLevel, waitMs } from "./rules.js";
@@ -25,7 +26,7 @@ interface Message {
   value: unknown;
 }
 
-function receiverOf(target: MessageTarget): Delivery {
+function receiverOf(target: MessageTarget): Omit<Delivery, "start"> & Pick<KeyedAddress, "start"> {
   if (typeof target === "string") return { task_id: target };
   if (!(target instanceof Reader)) {
     throw invalid("target", "must be a task's id or handle, or a keyed handle", "for a child, pass await child.id()");
@@ -43,13 +44,14 @@ function deliver(journal: Journal, verb: "send" | "ask", { target, name, value }
   const isToItself = receiver.task_id === assignment.task_id; // a rerun has another id, and a saved journal none
   if (receiver.task_id === "" && !isToItself) throw invalid("target", "must not be empty");
   const stored = encodeJson(value, "value");
-  return journal.call({
+  const spec: CallSpec = {
     kind: verb === "ask" ? "ask" : "step",
     name: verb === "ask" ? name : cutName(`send:${name}`),
-    body: { deliver: { ...receiver, name, value: stored, ...times } },
     fingerprint: fingerprintOf([isToItself || receiver.task_id, receiver.unique_key, stored]),
     isQuiet: verb === "ask",
-  });
+  };
+  const start = journal.machine.matcher.isRecorded(spec) ? undefined : receiver.start?.();
+  return journal.call({ ...spec, body: { deliver: { ...receiver, start, name, value: stored, ...times } } });
 }
 
 export function sendMessage(journal: Journal, message: Message, { delay }: { delay?: Duration }): Promise<void> {

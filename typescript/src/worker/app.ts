@@ -17,6 +17,7 @@ import { type DurationText, milliseconds, type WithUnits } from "../base/duratio
 import { stated } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import { TASK_OPTIONS } from "../base/options.js";
+import { checkSubmitHook, type Submission, type SubmitHook } from "../base/submit_hooks.js";
 import type { AppSender, TaskConfig, TaskRef } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import { Client, getClient } from "../client/client.js";
@@ -73,6 +74,7 @@ export class Hive extends Worker {
   readonly appName: string;
   readonly #clientOptions: ClientOptions | undefined;
   readonly #sender: AppSender<Client>;
+  readonly #submitHooks: SubmitHook[] = [];
   #client: Client | undefined;
 
   constructor(name: string, options: HiveOptions) {
@@ -156,6 +158,16 @@ export class Hive extends Worker {
     this[ADD](task);
   }
 
+  /**
+   * Calls `hook` in the caller's context before each call of one of the app's functions is sent. It can add labels,
+   * such as the current user, and must not be async. If it throws, the caller gets the error and nothing is sent.
+   * Schedules, `invoke` and calls by type name run no hook.
+   */
+  onSubmit(hook: (submission: Submission) => void): void {
+    checkSubmitHook(hook);
+    this.#submitHooks.push(hook);
+  }
+
   /** Begins a strict plan. Add steps with `call` and `map`, and start it with `submit`. */
   plan(name: string, fields?: AppPlanFields): AppPlan {
     return new AppPlan(this.#sender, name, fields);
@@ -172,6 +184,7 @@ export class Hive extends Worker {
     const task = new TaskFunction(type, chosen, handler as Handler<unknown, unknown>, {
       ...this.#sender,
       name,
+      submitHooks: this.#submitHooks,
       prefixesKeys: prefix && kind === "task",
     });
     if (handler !== undefined) this[ADD](task);
@@ -193,5 +206,6 @@ checkMethods("app", Hive, {
   task: defines(CONFIG),
   workflow: defines(WORKFLOW_CONFIG),
   add: takes("task"),
+  onSubmit: takes("hook"),
   plan: takes("name", "fields"),
 });

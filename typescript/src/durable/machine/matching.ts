@@ -1,7 +1,7 @@
 // Finds the journal entry of each call: by the digest of its arguments, and otherwise by its count.
 import { digestOf } from "../digests.js";
 import { type Entry, isMemo, Key } from "../entries.js";
-import type { Call } from "./calls.js";
+import type { Call, CallSpec } from "./calls.js";
 import type { Finding, FindingKind } from "./findings.js";
 import { changeFinding, findingOf, type Policy } from "./policy.js";
 
@@ -86,6 +86,15 @@ export class Matcher {
     return this.#deferred.length > 0;
   }
 
+  /** Whether the next call with this spec would certainly find its entry, and so send nothing. */
+  isRecorded({ kind, name, fingerprint }: CallSpec): boolean {
+    const { calls, equals, countsByDigest, recorded, taken } = this.#namesakesOf({ kind, name });
+    const hasDigest = fingerprint !== undefined && this.policy.hasDigests;
+    const counts = hasDigest ? countsByDigest.get(digestOf(fingerprint, equals.get(fingerprint) ?? 0)) : [calls + 1];
+    const entries = (counts ?? []).filter((count) => !taken.has(count)).map((count) => recorded.get(count));
+    return entries.length > 0 && entries.every((entry) => (kind === "step" ? entry?.outcome : entry));
+  }
+
   /** Counts the call, and gives it its key or defers it. */
   match(call: Call): void {
     const { child } = call.spec;
@@ -118,7 +127,7 @@ export class Matcher {
     if (entry.is_copied) this.#copied.push(key);
   }
 
-  #namesakesOf({ kind, name }: Key): Namesakes {
+  #namesakesOf({ kind, name }: Pick<Key, "kind" | "name">): Namesakes {
     const id = `${kind} ${name}`;
     let namesakes = this.#names.get(id);
     if (!namesakes) {
