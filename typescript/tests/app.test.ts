@@ -82,8 +82,9 @@ test("an app hashes long keys, except a workflow's unique key", async () => {
   const [fits, path] = ["é".repeat(64), "é".repeat(65)];
   const moved = app.task("moved", { prefix: false });
   for (const [given, key] of [[fits, fits], [path, hash(path)]]) {
-    const spec = await specOf(moved.submit(undefined, { unique: given, idempotencyKey: given, fairKey: given }));
-    expect(spec).toMatchObject({ unique: { key }, idempotency_key: key, fairness: { key } });
+    const options = { unique: given, idempotencyKey: given, fairKey: given, limits: [`disk:${given}`] };
+    const spec = await specOf(moved.submit(undefined, options));
+    expect(spec).toMatchObject({ unique: { key }, idempotency_key: key, fairness: { key }, limits: [{ key }] });
   }
   const scan = app.task("scan");
   expect((await specOf(scan.submit(undefined, { unique: path }))).unique?.key).toBe(hash(`long.scan:${path}`));

@@ -1,8 +1,9 @@
 // The options that edition 2027 chooses for a task. python/src/hive_orchestration/authoring/edition.py must agree.
 import { createHash } from "node:crypto";
+import type * as Api from "../generated/api.js";
 import { invalid } from "./errors.js";
 import { checkOptionValues } from "./option_values.js";
-import type { TaskOptions } from "./options.js";
+import { limitUse, type TaskOptions } from "./options.js";
 import { hasEdition, isWorkflow, type TaskRef } from "./target.js";
 
 const KEY_BYTES_MAX = 128;
@@ -19,6 +20,12 @@ export function checkUniqueKey(key: string, field: string): void {
 function shortened(key: string): string {
   const stays = typeof key !== "string" || Buffer.byteLength(key) <= KEY_BYTES_MAX || key.includes("${{");
   return stays || !key.isWellFormed() ? key : createHash("sha256").update(key).digest("hex");
+}
+
+function withShortKey(limit: string | Api.LimitUse): string | Api.LimitUse {
+  const use = limitUse(limit);
+  const key = use.key && shortened(use.key);
+  return key === use.key ? limit : { ...use, key };
 }
 
 /** A function's unique key as the node has it. A workflow's never changes, because any sender must reach its run. */
@@ -59,5 +66,6 @@ export function optionsFor(task: TaskRef, given: TaskOptions = {}, isFromApp = f
   options.unique = ownUnique(task, options.unique);
   options.idempotencyKey &&= shortened(options.idempotencyKey);
   options.fairKey &&= shortened(options.fairKey);
+  options.limits &&= options.limits.map(withShortKey);
   return options;
 }
