@@ -4,8 +4,10 @@ import tls from "node:tls";
 
 const DIRECT_MS = 1000;
 const PROXY_MS = 5000;
+/** With the `node:http` of an older Deno, a response that is cut off ends the process with an unhandled rejection. */
+const PREFERS_FETCH = /^2\.[0-7]\./.test(process.versions.deno ?? "");
 
-export type Route = "direct" | "proxy";
+export type Route = "direct" | "fetch";
 
 /** By the node's URL. A route that has worked stays, so an outage of the node never moves its requests to a proxy. */
 const routes = new Map<string, Route | Promise<Route>>();
@@ -41,9 +43,10 @@ async function answersFetch(nodeUrl: string): Promise<boolean> {
 }
 
 async function workingRoute(nodeUrl: string): Promise<Route | undefined> {
+  if (PREFERS_FETCH && (await answersFetch(nodeUrl))) return "fetch";
   if (await acceptsConnection(nodeUrl)) return "direct";
   if (!(await answersFetch(nodeUrl))) return undefined;
-  return (await acceptsConnection(nodeUrl)) ? "direct" : "proxy"; // the node may have started just now
+  return (await acceptsConnection(nodeUrl)) ? "direct" : "fetch"; // the node may have started just now
 }
 
 async function findRoute(nodeUrl: string): Promise<Route> {

@@ -72,8 +72,9 @@ function limitConnect(request: http.ClientRequest, socket: Socket): void {
     const error = Object.assign(new Error(`no connection within ${CONNECT_MS} ms`), { code: "EHOSTUNREACH" });
     if (socket.connecting) request.destroy(error);
   };
-  const timer = setTimeout(expire, CONNECT_MS).unref();
-  for (const event of ["connect", "close"]) socket.once(event, () => clearTimeout(timer));
+  const timer = setTimeout(expire, CONNECT_MS);
+  socket.once("connect", () => clearTimeout(timer));
+  for (const event of ["response", "error", "close"]) request.once(event, () => clearTimeout(timer));
 }
 
 /** Unlike fetch, `node:http` takes a CA and a client certificate. It also needs less time for a request. */
@@ -122,6 +123,6 @@ export function nodeSender(tls?: TlsOptions): Send {
     const found = routeTo(url.slice(0, url.lastIndexOf("/api/v1/")));
     const route = typeof found === "string" ? found : await unlessAborted(found, request.signal);
     request.signal.throwIfAborted();
-    return route === "proxy" ? sendWithFetch(url, request) : sendDirectly(url, request);
+    return route === "fetch" ? sendWithFetch(url, request) : sendDirectly(url, request);
   };
 }
