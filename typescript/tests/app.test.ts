@@ -34,7 +34,9 @@ test("an app's requests equal those with written-out options", () => {
 });
 
 test("every way to send a task applies the edition", async () => {
-  const ship = newApp({}, "ways").task<number>("ship");
+  const app = newApp({}, "ways");
+  const ship = app.task<number>("ship");
+  app.onSubmit(({ labels }) => Object.assign(labels, { user: "Ada" }));
   const rows: string[] = [];
   const query = async (_: unknown, values: string[]) => {
     rows.push(values[1] as string);
@@ -51,6 +53,7 @@ test("every way to send a task applies the edition", async () => {
   specs.push(await specOf(client.triggerSchedule("ways").then(([run]) => run as Handle)));
   specs.push(await specOf(ship.submitArray([1])));
   expect(specs.map(({ type, retry }) => [type, retry?.max_attempts])).toEqual(Array(5).fill(["ways.ship", 10]));
+  expect(specs.map(({ labels }) => labels?.user)).toEqual(["Ada", "Ada", "Ada", undefined, "Ada"]);
 });
 
 test("the same name or key in two apps, two types or an array gives separate results", async () => {
@@ -82,10 +85,12 @@ test("an app hashes long keys, except a workflow's unique key", async () => {
   const [fits, path] = ["é".repeat(64), "é".repeat(65)];
   const moved = app.task("moved", { prefix: false });
   for (const [given, key] of [[fits, fits], [path, hash(path)]]) {
-    const options = { unique: given, idempotencyKey: given, fairKey: given, limits: [`disk:${given}`] };
+    const options = { unique: given, idempotencyKey: given, fairKey: given };
     const spec = await specOf(moved.submit(undefined, options));
-    expect(spec).toMatchObject({ unique: { key }, idempotency_key: key, fairness: { key }, limits: [{ key }] });
+    expect(spec).toMatchObject({ unique: { key }, idempotency_key: key, fairness: { key } });
   }
+  const { limits } = await specOf(moved.submit(undefined, { limits: [`a:${fits}${fits}`, `b:${fits}${path}`] }));
+  expect(limits).toMatchObject([{ key: fits + fits }, { key: hash(fits + path) }]);
   const scan = app.task("scan");
   expect((await specOf(scan.submit(undefined, { unique: path }))).unique?.key).toBe(hash(`long.scan:${path}`));
   for (const other of [app.workflow("order"), task("plain")])

@@ -7,6 +7,7 @@ import { limitUse, type TaskOptions } from "./options.js";
 import { hasEdition, isWorkflow, type TaskRef } from "./target.js";
 
 const KEY_BYTES_MAX = 128;
+const LIMIT_KEY_BYTES_MAX = 256;
 /** With the node's default backoff, these take about 4 minutes. */
 const MAX_ATTEMPTS = 10;
 
@@ -17,14 +18,14 @@ export function checkUniqueKey(key: string, field: string): void {
 }
 
 /** Hashes a key that is too long for the node. The node must read a template, and refuses an invalid key. */
-function shortened(key: string): string {
-  const stays = typeof key !== "string" || Buffer.byteLength(key) <= KEY_BYTES_MAX || key.includes("${{");
+function shortened(key: string, bytesMax = KEY_BYTES_MAX): string {
+  const stays = typeof key !== "string" || Buffer.byteLength(key) <= bytesMax || key.includes("${{");
   return stays || !key.isWellFormed() ? key : createHash("sha256").update(key).digest("hex");
 }
 
 function withShortKey(limit: string | Api.LimitUse): string | Api.LimitUse {
   const use = limitUse(limit);
-  const key = use.key && shortened(use.key);
+  const key = use.key && shortened(use.key, LIMIT_KEY_BYTES_MAX);
   return key === use.key ? limit : { ...use, key };
 }
 

@@ -8,6 +8,7 @@ import { HiveError, invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
 import { consoleLogger, warnOnce } from "../base/logger.js";
 import { TASK_OPTIONS, type TaskOptions, taskSpec } from "../base/options.js";
+import { runSubmitHooks } from "../base/submit_hooks.js";
 import { hasEdition, refOf, type Target, type TaskRef } from "../base/target.js";
 import { outputOf, roundTrip } from "../base/values.js";
 import { type Client, clientOf } from "../client/client.js";
@@ -110,7 +111,7 @@ export async function submit<Input = unknown>(
   const task = refOf(target);
   const { type, config } = task;
   if (!type) throw invalid("task", "must not be empty");
-  const spec = taskSpec(type, input, optionsFor(task, options));
+  const spec = runSubmitHooks(task.app, taskSpec(type, input, optionsFor(task, options)), input);
   checkOnConflict(task, spec);
   checkCreate(`the task ${type}`, spec.idempotency_key);
   // Without the prefix, the node would take the key for a client's temporary one, and purge it early.
