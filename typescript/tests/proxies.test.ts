@@ -1,9 +1,10 @@
 // Outbound proxies, and load balancers that end long requests.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { createServer, request as send, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { pipeline } from "node:stream";
+import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { Client } from "hive-orchestration";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -15,6 +16,15 @@ const { bun, deno } = process.versions;
 const readsProxyVariables = Boolean(bun || deno) || process.allowedNodeEnvironmentFlags.has("--use-env-proxy");
 const NO_PROXIES = "this Node.js ignores HTTP_PROXY; scripts/dev/suites/test-runtimes runs the test";
 
+async function forward(request: IncomingMessage, url: URL, response: ServerResponse): Promise<void> {
+  const headers = { accept: request.headers.accept ?? "*/*" };
+  const body = request.method === "POST" ? await text(request) : undefined;
+  const answer = await fetch(server.url + url.pathname + url.search, { method: request.method, headers, body });
+  response.writeHead(answer.status);
+  if (headers.accept !== "text/event-stream") response.end(await answer.text());
+  else for await (const chunk of answer.body ?? []) response.write(chunk);
+}
+
 /** Passes every request and tunnel to the node, whatever host it names, unless `intercept` returns true. */
 async function startProxy(intercept?: (url: URL, response: ServerResponse) => boolean) {
   const open = new Set<ServerResponse>();
@@ -24,15 +34,7 @@ async function startProxy(intercept?: (url: URL, response: ServerResponse) => bo
     seen.push(url.pathname);
     if (intercept?.(url, response)) return;
     open.add(response);
-    const upstream = send(server.url + url.pathname + url.search, {
-      method: request.method,
-      headers: { ...request.headers, host: new URL(server.url).host },
-    });
-    upstream.on("response", (answer) => {
-      const headers = { "content-type": answer.headers["content-type"] ?? "" };
-      pipeline(answer, response.writeHead(answer.statusCode as number, headers), () => open.delete(response));
-    });
-    request.pipe(upstream).on("error", () => response.destroy());
+    forward(request, url, response).catch(() => response.destroy());
   });
   proxy.on("connect", (_, socket) => {
     seen.push("CONNECT");
@@ -82,6 +84,8 @@ test("submits and reads use fetch only for a node that cannot be reached directl
 
 test.each([200, 403])("a proxy that answers with its own %i page gets neither a call nor the token", async (status) => {
   const url = `http://127.0.0.1:${await freePorts(1)}/behind-${status}`;
+  vi.stubEnv("HTTPS_PROXY", url);
+  onTestFinished(() => void vi.unstubAllEnvs());
   const proxy = vi.spyOn(globalThis, "fetch").mockImplementation(async () => new Response("<html>", { status }));
   onTestFinished(() => proxy.mockRestore());
   const call = new Client({ url, token: "secret", logger, timeout: 100 }).lastCursor();

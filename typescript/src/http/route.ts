@@ -4,8 +4,9 @@ import tls from "node:tls";
 
 const DIRECT_MS = 1000;
 const PROXY_MS = 5000;
-/** With the `node:http` of an older Deno, a response that is cut off ends the process with an unhandled rejection. */
-const PREFERS_FETCH = /^2\.[0-7]\./.test(process.versions.deno ?? "");
+const { bun = "", deno = "" } = process.versions;
+/** When a response is cut off, the `node:http` of an older Bun hangs, and that of an older Deno ends the process. */
+const PREFERS_FETCH = /^1\.[0-4]\./.test(bun) || /^2\.[0-7]\./.test(deno);
 
 export type Route = "direct" | "fetch";
 
@@ -42,8 +43,12 @@ async function answersFetch(nodeUrl: string): Promise<boolean> {
   }
 }
 
+function hasProxyVariable(): boolean {
+  return Object.keys(process.env).some((name) => /^(https?|all)_proxy$/i.test(name));
+}
+
 async function workingRoute(nodeUrl: string): Promise<Route | undefined> {
-  if (PREFERS_FETCH && (await answersFetch(nodeUrl))) return "fetch";
+  if (PREFERS_FETCH && (!hasProxyVariable() || (await answersFetch(nodeUrl)))) return "fetch";
   if (await acceptsConnection(nodeUrl)) return "direct";
   if (!(await answersFetch(nodeUrl))) return undefined;
   return (await acceptsConnection(nodeUrl)) ? "direct" : "fetch"; // the node may have started just now
