@@ -21,6 +21,7 @@ from hive_orchestration.testing import Server
 
 ALGORITHMS = [family + bits for family in ("RS", "PS", "ES") for bits in ("256", "384", "512")]
 PARTNER = "https://partner.example"
+MACHINES = "https://machines.example"
 PARTNER_ISSUER = """
 [[issuers]]
 name = "partner"
@@ -32,6 +33,18 @@ rules = [
   {{ claims = {{ sub = "repo:shop/*", verified = true, level = 2 }}, role = "operator" }},
   {{ claims = {{ realm_access.roles = "work" }}, role = "worker" }},
   {{ claims = {{ sub = "*" }}, role = "reader" }},
+]
+
+[[issuers]]
+name = "machines"
+issuer = "https://machines.example"
+audiences = ["hive"]
+audience_claim = "client_id"
+keys_file = "{keys}"
+rules = [
+  {{ oauth_scope = "hive.submit", role = "submitter" }},
+  {{ oauth_scope = "hive.work", claims = {{ sub = "builder" }}, role = "worker" }},
+  {{ claims = {{ scope = "whole" }}, role = "reader" }},
 ]
 """
 
@@ -113,6 +126,35 @@ def test_the_first_matching_rule_gives_the_rights_of_an_api_token(
 )
 def test_wrong_claims_are_refused(node: Server, provider: Provider, changes: dict[str, Any], reason: str) -> None:
     assert reason in refusal(node, provider.token(**changes))
+
+
+@pytest.mark.parametrize(
+    ("claims", "status"),
+    [
+        ({"scope": "openid hive.submit email"}, 200),
+        ({"scp": "openid hive.submit"}, 200),
+        ({"scp": [7, "hive.submit"]}, 200),
+        ({"scp": ["openid hive.submit"]}, 401),
+        ({"scope": "hive.submitter not.hive.submit"}, 401),
+        ({"scope": {"hive.submit": "hive.submit"}}, 401),
+        ({}, 401),
+        ({"scope": "openid hive.work", "sub": "builder"}, 200),
+        ({"scope": "openid hive.work"}, 401),
+        ({"scope": "whole"}, 200),
+        ({"scope": "openid whole"}, 401),
+    ],
+)
+def test_only_oauth_scope_matches_one_of_several_scopes(
+    node: Server, provider: Provider, partner: dict[str, Key], claims: dict[str, Any], status: int
+) -> None:
+    token = partner["RS256"].sign(provider.claims(iss=MACHINES, aud=None, client_id="hive", **claims))
+    assert call(node, token).status == status
+
+
+def test_only_the_issuers_audience_claim_counts(node: Server, provider: Provider, partner: dict[str, Key]) -> None:
+    token = partner["RS256"].sign(provider.claims(iss=MACHINES, aud="hive", client_id="other", scope="hive.submit"))
+    assert "no audience (client_id)" in refusal(node, token)
+    assert "no audience (aud)" in refusal(node, provider.token(aud=None, client_id="hive"))
 
 
 def test_an_issuers_clock_may_be_ahead_but_no_token_outlasts_its_expiry(node: Server, provider: Provider) -> None:

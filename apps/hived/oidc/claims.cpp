@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
+#include <iterator>
 #include <optional>
 #include <set>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -83,12 +86,28 @@ bool matches(const json& claim, const json& wanted) {
   return pattern.ends_with('*') ? text.starts_with(pattern.substr(0, pattern.size() - 1)) : text == pattern;
 }
 
-bool applies(const rule& one, const json& claims) {
-  return std::all_of(one.conditions.begin(), one.conditions.end(), [&claims](const claim_condition& condition) {
-    return has_claim(claims, condition.path, [&condition](const json& claim) {
-      return std::any_of(condition.values.begin(), condition.values.end(),
-                         [&claim](const json& wanted) { return matches(claim, wanted); });
-    });
+/// The scopes in `scope` and `scp`. Each claim is a list, or one string with spaces between the scopes.
+std::vector<json> oauth_scopes_of(const json& claims) {
+  std::vector<json> scopes;
+  for (const std::string name : {"scope", "scp"}) {
+    const auto claim = claims.find(name);
+    if (claim != claims.end() && claim->is_array())
+      std::copy_if(claim->begin(), claim->end(), std::back_inserter(scopes), std::mem_fn(&json::is_string));
+    std::istringstream words{text_member(claims, name)};
+    for (std::string word; std::getline(words, word, ' ');) {
+      if (!word.empty()) scopes.emplace_back(word);
+    }
+  }
+  return scopes;
+}
+
+bool applies(const rule& one, const json& claims, const std::vector<json>& oauth_scopes) {
+  return std::ranges::all_of(one.conditions, [&](const claim_condition& condition) {
+    const auto is_wanted = [&condition](const json& claim) {
+      return std::ranges::any_of(condition.values, [&claim](const json& wanted) { return matches(claim, wanted); });
+    };
+    return condition.path.empty() ? std::ranges::any_of(oauth_scopes, is_wanted)
+                                  : has_claim(claims, condition.path, is_wanted);
   });
 }
 
@@ -132,8 +151,8 @@ result<gateway::jwt_grant> grant_for(const issuer& from, const json& claims, std
     return audience.is_string() && std::find(from.audiences.begin(), from.audiences.end(),
                                              audience.get_ref<const std::string&>()) != from.audiences.end();
   };
-  if (!has_claim(claims, {"aud"}, is_ours))
-    return jwt_refusal("has no audience (aud) that is configured for the issuer " + from.name);
+  if (!has_claim(claims, {from.audience_claim}, is_ours))
+    return jwt_refusal("has no audience (" + from.audience_claim + ") that is configured for the issuer " + from.name);
   const auto expires = time_claim(claims, "exp");
   if (!expires) return jwt_refusal("has no expiry (exp)");
   if (now_unix_ms >= *expires) return jwt_refusal("has expired");  // the SDKs recognize this text
@@ -151,8 +170,9 @@ result<gateway::jwt_grant> grant_for(const issuer& from, const json& claims, std
   grant.who.is_jwt = true;
   const std::string holder = subject_name(from, subject);
   grant.who.name = with_shown_name(holder, from.name_claim.empty() ? "" : text_member(claims, from.name_claim));
-  const auto found =
-      std::find_if(from.rules.begin(), from.rules.end(), [&claims](const rule& one) { return applies(one, claims); });
+  const std::vector<json> oauth_scopes = oauth_scopes_of(claims);
+  const auto found = std::find_if(from.rules.begin(), from.rules.end(),
+                                  [&](const rule& one) { return applies(one, claims, oauth_scopes); });
   if (found == from.rules.end())
     return jwt_refusal("is valid, but no rule in oidc.issuers_file gives a role to " + grant.who.subject());
   grant.who.roles = found->granted;

@@ -106,6 +106,15 @@ void read_conditions(const toml::node& value, const std::vector<std::string>& pa
   into.push_back(std::move(condition));
 }
 
+/// A list is refused, because readers would disagree on whether it asks for all of its scopes or for any.
+claim_condition read_oauth_scope(const toml::node& value) {
+  if (!value.is_string() || value.as_string()->get().find(' ') != std::string::npos)
+    throw mistake(value, "oauth_scope must be one scope, such as \"hive.submit\"; write a rule for each scope");
+  claim_condition condition;
+  condition.values.push_back(read_claim_value(value, "oauth_scope"));
+  return condition;
+}
+
 /// An empty list is refused: it looks like "none", but a scope would read it as "any".
 void read_scope(const toml::table& table, rule& into) {
   const auto names = [&table](const std::string& key) {
@@ -121,9 +130,11 @@ void read_scope(const toml::table& table, rule& into) {
 bool has_scope(const rule& one) { return !one.task_types.empty() || !one.queues.empty(); }
 
 rule read_rule(const toml::table& table) {
-  refuse_unknown_keys(table, "a rule", {"claims", "role", "task_types", "queues"});
+  refuse_unknown_keys(table, "a rule", {"claims", "oauth_scope", "role", "task_types", "queues"});
   rule made;
-  read_conditions(required(table, "claims"), {}, made.conditions);
+  if (const toml::node* const scope = table.get("oauth_scope")) made.conditions.push_back(read_oauth_scope(*scope));
+  if (made.conditions.empty() || table.contains("claims"))
+    read_conditions(required(table, "claims"), {}, made.conditions);
   const std::string name = required_text(table, "role");
   made.granted = name == "submitter" ? role_set(role::client) : parse_role(name);
   if (made.granted.is_empty() || made.granted.has_any_of(role::node))
@@ -174,8 +185,8 @@ std::vector<std::vector<std::string>> read_approver_claims(const toml::node& lis
 
 issuer read_issuer(const toml::table& table) {
   refuse_unknown_keys(table, "an issuer",
-                      {"name", "issuer", "audiences", "algorithms", "name_claim", "approver_claims", "keys_file",
-                       "keys_url", "ca_file", "keys_token_file", "proxy", "rules"});
+                      {"name", "issuer", "audiences", "audience_claim", "algorithms", "name_claim", "approver_claims",
+                       "keys_file", "keys_url", "ca_file", "keys_token_file", "proxy", "rules"});
   issuer made;
   made.name = required_text(table, "name");
   if (!is_identity_word(made.name) || made.name.size() > issuer_name_bytes_max)
@@ -183,6 +194,7 @@ issuer read_issuer(const toml::table& table) {
                   "name must have at most " + std::to_string(issuer_name_bytes_max) + " letters, digits, -, _ and .");
   made.url = required_text(table, "issuer");
   made.audiences = required_texts(table, "audiences");
+  if (table.contains("audience_claim")) made.audience_claim = required_text(table, "audience_claim");
   if (table.contains("algorithms")) made.algorithms = required_texts(table, "algorithms");
   const auto& supported = public_key_algorithms();
   for (const std::string& algorithm : made.algorithms) {

@@ -13,7 +13,7 @@ namespace hive::oidc {
 
 /// A condition on one claim: the claim, or an item of it if it is a list, must match one of the values.
 struct claim_condition {
-  std::vector<std::string> path;       // {"kubernetes.io", "namespace"}
+  std::vector<std::string> path;       // {"kubernetes.io", "namespace"}; empty: the token's OAuth scopes
   std::vector<nlohmann::json> values;  // booleans, integers and strings; a final '*' matches any rest
 };
 
@@ -29,6 +29,7 @@ struct issuer {
   std::string name;  // an identity word, for the audit trail
   std::string url;   // the claim iss
   std::vector<std::string> audiences;
+  std::string audience_claim{"aud"};
   std::vector<std::string> algorithms{"RS256"};
   std::string name_claim;                                 // shown after the subject; may be empty
   std::vector<std::vector<std::string>> approver_claims;  // the paths of the claims that may name approvers
