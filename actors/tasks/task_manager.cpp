@@ -4,6 +4,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/tasks/change_one.hpp"
+#include "core/explain/explain.hpp"
 #include "core/explain/hung_attempts.hpp"
 #include "core/listing/list_filter.hpp"
 #include "core/queries/demand.hpp"
@@ -238,11 +239,10 @@ caf::result<v1::ExplainTaskResponse> task_manager_state::serve(v1::ExplainTaskRe
   return reads.answer(*this, request, [liveness, hung_of, &node = *context](const auto& tables, const auto& asked) {
     const task_id named{asked.task_id()};
     const auto id = asked.step().empty() ? result<task_id>{named} : core::find_step(tables, named, asked.step());
-    auto why = id ? core::explain_task(tables, *id, log_now_unix_ms(node), liveness) : id.failure();
+    auto why = id ? core::explain_task_to(asked.caller(), tables, *id, log_now_unix_ms(node), liveness) : id.failure();
     if (why && !asked.step().empty()) why->set_task_id(id->value);
-    if (why) core::explain_hangs(tables, *id, hung_of, *why);
-    // Those of a task that waits are about workers, limits and other tasks.
-    if (why && asked.caller().has_scope() && !core::views::is_final_state(why->state())) why->clear_details();
+    if (why && (!asked.caller().has_scope() || core::views::is_final_state(why->state())))
+      core::explain_hangs(tables, *id, hung_of, *why);
     return why;
   });
 }

@@ -1,3 +1,5 @@
+#include "core/explain/explain.hpp"
+
 #include <algorithm>
 
 #include "base/text.hpp"
@@ -36,7 +38,11 @@ struct subject {
   const v1::TaskStatus& status;
   std::int64_t now;
   v1::ExplainTaskResponse& answer;
+  bool has_scope;
 
+  [[nodiscard]] const std::string& summary_of(const obstacle& one) const {
+    return has_scope && !one.scoped_summary.empty() ? one.scoped_summary : one.summary;
+  }
   void sum_up(std::string text) const { answer.set_summary(std::move(text)); }
   void add(std::string text) const { *answer.add_details() = std::move(text); }
 };
@@ -115,7 +121,7 @@ bool explain_start(const subject& on) {
     explain_holders_above(on.tables, on.status, one.holders, on.answer);
     on.answer.set_due_unix_ms(std::max(on.answer.due_unix_ms(), one.opens_unix_ms));
   }
-  if (!full.empty()) on.sum_up("The plan cannot start yet. " + full.front().summary);
+  if (!full.empty()) on.sum_up("The plan cannot start yet. " + on.summary_of(full.front()));
   return true;
 }
 
@@ -260,7 +266,7 @@ void explain_queued(const subject& on, const liveness_of& liveness) {
   const bool is_worker_free = explain_workers(on, liveness);
   if (!obstacles.empty()) {
     if (!is_worker_free) on.add("Also: " + on.answer.summary());
-    on.sum_up(obstacles.front().summary);
+    on.sum_up(on.summary_of(obstacles.front()));
   }
   if (ahead > 0) {
     on.add((ahead == tasks_ahead_max ? "At least " : "") + plural(ahead, "task") +
@@ -293,7 +299,7 @@ void explain_array(const subject& on, const v1::ItemCounts& items, const livenes
   if (offered_items(row) != 0) {
     const auto obstacles = find_obstacles(on, row.signature_id());
     explain_obstacles(on, obstacles);
-    if (!obstacles.empty()) on.sum_up(obstacles.front().summary);
+    if (!obstacles.empty()) on.sum_up(on.summary_of(obstacles.front()));
   }
   on.add(std::to_string(items.completed()) + " completed, " + std::to_string(items.failed()) + " failed, " +
          std::to_string(items.canceled()) + " canceled, " + std::to_string(items.skipped()) + " skipped.");
@@ -402,13 +408,19 @@ void explain_final(const subject& on) {
 
 result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id id, std::int64_t now_unix_ms,
                                              const std::function<worker_liveness(worker_id)>& liveness) {
+  return explain_task_to({}, tables, id, now_unix_ms, liveness);
+}
+
+result<v1::ExplainTaskResponse> explain_task_to(const v1::Caller& caller, const table_reader& tables, task_id id,
+                                                std::int64_t now_unix_ms,
+                                                const std::function<worker_liveness(worker_id)>& liveness) {
   const auto status = read_status(tables, id.value);
   if (!status || !is_visible_task(tables, id.value, *status)) return no_such_task(id);
   v1::ExplainTaskResponse answer;
   answer.set_state(status->state());
   answer.set_reason(status->reason());
   answer.set_due_unix_ms(status->due_unix_ms());
-  const subject on{tables, id, *status, now_unix_ms, answer};
+  const subject on{tables, id, *status, now_unix_ms, answer, caller.has_scope()};
   switch (status->state()) {
     case v1::TASK_STATE_SCHEDULED:
       explain_scheduled(on);
@@ -438,8 +450,10 @@ result<v1::ExplainTaskResponse> explain_task(const table_reader& tables, task_id
   explain_family(tables, id, *status, answer);
   if (status->plan_id() != 0 && (status->has_rules() || is_item(*status)))
     explain_expressions(tables, id, *status, now_unix_ms, answer);
-  explain_files(tables, id, *status, answer);
+  explain_files(tables, id, *status, on.has_scope, answer);
   explain_failed_rules(tables, id, answer);
+  // The details of an unfinished task are about workers, limits and other tasks.
+  if (on.has_scope && !is_final_state(status->state())) answer.clear_details();
   return answer;
 }
 

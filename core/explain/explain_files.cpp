@@ -45,7 +45,7 @@ void explain_cache(const table_reader& tables, const v1::TaskStatus& status, v1:
 
 }  // namespace
 
-void explain_files(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+void explain_files(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool has_scope,
                    v1::ExplainTaskResponse& answer) {
   if (status.has_cache() && status.reason() != v1::REASON_DEPENDENCIES) explain_cache(tables, status, answer);
   if (status.state() == v1::TASK_STATE_COMPLETED) return;
@@ -53,9 +53,9 @@ void explain_files(const table_reader& tables, task_id id, const v1::TaskStatus&
   for (const v1::FileInput& input : spec.input_files()) {
     const auto tree = read_tree(tables, input.file().tree());
     if (!tree || tree->pieces_missing() == 0) continue;
-    answer.add_details(
-        "The input '" + input.path() + "' has lost a piece. " +
-        (tree->made_by().empty() ? "Upload it again." : "Rerun " + tree->made_by() + ", which made it."));
+    const std::string maker = has_scope ? "the task that made it." : tree->made_by() + ", which made it.";
+    answer.add_details("The input '" + input.path() + "' has lost a piece. " +
+                       (tree->made_by().empty() ? "Upload it again." : "Rerun " + maker));
   }
 }
 

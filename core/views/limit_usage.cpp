@@ -213,10 +213,8 @@ obstacle limit_usage::describe(const ask& one, bool is_exempt, bool is_waking, s
   const v1::LimitKey state = state_of(one.row);
   if (state.held_until_unix_ms() > now_unix_ms) {
     const std::string by = state.held_by().empty() ? "" : " by " + state.held_by();
-    return {"The " + name + " is held until " + at_time(state.held_until_unix_ms(), now_unix_ms) + by +
-                colon_text(state.hold_text()) + ".",
-            {},
-            state.held_until_unix_ms()};
+    const std::string held = "The " + name + " is held until " + at_time(state.held_until_unix_ms(), now_unix_ms);
+    return {held + by + colon_text(state.hold_text()) + ".", {}, state.held_until_unix_ms(), {}, held + "."};
   }
   if (state.opens_unix_ms() != 0 && !is_waking) {
     return {"Waiting for " + name + ": its rate allows the next start at " +
@@ -238,6 +236,7 @@ obstacle limit_usage::describe_full(const ask& one, bool is_exempt) const {
                     (one.units > 1 ? ", and it asks for " + std::to_string(one.units) : "") + ".",
                 {}};
   if (reservation.units() != 0) {
+    full.scoped_summary = full.summary + " Freed units are reserved for a task that has waited long.";
     full.summary += " Freed units are reserved for " + reserved_for +
                     (is_exempt ? "." : ", which needs " + std::to_string(reservation.units()) + ".");
     full.details.push_back("Reserved since " + format_time(reservation.since_unix_ms()) +

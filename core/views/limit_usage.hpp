@@ -25,6 +25,7 @@ struct obstacle {
   std::vector<std::string> details;
   std::int64_t opens_unix_ms = 0;           // 0: not known
   std::vector<std::uint64_t> holders = {};  // of a limit that is full
+  std::string scoped_summary = {};          // for callers with a scope, if `summary` tells of another task
 };
 
 /// Whether the tables were written by the rules of level 20 or later.

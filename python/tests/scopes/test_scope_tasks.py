@@ -270,3 +270,20 @@ def test_an_explanation_names_no_task_or_worker_outside(team: Team, outside: Tea
     why = team.reader.ask("ExplainTask", task_id=team.create(limits=[{"name": limit}]))
     outside.assert_hidden_in(why, holder.held["task_id"])
     assert holder.spec["name"] not in str(why)
+
+
+@pytest.mark.parametrize("kind", ["task", "array", "plan"])
+def test_an_explanation_hides_the_failure_that_holds_a_shared_limit(team: Team, outside: Team, kind: str) -> None:
+    limits = [{"name": new_name("limit")}]
+    team.admin.ask("SetLimit", {**limits[0], "max_running": 5})
+    outside.begin(limits=limits).report(failed={"message": outside.secret, "hold_limits_ms": 3_600_000})
+    if kind == "plan":
+        task = as_task(team.submitter.submit(step("a", team.spec()), limits=limits))
+    elif kind == "array":
+        task = team.create(limits=limits, fan_out={"range_first": 1, "range_last": 2})
+    else:
+        task = team.create(limits=limits)
+    why = team.reader.ask("ExplainTask", task_id=task)
+    assert "is held until" in why["summary"]
+    outside.assert_hidden_in(why, outside.worker.name)
+    assert outside.secret in team.admin.ask("ExplainTask", task_id=task)["summary"]
