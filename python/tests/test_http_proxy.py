@@ -1,4 +1,4 @@
-"""The API and the dashboard behind a real nginx with its default settings, on loopback."""
+"""The API and the dashboard behind a real nginx with the manual's header limit, on loopback."""
 
 import os
 import re
@@ -6,6 +6,7 @@ import shutil
 import socket
 import subprocess
 from dataclasses import dataclass
+from pathlib import Path
 from urllib.parse import urljoin
 
 import pytest
@@ -14,12 +15,14 @@ from raw_http import RawConnection, ask, event_stream, port_of, request
 from hive_orchestration.testing import Server
 
 ORIGIN = "https://hive.example"
+MANUAL = Path(__file__).parents[2] / "docs/operate/reverse-proxy.md"
 
 CONFIGURATION = """
 user root;  # ignored unless the test runs as root, where it keeps the proxy a user that the node trusts
 daemon off; pid nginx.pid; events {{}}
 http {{
     access_log off;
+    {header_limit}
     client_body_temp_path t1; proxy_temp_path t2; fastcgi_temp_path t3; uwsgi_temp_path t4; scgi_temp_path t5;
     upstream hive {{ server 127.0.0.1:{node_port}; }}
     server {{ listen 127.0.0.1:{port}; location {prefix}/ {{ {directives} }} }}
@@ -54,7 +57,10 @@ def proxy(request, tmp_path):
     with Server(settings) as node, socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         directives = directives.format(node=node.url)
-        text = CONFIGURATION.format(port=port, node_port=port_of(node.url), prefix=prefix, directives=directives)
+        (header_limit,) = re.findall(r"^large_client_header_buffers .*", MANUAL.read_text(), re.MULTILINE)
+        text = CONFIGURATION.format(
+            port=port, node_port=port_of(node.url), prefix=prefix, directives=directives, header_limit=header_limit
+        )
         (tmp_path / "nginx.conf").write_text(text)
         # nginx inherits the listening socket, so there is no race for the port and no need to wait.
         listener.setblocking(False)
@@ -117,3 +123,10 @@ def test_the_call_id_reaches_the_node(proxy):
     headers = {"Hive-Call-Id": "0123456789abcdef"}
     assert proxy.request("POST", "/api/v1/queues/mail/pause", {}, headers).status == 200
     assert proxy.request("POST", "/api/v1/queues/mail/resume", {}, headers).status == 409
+
+
+@pytest.mark.parametrize("proxy", ["upstream"], indirect=True)
+def test_a_large_token_reaches_the_node(proxy):
+    answer = proxy.request("GET", "/api/v1/whoami", headers={"Authorization": "Bearer " + "x" * 55_000})
+    # nginx would send a page with status 400. This node has no OIDC issuer, so its own limit is lower.
+    assert (answer.status, answer.json()["code"]) == (431, "invalid_argument")
