@@ -4,10 +4,12 @@
 #include <array>
 
 #include "base/hex_text.hpp"
+#include "core/listing/error_origin.hpp"
 #include "core/listing/list_filter.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/stored_text.hpp"
 #include "core/tables/content_hash.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -122,6 +124,10 @@ std::string error_grouping::group_of(const v1::TaskStatus& status) {
   const stored_text& text = failure->text;
   hash.add(error_pattern(text.user_part()));
   if (text.code()) hash.add(error_pattern(*text.code()));
+  const bool is_raised = failure->reason == status.reason() && status.error().attempt() == status.attempt();
+  if (is_raised && has_feature(tables_, feature::error_origins)) {
+    if (const std::string origin = error_origin(status.error().traceback()); !origin.empty()) hash.add(origin);
+  }
   return to_hex(hash.value(), id_digits);
 }
 

@@ -26,9 +26,9 @@ struct listed_failure {
 /// The task's own failure or its lost work. Nothing if it has neither.
 std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status);
 
-/// Which tasks failed alike: by type, reason and pattern of the message. Where hive worded the message, its code counts
-/// instead of its wording. Bulk changes select by group, so a group depends on the task's row alone: it is the same on
-/// every node, and before and after the level is raised.
+/// Which tasks failed alike: by type, reason, pattern of the message and, from level 22, origin of the exception. Where
+/// hive worded the message, its code counts instead of its wording. Bulk changes select by group, so a group depends
+/// only on the task's row and the rules level, and is the same on every node.
 class error_grouping {
  public:
   explicit error_grouping(const table_reader& tables) : tables_(tables) {}

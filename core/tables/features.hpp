@@ -19,12 +19,14 @@ enum class feature : std::uint32_t {
   cached_item_counts = 21,    // an array counts the items that the cache has completed
   cached_journals = 21,       // a waking leaves out the entries that its worker has cached, and prefers that worker
   call_attribution = 21,      // a child records the worker whose call created it
+  checked_dry_runs = 22,      // the dry run of a bulk change makes the checks of the real one
   checked_files = 21,         // declared inputs and outputs must name stored files
   checked_successors = 21,    // a replaced or retried task loses its place behind the holder of its unique key
   clamped_attempts = 22,      // a step that asks for too many attempts gets the limit
   completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
   deliveries = 22,            // a function sends to and asks any task, marks undos, and has persistent steps
   error_fields = 21,          // a failed step keeps its exception's arguments and fields
+  error_origins = 22,         // an error group depends on where the exception was raised
   event_number_skips = 21,    // a restore skips the event numbers that may have been used
   exact_outputs = 21,         // an output that is stored as base64 is decoded, and one that cannot be read is not null
   failure_recovery = 21,      // a task whose rule throws ends with an internal error
@@ -35,6 +37,7 @@ enum class feature : std::uint32_t {
   guarded_runs = 22,          // a run can wait for an operator instead of losing its cleanup or state
   holder_first = 21,          // a reservation does not block work that a holder of its limit waits for
   holder_types = 22,          // a create notices that a task of another type holds its unique key
+  hurried_steps = 22,         // a move can end the backoff of a step or item
   item_depth_limit = 21,      // items that are nested too deeply to be read back are refused
   item_failure_causes = 21,   // an array's message names an item's failed sub-plan or internal error
   journal_digests = 21,       // entries keep digests, positions and flags, and can be opened, withdrawn and shielded
@@ -47,6 +50,7 @@ enum class feature : std::uint32_t {
   lineage_keys = 21,          // new plans record their lineage, use the full cache key, and choose a twin at its lease
   lost_work = 22,             // failed cleanups and dropped signals are listed among the failures
   marked_item_source = 21,    // an item's cache key covers the step that listed it, if a marker names that step
+  moved_runs = 22,            // a schedule takes its waiting runs along to another queue or type
   named_items = 21,           // an array can name its items, and take the items of an earlier array
   newer_syntax = 21,          // more units, counts and shell launchers are understood (base/syntax_scope.hpp)
   output_patterns = 21,       // an output's path can be a template or a glob
@@ -62,6 +66,7 @@ enum class feature : std::uint32_t {
   released_cache_keys = 21,   // an item that loses its place lets others compute its cache key
   remembered_calls = 21,      // a repeated call gets its first answer
   replaced_plans = 21,        // a plan cannot be retried once a rerun has repeated one of its workflows
+  replaced_tasks = 22,        // a retry by filter leaves out tasks that newer ones have replaced
   reported_links = 21,        // foreach over a folder logs the links that it skips, or fails in a strict plan
   requests = 21,              // a function replies to a signal whose sender waits
   restart_drops_files = 21,   // a restarted function drops the files that its new payload does not name

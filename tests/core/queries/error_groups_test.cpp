@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "core/listing/error_origin.hpp"
 #include "core/machine/commands.hpp"
 #include "core/queries/queries.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
@@ -146,4 +147,51 @@ TEST_CASE("a bulk change takes the tasks of an error group, once all nodes know 
   REQUIRE(is_ok(hive.tick().status()));
   CHECK(hive.status(bad).state() == v1::TASK_STATE_QUEUED);
   CHECK(hive.status(lost).state() == v1::TASK_STATE_FAILED);
+}
+
+TEST_CASE("an error's origin has its calls, without what a deployment changes") {
+  CHECK(views::error_origin("Traceback (most recent call last):\n"
+                            "  File \"/srv/v7/shop.py\", line 12, in sync\n"
+                            "    return load(row)\n"
+                            "           ^^^^^^^^^\n"
+                            "  File \"/srv/v7/compiled.py\", line 3, in load\n"
+                            "  File \"/srv/v7/compiled.py\", line 3, in load\n"
+                            "KeyError: 'email'\n") == "shop.py, in sync: return load(row)\ncompiled.py, in load: \n");
+  CHECK(views::error_origin("TypeError: no price\n"
+                            "    at total (file:///srv/v7/cart.js:4:9)\n"
+                            "    at process.processTicksAndRejections (node:internal/process/task_queues:95:5)\n"
+                            "    at async Promise.all (index 3)\n"
+                            "    at file:///srv/v7/shop.js:20:3 {\n") == "at total cart.js:4\nshop.js\n");
+  CHECK(views::error_origin("at 12:30:05\n  at \n  File \"\n   \n |").empty());
+}
+
+TEST_CASE("the middle of a long traceback is no part of an error's origin") {
+  const auto origin_without = [](int cut) {
+    std::string text;
+    for (int call = 0; call < 30; ++call)
+      text += call == cut ? "[...]\n" : "  File \"/a.py\", line 1, in f" + std::to_string(call) + "\n";
+    return views::error_origin(text);
+  };
+  CHECK(origin_without(14) == origin_without(15));
+  CHECK(origin_without(28) != origin_without(29));
+}
+
+TEST_CASE("equal messages from two origins are two error groups") {
+  const std::uint32_t level = GENERATE(21U, 22U);
+  machine_fixture hive;
+  REQUIRE(is_ok(hive.raise_rules(level).status()));
+  const auto worker = hive.registered();
+  for (const std::string source : {"row['email']", "row['vat_id']", "row['email']"}) {
+    auto said = machine_fixture::report(hive.created(), 1);
+    REQUIRE(hive.leased(worker).size() == 1);
+    said.mutable_failed()->set_message("KeyError");
+    said.mutable_failed()->mutable_error()->set_traceback("  File \"/shop.py\", line 1, in sync\n    " + source);
+    REQUIRE(is_ok(hive.say(worker, said).status()));
+  }
+  v1::ListTasksRequest request;
+  request.set_with_error_groups(true);
+  const auto groups = listed(hive, request).error_groups();
+  REQUIRE(groups.size() == (level == 22 ? 2 : 1));
+  request.set_error_group(groups[0].id());
+  CHECK(listed(hive, request).tasks_size() == (level == 22 ? 2 : 3));
 }
