@@ -1,6 +1,7 @@
 #include "core/bulk/bulk_changes.hpp"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,8 @@
 #include "core/state/row_budget.hpp"
 #include "core/state/task_at_work.hpp"
 #include "core/tasks/array_task.hpp"
+#include "core/tasks/replaced_tasks.hpp"
+#include "core/tasks/uniqueness.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/validation/worker_versions.hpp"
 
@@ -101,6 +104,16 @@ std::optional<error> check_change(const context& on, const v1::BulkChange& chang
   return std::nullopt;
 }
 
+v1::MoveTask move_of(const v1::BulkChange& change, task_id id) {
+  v1::MoveTask move;
+  move.set_task_id(id.value);
+  move.set_queue(change.queue());
+  if (change.has_priority()) move.set_priority(change.priority());
+  if (change.has_delay_ms()) move.set_delay_ms(change.delay_ms());
+  if (change.has_to_version()) move.set_to_version(change.to_version());
+  return move;
+}
+
 /// Does to one task what a client could do by its id.
 v1::Outcome change_task(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
   switch (change.action()) {
@@ -127,20 +140,14 @@ v1::Outcome change_task(context& on, const v1::BulkChange& change, task_id id, c
       purge.set_task_id(id.value);
       return apply_purge_task(on, purge);
     }
-    default: {
-      v1::MoveTask move;
-      move.set_task_id(id.value);
-      move.set_queue(change.queue());
-      if (change.has_priority()) move.set_priority(change.priority());
-      if (change.has_delay_ms()) move.set_delay_ms(change.delay_ms());
-      if (change.has_to_version()) move.set_to_version(change.to_version());
-      return apply_move_task(on, move);
-    }
+    default:
+      return apply_move_task(on, move_of(change, id));
   }
 }
 
-/// What a dry run tells of a task that was found. A retried step or item is what most often cannot be done.
-v1::Outcome try_task(const context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
+/// A dry run below level 22 checks only the retries of steps and items.
+v1::Outcome try_task_at_level_21(const context& on, const v1::BulkChange& change, task_id id,
+                                 const v1::TaskStatus& status) {
   if (change.action() != v1::BulkChange::ACTION_RETRY || status.is_plan_parent() || status.journal().has_parking())
     return {};
   std::optional<error> failure;
@@ -152,7 +159,55 @@ v1::Outcome try_task(const context& on, const v1::BulkChange& change, task_id id
   return failure ? refuse(*failure) : v1::Outcome{};
 }
 
-v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
+/// The plan or array that a step or item belongs to, or else the task itself.
+task_id whole_of(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (status.plan_id() != 0) return task_id{status.plan_id()};
+  return is_item(status) ? task_id{read_array(on.tables, status.array_id()).task_id()} : id;
+}
+
+/// The unique keys that the retries of a dry run would have taken in this tick, with their tasks.
+using retaken_keys = std::map<std::string, task_id>;
+
+std::optional<error> try_key_retake(const context& on, task_id id, retaken_keys& keys) {
+  const auto status = load_status(on, id);
+  if (!status || !is_final(status->state()) || status->unique_while() == v1::Unique::WHILE_UNSPECIFIED)
+    return std::nullopt;
+  const v1::Unique unique = require_spec_without_payload(on, id).unique();
+  if (auto taken = check_key_retake(on, id, unique)) return taken;
+  if (keys.try_emplace(unique.key(), id).first->second == id) return std::nullopt;
+  return error{errc::already_exists, "another of these tasks would take the key " + in_quotes(unique.key()), "task_id"};
+}
+
+v1::Outcome outcome_of_check(const std::optional<error>& failure) { return failure ? refuse(*failure) : v1::Outcome{}; }
+
+v1::Outcome try_retry(const context& on, task_id id, const v1::TaskStatus& status, retaken_keys& keys) {
+  if (status.journal().has_parking()) {
+    v1::Outcome outcome;
+    outcome.set_is_replay(status.state() == v1::TASK_STATE_QUEUED || is_held(status.state()));
+    return outcome;
+  }
+  const auto failure = status.is_plan_parent() ? check_plan_retry(on, id, status) : check_any_retry(on, id, status);
+  return outcome_of_check(failure ? failure : try_key_retake(on, whole_of(on, id, status), keys));
+}
+
+/// Predicts the outcome of change_task().
+v1::Outcome try_task(const context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status,
+                     retaken_keys& keys) {
+  if (!on.has(feature::checked_dry_runs)) return try_task_at_level_21(on, change, id, status);
+  switch (change.action()) {
+    case v1::BulkChange::ACTION_CANCEL:
+      return outcome_of_check(check_task_cancel(on, id, status));
+    case v1::BulkChange::ACTION_RETRY:
+      return try_retry(on, id, status, keys);
+    case v1::BulkChange::ACTION_PURGE:
+      return outcome_of_check(check_task_purge(on, id, status));
+    default:
+      return outcome_of_check(check_task_move(on, move_of(change, id), status));
+  }
+}
+
+v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status,
+                          retaken_keys& keys) {
   const auto& states = change.filter().states();
   const bool is_found_by_items = status.is_array() && status.state() == v1::TASK_STATE_RUNNING &&
                                  std::find(states.begin(), states.end(), v1::TASK_STATE_RUNNING) == states.end();
@@ -163,7 +218,11 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
       is_kept_for_key(on.tables, id, status))
     return refuse(errc::failed_precondition,
                   "the task is an entity that keeps its state: to reset it, purge it by its id", "change.filter");
-  return change.is_dry_run() ? try_task(on, change, id, status) : change_task(on, change, id, status);
+  if (on.has(feature::replaced_tasks) && change.action() == v1::BulkChange::ACTION_RETRY && is_final(status.state()) &&
+      is_replaced_task(on, whole_of(on, id, status)))
+    return refuse(errc::failed_precondition, "a newer task has replaced it: to run it anyway, retry it by its id",
+                  "change.filter");
+  return change.is_dry_run() ? try_task(on, change, id, status, keys) : change_task(on, change, id, status);
 }
 
 /// Refusals are counted together if they have the same code: the same error for the same kind of task, with the same
@@ -211,6 +270,7 @@ void go_on(context& on, v1::BulkChange& change) {
   const std::vector<found_task> found = select_tasks(on, asked, change);
   // Whoever asked for it is who does it.
   const std::string_view by = std::exchange(on.by, asked.created_by());
+  retaken_keys keys;
   std::size_t done = 0;
   for (; done < found.size(); ++done) {
     const task_id id = found[done].id;
@@ -222,7 +282,7 @@ void go_on(context& on, v1::BulkChange& change) {
     const auto status = load_status(on, id);
     if (!status) continue;  // one of the others has taken it along
     const working_on next{on, asked.action() == v1::BulkChange::ACTION_CANCEL ? id : task_id{}};
-    const v1::Outcome outcome = change_or_try(on, asked, id, *status);
+    const v1::Outcome outcome = change_or_try(on, asked, id, *status, keys);
     // An item that the retry of its array is about to start.
     if (outcome.is_replay() && asked.action() == v1::BulkChange::ACTION_RETRY) continue;
     if (is_ok(outcome.status())) {

@@ -8,6 +8,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/records/step_end.hpp"
+#include "core/requests/task_rules.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/array_task.hpp"
 
@@ -86,6 +87,7 @@ class selection {
     const bool starts_now =
         is_move ? change_.has_delay_ms() && change_.delay_ms() == 0 : is_action(v1::BulkChange::ACTION_RETRY);
     if (starts_now && status.journal().has_parking()) return true;
+    if (starts_now && is_move && is_part_in_backoff(on_, status)) return true;
     if (is_move) return !status.is_plan_parent() && !is_item(status);
     const bool is_by_state = on_.has_level_20() && !is_action(v1::BulkChange::ACTION_PURGE);
     return is_by_state ? !is_covered_by_its_whole(status) : !goes_with_its_whole(status);

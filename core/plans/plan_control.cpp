@@ -81,10 +81,13 @@ bool may_have_failed_items(const context& on, const plan_record& plan) {
   return false;
 }
 
-v1::Outcome retry(context& on, plan_record& plan, const stored_text& message) {
+bool has_work_to_retry(const context& on, const plan_record& plan) {
   const v1::PlanState state = plan.status.state();
-  if (!is_final(state) || (state == v1::PLAN_STATE_COMPLETED && !may_have_failed_items(on, plan)))
-    return refuse_action(plan, "retried");
+  return is_final(state) && (state != v1::PLAN_STATE_COMPLETED || may_have_failed_items(on, plan));
+}
+
+v1::Outcome retry(context& on, plan_record& plan, const stored_text& message) {
+  if (!has_work_to_retry(on, plan)) return refuse_action(plan, "retried");
   auto parent = load_status(on, plan.id);
   if (!parent) return refuse(no_such_plan(plan.id));
   if (const auto replaced = check_journal_retry(on, plan.id, *parent)) return refuse(*replaced);
@@ -295,6 +298,14 @@ v1::Outcome control_plan(context& on, plan_record& plan, v1::ControlPlan::Action
       break;
   }
   return refuse(errc::invalid_argument, "unknown action " + std::to_string(static_cast<int>(action)), "action");
+}
+
+std::optional<error> check_plan_retry(const context& on, plan_id id, const v1::TaskStatus& parent) {
+  const auto plan = load_plan(on, id);
+  if (!plan || is_hidden(*plan)) return no_such_plan(id);
+  if (plan->spec.parent_step_id() != 0) return belongs_to_step(on, id, "retried");
+  if (!has_work_to_retry(on, *plan)) return to_error(refuse_action(*plan, "retried").status());
+  return check_journal_retry(on, id, parent);
 }
 
 v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command) {

@@ -10,6 +10,9 @@ namespace hive::core {
 
 v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command);
 
+/// Why a client cannot retry the plan, apart from a unique key that is taken. Changes nothing.
+std::optional<error> check_plan_retry(const context& on, plan_id id, const v1::TaskStatus& parent);
+
 /// A step (status.plan_id != 0) has reached a final state and is stored. Releases or skips its dependents and
 /// ends the plan and its parent if that was the last step. May change OTHER steps: the caller must
 /// hold no other step's status over this call.

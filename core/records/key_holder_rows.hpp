@@ -28,8 +28,10 @@ struct key_term {
 
 /// Each key of table::last_holder is this letter, and what the comment says.
 enum class key_term_part : std::uint8_t {
-  by_key = 'k',   // unique key | 0 | order -> task | stream offset | previous order
-  by_task = 't',  // task | order -> stream offset
+  by_key = 'k',    // unique key | 0 | order -> task | stream offset | previous order
+  newest = 'n',    // unique key -> the last task that was created with `replace` or `restart`
+  replaced = 'r',  // task -> nothing
+  by_task = 't',   // task | order -> stream offset
 };
 
 std::string key_term_row(std::string_view unique_key, std::uint64_t order);

@@ -161,14 +161,22 @@ std::optional<error> check_item_retry(const context& on, task_id id, const v1::T
   return std::nullopt;
 }
 
+std::optional<error> check_any_retry(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (is_retryable_item(status) || has_completed_with_failures(on, status)) {
+    if (auto refused = check_item_retry(on, id, status)) return refused;
+    return check_journal_retry(on, id, status);
+  }
+  if (auto refused = check_task_retry(on, id, status)) return refused;
+  return status.plan_id() == 0 ? std::nullopt : check_step_may_return(on, id, status);
+}
+
 v1::Outcome apply_retry(context& on, const v1::RetryTask& command) {
   const task_id id{command.task_id()};
   auto status = on.has_level_20() ? load_visible_status(on, id) : std::nullopt;
   if (status && status->journal().has_parking()) return retry_parked(on, id, *status);
   if (!status || (!is_retryable_item(*status) && !has_completed_with_failures(on, *status)))
     return apply_retry_task(on, command);
-  if (const auto refused = check_item_retry(on, id, *status)) return refuse(*refused);
-  if (const auto refused = check_journal_retry(on, id, *status)) return refuse(*refused);
+  if (const auto refused = check_any_retry(on, id, *status)) return refuse(*refused);
   if (is_item(*status)) return retry_item(on, id, *status);
   if (const auto refused = readmit_array(on, id, *status)) return refuse(*refused);
   open_again(on, id, *status);

@@ -75,6 +75,13 @@ bool ends_parked_pause(const v1::MoveTask& command, const v1::TaskStatus& status
   return status.journal().has_parking() && command.has_delay_ms() && command.delay_ms() == 0;
 }
 
+/// Whether the move does nothing to the task's place but start its next attempt now.
+bool only_ends_pause(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+  if (!command.queue().empty() || command.has_priority() || !command.has_delay_ms() || command.delay_ms() != 0)
+    return false;
+  return status.journal().has_parking() || is_part_in_backoff(on, status);
+}
+
 std::optional<error> check_delay(const v1::MoveTask& command, const v1::TaskStatus& status) {
   if (!command.has_delay_ms() || ends_parked_pause(command, status)) return std::nullopt;
   if (status.plan_id() != 0)
@@ -176,14 +183,28 @@ std::string describe(const context& on, const v1::MoveTask& command) {
 
 }  // namespace
 
+bool is_part_in_backoff(const context& on, const v1::TaskStatus& status) {
+  return on.has(feature::hurried_steps) && (status.plan_id() != 0 || is_item(status)) &&
+         status.state() == v1::TASK_STATE_SCHEDULED && status.reason() == v1::REASON_RETRY_BACKOFF;
+}
+
+std::optional<error> check_task_move(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+  if (auto failure = changes_version(on, command) ? check_pin(on, command, status) : std::nullopt) return failure;
+  if (only_ends_pause(on, command, status) || !changes_place(command)) return std::nullopt;
+  if (auto failure = check_waits(on, status)) return failure;
+  if (auto failure = check_placement(on, command, status)) return failure;
+  if (auto failure = check_plan_queue(on, command, status)) return failure;
+  return check_delay(command, status);
+}
+
 v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   const task_id id{command.task_id()};
   if (const auto failure = check_move(on, command)) return refuse(*failure);
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
+  if (const auto failure = check_task_move(on, command, *status)) return refuse(*failure);
   const bool has_version = changes_version(on, command);
-  if (const auto failure = has_version ? check_pin(on, command, *status) : std::nullopt) return refuse(*failure);
-  const bool is_retry = command.queue().empty() && !command.has_priority() && ends_parked_pause(command, *status);
+  const bool is_retry = only_ends_pause(on, command, *status);
   if (is_retry || !changes_place(command)) {
     if (has_version) {
       change_version(on, id, *status, command.to_version());
@@ -193,10 +214,6 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
     if (has_version) outcome.clear_is_replay();
     return outcome;
   }
-  if (const auto failure = check_waits(on, *status)) return refuse(*failure);
-  if (const auto failure = check_placement(on, command, *status)) return refuse(*failure);
-  if (const auto failure = check_plan_queue(on, command, *status)) return refuse(*failure);
-  if (const auto failure = check_delay(command, *status)) return refuse(*failure);
 
   v1::TaskSpec spec = require_spec(on, id);
   const std::string queue = command.queue() == default_queue ? "" : command.queue();

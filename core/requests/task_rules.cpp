@@ -296,6 +296,13 @@ v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& up
   return outcome;
 }
 
+std::optional<error> check_task_cancel(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (status.state() == v1::TASK_STATE_CANCELED || status.cancel_requested()) return std::nullopt;
+  if (is_final(status.state())) return forbidden_transition(status.state(), v1::TASK_STATE_CANCELED);
+  if (status.is_sub_plan()) return belongs_to_step(on, id, "canceled");
+  return check_plan_has_begun(on, status);
+}
+
 v1::Outcome apply_cancel_task(context& on, const v1::CancelTask& command) {
   const ending how{v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, user_text(command.message())};
   return cancel_task_for(on, task_id{command.task_id()}, how, command.grace_ms(), !command.is_immediate());
@@ -314,9 +321,7 @@ v1::Outcome cancel_task_for(context& on, task_id id, const ending& how, std::int
     outcome.set_is_replay(true);
     return outcome;
   }
-  if (is_final(status->state())) return refuse(forbidden_transition(status->state(), v1::TASK_STATE_CANCELED));
-  if (status->is_sub_plan()) return refuse(belongs_to_step(on, id, "canceled"));
-  if (const auto waits = check_plan_has_begun(on, *status)) return refuse(*waits);
+  if (const auto failure = check_task_cancel(on, id, *status)) return refuse(*failure);
   if (may_undo && begin_undo(on, id, *status, how, grace_ms)) return accept(id, *status);
   if (status->is_plan_parent()) {
     cancel_plan_of_parent(on, id, how.reason, how.text);
@@ -330,24 +335,30 @@ v1::Outcome cancel_task_for(context& on, task_id id, const ending& how, std::int
   return accept(id, *status);
 }
 
+std::optional<error> check_task_retry(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (status.state() != v1::TASK_STATE_FAILED && status.state() != v1::TASK_STATE_CANCELED) {
+    return error{errc::failed_precondition,
+                 "the task is " + to_string(status.state()) + ": only failed and canceled tasks can be retried",
+                 {}};
+  }
+  if (status.is_plan_parent()) {
+    return error{errc::failed_precondition, "the task is the parent of a plan: retry the plan", {}};
+  }
+  if (is_item(status)) {
+    return error{
+        errc::failed_precondition,
+        reworded("the task is an array item: when the array has ended, retry the array to run its failed items again",
+                 "the task is an item: retry its array when that has ended, and all items that failed run again"),
+        {}};
+  }
+  return check_journal_retry(on, id, status);
+}
+
 v1::Outcome apply_retry_task(context& on, const v1::RetryTask& command) {
   const task_id id{command.task_id()};
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
-  if (status->state() != v1::TASK_STATE_FAILED && status->state() != v1::TASK_STATE_CANCELED) {
-    return refuse(errc::failed_precondition,
-                  "the task is " + to_string(status->state()) + ": only failed and canceled tasks can be retried");
-  }
-  if (status->is_plan_parent()) {
-    return refuse(errc::failed_precondition, "the task is the parent of a plan: retry the plan");
-  }
-  if (is_item(*status)) {
-    return refuse(
-        errc::failed_precondition,
-        reworded("the task is an array item: when the array has ended, retry the array to run its failed items again",
-                 "the task is an item: retry its array when that has ended, and all items that failed run again"));
-  }
-  if (const auto undone = check_journal_retry(on, id, *status)) return refuse(*undone);
+  if (const auto failure = check_task_retry(on, id, *status)) return refuse(*failure);
   if (const auto taken = retake_unique_key(on, id, *status)) return refuse(*taken);
   if (status->plan_id() != 0) {
     if (auto refusal = readmit_step(on, id, *status)) return std::move(*refusal);
@@ -363,23 +374,30 @@ void purge_single_task(context& on, task_id id, const v1::TaskStatus& status) {
   erase_task(on, id, status);
 }
 
+std::optional<error> check_task_purge(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (status.is_sub_plan()) return belongs_to_step(on, id, "purged");
+  if (is_item(status)) {
+    return error{errc::failed_precondition, "the task is an item and is purged with its array", {}};
+  }
+  if (status.plan_id() != 0) {
+    return error{errc::failed_precondition,
+                 "the task is a step and is purged with its plan, " + to_string(task_id{status.plan_id()}),
+                 {}};
+  }
+  if (!is_final(status.state())) {
+    return error{errc::failed_precondition,
+                 "the task is " + to_string(status.state()) +
+                     reworded(": only finished tasks can be purged", ": only final tasks can be purged"),
+                 {}};
+  }
+  return std::nullopt;
+}
+
 v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
   const task_id id{command.task_id()};
   const auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
-  if (status->is_sub_plan()) return refuse(belongs_to_step(on, id, "purged"));
-  if (is_item(*status)) {
-    return refuse(errc::failed_precondition, "the task is an item and is purged with its array");
-  }
-  if (status->plan_id() != 0) {
-    return refuse(errc::failed_precondition,
-                  "the task is a step and is purged with its plan, " + to_string(task_id{status->plan_id()}));
-  }
-  if (!is_final(status->state())) {
-    return refuse(errc::failed_precondition,
-                  "the task is " + to_string(status->state()) +
-                      reworded(": only finished tasks can be purged", ": only final tasks can be purged"));
-  }
+  if (const auto failure = check_task_purge(on, id, *status)) return refuse(*failure);
   // Or it would stay until the retention is over, and there may be many.
   if (on.has_level_19()) {
     const std::int64_t due = due_after(status->finished_unix_ms(), retention_of(on, *status));

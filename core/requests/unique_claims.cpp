@@ -8,6 +8,7 @@
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tasks/predecessor.hpp"
+#include "core/tasks/replaced_tasks.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -18,6 +19,7 @@ namespace {
 task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
   const stored_text text = hive_text(on, "a newer task took its unique key");
   const task_id before{status.after_task_id()};
+  mark_replaced(on, id);
   if (status.is_plan_parent()) {
     cancel_plan_of_parent(on, id, v1::REASON_CANCELED_BY_CLIENT, text);
   } else if (begin_undo(on, id, status, {v1::TASK_STATE_CANCELED, v1::REASON_CANCELED_BY_CLIENT, text})) {

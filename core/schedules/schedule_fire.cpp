@@ -1,3 +1,4 @@
+#include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
@@ -7,7 +8,10 @@
 #include "base/wording.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/queries/scoped_files.hpp"
+#include "core/records/limit_table.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/records/schedule_runs.hpp"
 #include "core/requests/plan_create.hpp"
 #include "core/requests/task_rules.hpp"
@@ -18,6 +22,7 @@
 #include "core/schedules/schedule_work.hpp"
 #include "core/schedules/schedules.hpp"
 #include "core/state/within_scope.hpp"
+#include "core/tasks/replaced_tasks.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/text_rules.hpp"
@@ -26,6 +31,7 @@ namespace hive::core {
 namespace {
 
 constexpr std::size_t canceled_max = 100;
+constexpr std::size_t moved_runs_max = 100;
 
 /// Each time has a trace of its own, if the schedule was made to be traced.
 void begin_trace(const context& on, const v1::ScheduledTime& time, v1::ScheduledWork& work) {
@@ -152,17 +158,18 @@ void end_schedule(context& on, v1::Schedule& schedule) {
   emit_schedule(on, "schedule.ended", schedule);
 }
 
+void skip_refused(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, const error& failure) {
+  const stored_text why =
+      failure.field.empty() ? hive_text(on, failure.message, to_string(failure.code)) : hive_text(on, failure);
+  skip_times(on, schedule, firing, 1,
+             hive_text(on, reworded("the task or plan was refused", "what it makes was refused"), "refused")
+                 .followed_by(": ", why));
+}
+
 /// Starts a time of the schedule, or says why that cannot be. Does not store.
 void fire_now(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing) {
   const v1::Outcome made = start_firing(on, schedule, firing);
-  if (!is_ok(made.status())) {
-    const error failure = to_error(made.status());
-    const stored_text why =
-        failure.field.empty() ? hive_text(on, failure.message, to_string(failure.code)) : hive_text(on, failure);
-    return skip_times(on, schedule, firing, 1,
-                      hive_text(on, reworded("the task or plan was refused", "what it makes was refused"), "refused")
-                          .followed_by(": ", why));
-  }
+  if (!is_ok(made.status())) return skip_refused(on, schedule, firing, to_error(made.status()));
   schedule.mutable_status()->set_firings(schedule.status().firings() + 1);
   note_fired(on, schedule, firing, made.id(), {});
   const std::uint64_t firings_max = schedule.spec().max_firings();
@@ -181,7 +188,10 @@ void cancel_runs(context& on, const v1::Schedule& schedule) {
     return runs.size() < canceled_max;
   });
   const stored_text why = hive_text(on, "the schedule " + in_quotes(schedule.spec().name()) + " has fired again");
-  for (const std::uint64_t run : runs) cancel_task(on, task_id{run}, why);
+  for (const std::uint64_t run : runs) {
+    mark_replaced(on, task_id{run});
+    cancel_task(on, task_id{run}, why);
+  }
 }
 
 void wait_in_line(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, std::uint32_t waiting_max) {
@@ -253,7 +263,57 @@ v1::Outcome fire_by_hand(context& on, v1::Schedule& schedule, const v1::Schedule
   return made;
 }
 
+/// A task cannot change its type, so a new run for the same time takes its place. Does not store the schedule.
+void replace_run(context& on, v1::Schedule& schedule, task_id id, const v1::TaskStatus& status,
+                 const v1::ScheduledTime& time) {
+  if (is_held(status.state()) || has_begun_run(status)) return;
+  mark_replaced(on, id);
+  cancel_task(on, id, hive_text(on, "its schedule now starts another function, and has replaced this run"));
+  v1::ScheduleFiring firing;
+  firing.set_fire_unix_ms(time.fire_unix_ms());
+  firing.set_fire_time(time.fire_time());
+  const v1::Outcome made = start_firing(on, schedule, firing, /*is_by_hand=*/true, time.takes_turns());
+  if (!is_ok(made.status())) return skip_refused(on, schedule, firing, to_error(made.status()));
+  if (time.takes_turns()) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());
+  note_fired(on, schedule, firing, made.id(), hive_text(on, "replaces " + to_string(id), "replaces=" + to_string(id)));
+}
+
+/// A module that is not known matches any other.
+bool is_same_function(const v1::TaskSpec& one, const v1::TaskSpec& other) {
+  return one.type() == other.type() &&
+         (one.type_module().empty() || other.type_module().empty() || one.type_module() == other.type_module());
+}
+
+void move_run(context& on, v1::Schedule& schedule, task_id id, const v1::TaskStatus& status) {
+  const v1::TaskSpec& wanted = schedule.spec().task();
+  const v1::TaskSpec spec = require_spec_without_payload(on, id);
+  if (!is_same_function(spec, wanted)) return replace_run(on, schedule, id, status, spec.made_for());
+  if (queue_row(spec.queue()) == queue_row(wanted.queue())) return;
+  v1::MoveTask move;
+  move.set_task_id(id.value);
+  move.set_queue(wanted.queue().empty() ? std::string{default_queue} : wanted.queue());
+  apply_move_task(on, move);  // refuses a run that a worker has
+}
+
 }  // namespace
+
+void move_waiting_runs(context& on, v1::Schedule& schedule) {
+  if (!on.has(feature::moved_runs) || !schedule.spec().has_task()) return;
+  const std::uint64_t changed_seq = std::strtoull(schedule.revision().c_str(), nullptr, 10);
+  std::vector<task_id> runs;
+  scan_runs(on.tables, schedule.id(), [&](task_id run, bool) {
+    runs.push_back(run);
+    return runs.size() < moved_runs_max;
+  });
+  const v1::TaskScope* const scope = scope_in(schedule.status());
+  for (const task_id id : runs) {
+    const auto status = load_status(on, id);
+    if (!status || is_final(status->state()) || status->is_plan_parent() || status->has_rerun()) continue;
+    if (status->created_seq() >= changed_seq) return;
+    if (scope == nullptr || scope_view{on.tables, *scope}.has_task(id.value, *status))
+      move_run(on, schedule, id, *status);
+  }
+}
 
 v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   auto schedule = load_schedule(on, command.schedule_id());
@@ -271,6 +331,7 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   }
   if (command.next_fire_unix_ms() != 0)
     set_next(on, *schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
+  move_waiting_runs(on, *schedule);  // a worker may have had one when the schedule changed
   if (command.fire_unix_ms() != 0) fire_by_policy(on, *schedule, firing);
   if (command.fire_unix_ms() == 0 && command.missed() == 0)
     emit_schedule(on, "schedule.changed", *schedule,

@@ -166,6 +166,7 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   emit_schedule(on, known ? "schedule.changed" : "schedule.created", schedule);
   hold_schedule_files(on, name, command);
   update_next(on, schedule, known ? known->spec() : schedule.spec(), command);
+  move_waiting_runs(on, schedule);
   // The new overlap policy may let backfilled runs start.
   if (first_waiting_run(on, schedule.id()).is_set()) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());
   store_schedule(on, schedule);

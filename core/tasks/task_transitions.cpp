@@ -37,6 +37,7 @@
 #include "core/tasks/key_terms.hpp"
 #include "core/tasks/label_index.hpp"
 #include "core/tasks/parked_index.hpp"
+#include "core/tasks/replaced_tasks.hpp"
 #include "core/tasks/signal_waiters.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/streams.hpp"
@@ -524,6 +525,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
     for (const std::uint64_t offset : offsets) on.tables.erase(table::task_log, key{}.u64(id.value).u64(offset));
   }
   release_unique_key(on, id, status, v1::Unique::ALWAYS);
+  erase_replacement_rows(on, id, status);
   release_task_files(on, id, status);
   if (status.has_lineage()) forget_outcome(on, status);
   on.tables.erase(table::task_spec, row);

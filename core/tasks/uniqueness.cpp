@@ -5,6 +5,7 @@
 #include "core/state/task_state.hpp"
 #include "core/tasks/key_terms.hpp"
 #include "core/tasks/predecessor.hpp"
+#include "core/tasks/replaced_tasks.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -39,17 +40,20 @@ void stand_behind(context& on, task_id after, task_id id, v1::TaskStatus& status
 void take_unique_key(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec) {
   status.set_unique_while(spec.unique().lasting());
   put_holder(on, id, spec.unique(), on.now);
+  replace_previous_task(on, id, spec.unique());
+}
+
+std::optional<error> check_key_retake(const context& on, task_id id, const v1::Unique& unique) {
+  const auto holder = find_unique_holder(on, unique.key());
+  if (!holder || *holder == id) return std::nullopt;
+  if (auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "task_id")) return foreign;
+  return key_is_held(unique, *holder, load_status(on, *holder).value_or(v1::TaskStatus{}), "task_id");
 }
 
 std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& status) {
   if (status.unique_while() == v1::Unique::WHILE_UNSPECIFIED) return std::nullopt;
   const v1::Unique unique = require_spec_without_payload(on, id).unique();
-  const auto holder = find_unique_holder(on, unique.key());
-  if (holder && *holder != id) {
-    if (auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "task_id")) return foreign;
-    const auto other = load_status(on, *holder);
-    return key_is_held(unique, *holder, other.value_or(v1::TaskStatus{}), "task_id");
-  }
+  if (auto taken = check_key_retake(on, id, unique)) return taken;
   put_holder(on, id, unique, on.now);
   resume_term(on, id, status, unique.key());
   if (on.has(feature::checked_successors)) status.clear_after_task_id();

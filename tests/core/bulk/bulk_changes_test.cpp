@@ -11,6 +11,31 @@ using namespace hive::core;
 namespace {
 
 struct bulk_fixture : limit_fixture {
+  using limit_fixture::limit_fixture;
+
+  std::uint64_t created_with_key(v1::Unique::OnConflict on_conflict) {
+    v1::TaskSpec keyed = spec();
+    keyed.mutable_unique()->set_key("price");
+    keyed.mutable_unique()->set_lasting(v1::Unique::ACTIVE);
+    keyed.mutable_unique()->set_on_conflict(on_conflict);
+    return created(keyed);
+  }
+  std::uint64_t failed_with_key(v1::Unique::OnConflict on_conflict) {
+    const auto id = created_with_key(on_conflict);
+    REQUIRE(leased(worker) == std::vector{id});
+    REQUIRE(is_ok(fail(worker, id, 1, /*is_retryable=*/false).status()));
+    return id;
+  }
+  /// Runs the change after a dry run, which must have the same counts.
+  v1::BulkChange run_as_promised(v1::BulkChange wanted) {
+    wanted.set_is_dry_run(true);
+    const v1::BulkChange promised = run(wanted);
+    wanted.set_is_dry_run(false);
+    v1::BulkChange done = run(wanted);
+    CHECK(promised.changed() == done.changed());
+    CHECK(promised.refused() == done.refused());
+    return done;
+  }
   static v1::BulkChange change(v1::BulkChange::Action action, const std::string& type = "analysis") {
     v1::BulkChange made;
     made.set_action(action);
@@ -188,4 +213,54 @@ TEST_CASE("a dry run does not keep to a rate, and of what has ended the newest 1
   v1::GetBulkChangeRequest request;
   request.set_id(first);
   CHECK_FALSE(get_bulk_change(hive.tables, request));
+}
+
+TEST_CASE("a dry run refuses the tasks that the bulk change refuses") {
+  const auto action = GENERATE(v1::BulkChange::ACTION_CANCEL, v1::BulkChange::ACTION_RETRY,
+                               v1::BulkChange::ACTION_PURGE, v1::BulkChange::ACTION_MOVE);
+  CAPTURE(action);
+  bulk_fixture hive;
+  hive.failed_with_key(v1::Unique::RETURN);
+  hive.created();
+  auto wanted = bulk_fixture::change(action);
+  wanted.mutable_filter()->add_states(v1::TASK_STATE_FAILED);
+  wanted.mutable_filter()->add_states(v1::TASK_STATE_QUEUED);
+  if (action == v1::BulkChange::ACTION_MOVE) wanted.set_queue("night");
+  const auto done = hive.run_as_promised(wanted);
+  CHECK(done.changed() == 1);
+  CHECK(done.refused() == 1);
+}
+
+TEST_CASE("the dry run of a bulk retry gives a unique key to only one task") {
+  bulk_fixture hive;
+  hive.failed_with_key(v1::Unique::RETURN);
+  hive.failed_with_key(v1::Unique::RETURN);
+  CHECK(hive.run_as_promised(bulk_fixture::change(v1::BulkChange::ACTION_RETRY)).changed() == 1);
+  CHECK(hive.run_as_promised(bulk_fixture::change(v1::BulkChange::ACTION_RETRY)).changed() == 0);
+}
+
+TEST_CASE("a bulk retry does not revive a task that a newer one has replaced") {
+  const auto on_conflict = GENERATE(v1::Unique::REPLACE, v1::Unique::RESTART);
+  const bool had_failed = GENERATE(false, true);
+  const std::uint32_t level = GENERATE(21U, 22U);
+  bulk_fixture hive{level};
+  const auto older = had_failed ? hive.failed_with_key(on_conflict) : hive.created_with_key(v1::Unique::RETURN);
+  const auto newest = hive.failed_with_key(on_conflict);
+  CHECK(hive.run(bulk_fixture::change(v1::BulkChange::ACTION_RETRY)).changed() == 1);
+  CHECK(hive.status(level == 22 ? newest : older).state() == v1::TASK_STATE_QUEUED);
+  hive.check_tables();
+}
+
+TEST_CASE("after its successor is purged, a replaced task can be retried by its id but not in bulk") {
+  bulk_fixture hive;
+  const auto older = hive.failed_with_key(v1::Unique::REPLACE);
+  REQUIRE(is_ok(hive.purge(hive.failed_with_key(v1::Unique::REPLACE)).status()));
+  const auto done = hive.run_as_promised(bulk_fixture::change(v1::BulkChange::ACTION_RETRY));
+  REQUIRE(done.refused() == 1);
+  CHECK_THAT(done.refusals(0).message(), Catch::Contains("a newer task has replaced it"));
+  CHECK(is_ok(hive.retry(older).status()));
+  REQUIRE(is_ok(hive.cancel(older).status()));
+  REQUIRE(is_ok(hive.purge(older).status()));
+  hive.check_tables();
+  CHECK(hive.tables.size(table::last_holder) == 0);
 }

@@ -95,3 +95,33 @@ TEST_CASE("a bulk cancel takes waiting tasks first, so that a freed slot starts 
   CHECK(on.bulk(id).changed() == 4);
   CHECK(on.bulk(id).looked_at() == 4);
 }
+
+TEST_CASE("a bulk move without delay ends the backoff of a step or item") {
+  const bool is_array = GENERATE(false, true);
+  const std::uint32_t level = GENERATE(21U, 22U);
+  current_plan_fixture on{level};
+  v1::PlanDocument plan = on.document({{"a"}});
+  v1::TaskSpec& task = *plan.mutable_steps(0)->mutable_task();
+  task.mutable_retry()->set_max_attempts(2);
+  task.mutable_retry()->set_backoff_initial_ms(60'000);
+  task.mutable_retry()->set_backoff_max_ms(60'000);
+  if (is_array) on.fan_out(task, 1, 0);
+  on.create(plan);
+  const step_names leased = on.lease();
+  on.fail(leased.at(0), /*is_retryable=*/true);
+  v1::BulkChange change = change_of_all(v1::BulkChange::ACTION_MOVE);
+  change.set_delay_ms(0);
+  on.run_bulk(change);
+  CHECK(on.lease() == (level == 22 ? leased : step_names{}));
+}
+
+TEST_CASE("the dry run of a bulk retry refuses a plan that is still running") {
+  current_plan_fixture on;
+  on.create(on.document({{"a"}}));
+  v1::BulkChange change = change_of_all(v1::BulkChange::ACTION_RETRY);
+  change.mutable_filter()->add_states(v1::TASK_STATE_RUNNING);
+  change.set_is_dry_run(true);
+  const v1::BulkChange promised = on.run_bulk(change);
+  CHECK(promised.changed() == 0);
+  CHECK(promised.refused() == 1);
+}

@@ -285,7 +285,9 @@ expectation task_model::move_task(const v1::MoveTask& command) {
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
   const bool ends_pause = task->journal.bugs != 0 && command.has_delay_ms() && command.delay_ms() == 0;
-  if (ends_pause && command.queue().empty() && !command.has_priority()) return retry_parked(id);
+  const bool ends_backoff = rules_level_ >= 22 && task->plan != 0 && task->reason == v1::REASON_RETRY_BACKOFF &&
+                            command.has_delay_ms() && command.delay_ms() == 0;
+  if ((ends_pause || ends_backoff) && command.queue().empty() && !command.has_priority()) return retry_parked(id);
   if (task->is_parent || is_held(task->state) || is_final(task->state)) return refuse(errc::failed_precondition);
   if (command.has_delay_ms() && task->plan != 0 && !ends_pause) return refuse(errc::failed_precondition);
   if (!command.queue().empty()) task->spec.set_queue(command.queue() == "default" ? "" : command.queue());

@@ -1,4 +1,4 @@
-// Setting a schedule again: a time that is due, traces, and the defaults of its queue.
+// Setting a schedule again: a time that is due, traces, the defaults of its queue, and waiting runs.
 #include "tests/core/plans/plan_fixture.hpp"
 #include "tests/core/schedules/schedule_fixture.hpp"
 
@@ -161,4 +161,60 @@ TEST_CASE("a schedule that level 19 stored keeps its values, also when it is set
   const v1::TaskSpec spec = on.fired_spec(is_plan);
   CHECK(spec.retry().max_attempts() == 9);
   CHECK(spec.timeouts().run_ms() == 0);
+}
+
+TEST_CASE("a schedule takes its waiting run along to another queue") {
+  const std::uint32_t level = GENERATE(21U, 22U);
+  schedule_fixture hive{{}, level};
+  v1::ScheduleSpec spec = hive.task_schedule("s");
+  const auto run = hive.fire(hive.made(spec, hive.now), hive.now, hive.now + 1'000).id();
+  spec.mutable_task()->set_queue("night");
+  REQUIRE(is_ok(hive.set(spec, hive.now + 1'000).status()));
+  CHECK(hive.runs() == std::vector{run});
+  CHECK(get_task(hive.tables, task_id{run}, false, false)->spec().queue() == (level == 22 ? "night" : ""));
+  hive.check_tables();
+}
+
+TEST_CASE("a schedule that starts another function replaces its waiting run") {
+  const bool has_other_type = GENERATE(false, true);
+  const bool is_backfill = GENERATE(false, true);
+  schedule_fixture hive;
+  v1::ScheduleSpec spec = hive.task_schedule("s");
+  spec.mutable_task()->set_type_module("shop");
+  v1::FireSchedule time = hive.firing(hive.made(spec, hive.now), hive.now, hive.now + 1'000);
+  time.set_is_by_hand(is_backfill);
+  time.set_is_backfill(is_backfill);
+  const auto old_run = hive.fire(time).id();
+  *(has_other_type ? spec.mutable_task()->mutable_type() : spec.mutable_task()->mutable_type_module()) = "billing";
+  REQUIRE(is_ok(hive.set(spec, hive.now + 1'000).status()));
+  REQUIRE(is_ok(hive.tick().status()));
+  CHECK(hive.status(old_run).state() == v1::TASK_STATE_CANCELED);
+  REQUIRE(hive.runs().size() == 1);
+  const auto run = get_task(hive.tables, task_id{hive.runs().front()}, false, false);
+  CHECK(run->status().state() == v1::TASK_STATE_QUEUED);
+  CHECK((has_other_type ? run->spec().type() : run->spec().type_module()) == "billing");
+  CHECK(run->spec().made_for().fire_time() == time.fire_time());
+  CHECK(hive.get().status().firings() == (is_backfill ? 0 : 1));
+  REQUIRE(is_ok(hive.purge(old_run).status()));
+  hive.check_tables();
+}
+
+TEST_CASE("a run that loses its worker after its schedule has moved follows at the next time") {
+  schedule_fixture hive;
+  v1::ScheduleSpec spec = hive.task_schedule("s");
+  const auto schedule = hive.made(spec, hive.now);
+  const auto run = hive.fire(schedule, hive.now, hive.now + 1'000).id();
+  const auto worker = hive.registered();
+  REQUIRE(hive.leased(worker) == std::vector{run});
+  spec.mutable_task()->set_queue("night");
+  spec.mutable_task()->set_type(GENERATE("analysis", "report"));
+  REQUIRE(is_ok(hive.set(spec, hive.now + 1'000).status()));
+  CHECK(hive.status(run).state() == v1::TASK_STATE_LEASED);
+  CHECK_FALSE(hive.status(run).cancel_requested());
+  REQUIRE(is_ok(hive.end_worker(worker, /*is_lost=*/true).status()));
+  hive.now += 1'000;
+  REQUIRE(is_ok(hive.fire(schedule, hive.now, hive.now + 1'000).status()));
+  REQUIRE(hive.runs().size() == 1);
+  CHECK(get_task(hive.tables, task_id{hive.runs().front()}, false, false)->spec().queue() == "night");
+  hive.check_tables();
 }

@@ -1,0 +1,46 @@
+#include "core/tasks/replaced_tasks.hpp"
+
+#include <string>
+
+#include "core/records/key_holder_rows.hpp"
+
+namespace hive::core {
+namespace {
+
+key replaced_task_row(task_id id) { return key{}.u8(static_cast<std::uint8_t>(key_term_part::replaced)).u64(id.value); }
+
+std::string newest_task_row(const v1::Unique& unique) {
+  return static_cast<char>(key_term_part::newest) + unique.key();
+}
+
+task_id find_newest_task(const context& on, const v1::Unique& unique) {
+  return task_id{read_u64(on.tables.get(table::last_holder, newest_task_row(unique)).value_or(""), 0)};
+}
+
+}  // namespace
+
+void mark_replaced(context& on, task_id id) {
+  if (on.has(feature::replaced_tasks)) on.tables.put(table::last_holder, replaced_task_row(id), {});
+}
+
+void replace_previous_task(context& on, task_id id, const v1::Unique& unique) {
+  const bool newest_wins = unique.on_conflict() == v1::Unique::REPLACE || unique.on_conflict() == v1::Unique::RESTART;
+  if (!newest_wins || !on.has(feature::replaced_tasks)) return;
+  if (const task_id previous = find_newest_task(on, unique); previous.is_set()) mark_replaced(on, previous);
+  on.tables.put(table::last_holder, newest_task_row(unique), key{}.u64(id.value));
+}
+
+bool is_replaced_task(const context& on, task_id id) {
+  return on.tables.get(table::last_holder, replaced_task_row(id)).has_value();
+}
+
+void erase_replacement_rows(context& on, task_id id, const v1::TaskStatus& status) {
+  const bool has_key = status.unique_while() != v1::Unique::WHILE_UNSPECIFIED;
+  if (!on.has(feature::replaced_tasks) || (!has_key && status.schedule_id() == 0)) return;
+  if (is_replaced_task(on, id)) on.tables.erase(table::last_holder, replaced_task_row(id));
+  if (!has_key) return;
+  const v1::Unique unique = require_spec_without_payload(on, id).unique();
+  if (find_newest_task(on, unique) == id) on.tables.erase(table::last_holder, newest_task_row(unique));
+}
+
+}  // namespace hive::core
