@@ -59,18 +59,21 @@ test("tasks that wait for a retry need attention, and only they are run now", as
   await page.getByRole("heading", { name: "queued" }).waitFor();
 
   await page.goBack();
+  await button(page, "Retry all…").click();
+  await page.getByText("5 matching tasks cannot be requeued:").waitFor();
+  await button(page, "Back").click();
   await button(page, "Run retries now").click();
-  await page.getByText("1 task in a plan or an array cannot be run early.").waitFor();
+  await button(page, "Run 4 now").waitFor();
   await checkLooks(page, "retries-dialog");
   await page.route("**/move", (route) => route.abort(), { times: 1 });
-  await button(page, "Run 3 now").click();
-  await page.getByText("Stopped after requeuing 0 of 3 tasks: The node is not responding.").waitFor();
+  await button(page, "Run 4 now").click();
+  await page.getByText("Stopped after requeuing 0 of 4 tasks: The node is not responding.").waitFor();
 
   await button(page, "Run retries now").click();
-  await button(page, "Run 3 now").waitFor();
+  await button(page, "Run 4 now").waitFor();
   await api("POST", `/tasks/${postponed}/move`, { delay_ms: 2 * hourMs });
-  await button(page, "Run 3 now").click();
-  await page.getByText("2 tasks requeued, 1 had changed in the meantime").waitFor();
+  await button(page, "Run 4 now").click();
+  await page.getByText("3 tasks requeued, 1 had changed in the meantime").waitFor();
   expect(await statesOf([first, second])).toEqual(["queued", "queued"]);
   expect(await statesOf([later, postponed, other])).toEqual(["scheduled", "scheduled", "scheduled"]);
   expect(faults).toEqual([]);

@@ -14,15 +14,12 @@ type Filter = Record<string, string>;
 const pageSize = 1_000;
 const tasksMax = 5_000;
 
-/** The node does not change the start of a plan's step or an array's item. */
-const canRunNow = (task: Task): boolean => isRetrying(task) && !task.status.plan_id && !task.array_task_id;
-
 /** The revision protects a task that has changed since it was read, such as one that somebody has postponed. */
 const moveOf = (task: Task) => ({ delay_ms: 0, expected_revision: task.revision });
 
-/** Shown only for a task whose backoff can be ended. */
+/** Shown only for a task that waits for a retry. */
 export function RunNowButton({ task, onDone }: { task: Task; onDone: () => void }) {
-  if (!canRunNow(task)) return null;
+  if (!isRetrying(task)) return null;
   return <Action isMain label="Run now" operation="MoveTasks" path={`/tasks/${task.id}/move`} body={moveOf(task)} done="Task requeued" onDone={onDone} />;
 }
 
@@ -63,9 +60,8 @@ function RunRetries({ filter, onClose }: { filter: Filter; onClose: () => void }
   if (found.problem) return <p class="problem">{found.problem.message}</p>;
   if (!found.isDone) return <p aria-live="polite">Counting…</p>;
 
-  const tasks = found.items.filter(canRunNow);
+  const tasks = found.items;
   if (done !== null) return <p>Requeuing {count(done + 1)} of {count(tasks.length)}. Keep this tab open.</p>;
-  const leftOut = found.items.length - tasks.length;
   const start = async () => {
     await runAll(tasks, setDone);
     if (isOpen.current) onClose();
@@ -75,7 +71,6 @@ function RunRetries({ filter, onClose }: { filter: Filter; onClose: () => void }
       <p>
         This will requeue <b>{plural(tasks.length, "task")}</b> waiting for a retry. Tasks that are scheduled for later keep their start time.
       </p>
-      {leftOut > 0 && <p class="quiet">{plural(leftOut, "task")} in a plan or an array cannot be run early.</p>}
       {found.next && <p class="quiet">These are the newest matches. Repeat this or narrow the filter to reach older ones.</p>}
       <footer>
         <Back onClick={onClose} />
