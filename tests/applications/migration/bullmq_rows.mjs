@@ -314,6 +314,20 @@ describe("duplicates", { concurrency: 3 }, () => {
     await pair.ran(["first"], ["first", "other type"]);
   });
 
+  compare("a lookup by key, and a hook at each submit", ["queue.getDeduplicationJobId", "queue.on"], async (pair) => {
+    const seen = [];
+    pair.queue.on("waiting", (job) => seen.push(job.data));
+    pair.app.onSubmit((submission) => void seen.push(submission.payload));
+    const { job, handle } = await pair.add("a", { deduplication: { id: "key" } }, { unique: "key" });
+    const kept = await pair.add("b", { jobId: "kept" }, { unique: { key: "kept", lasting: "always" } });
+    deepEqual(seen, ["a", "a", "b", "b"]);
+    deepEqual([await pair.queue.getDeduplicationJobId("key"), (await pair.task.find("key")).id], [job.id, handle.id]);
+    await pair.start();
+    await pair.ran(["a", "b"]);
+    deepEqual([await pair.queue.getDeduplicationJobId("key"), await pair.task.find("key")], [null, undefined]);
+    deepEqual([(await pair.queue.getJob("kept")).data, (await pair.task.find("kept")).id], ["b", kept.handle.id]);
+  });
+
   compare("throttling", ["The same with ttl"], async (pair) => {
     const add = (action) => pair.add(action, { deduplication: { id: "key", ttl: 5000 } }, options("The same with ttl"));
     await pair.start();

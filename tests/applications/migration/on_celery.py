@@ -32,6 +32,11 @@ def join(parts):
 
 
 @app.task(bind=True)
+def sender(self):
+    return self.request.headers["sender"]
+
+
+@app.task(bind=True)
 def busy(self):
     raise self.retry(countdown=30)
 
@@ -52,6 +57,12 @@ signals.task_prerun.connect(lambda **_: note("celery.around", "before"), weak=Fa
 signals.task_postrun.connect(lambda **_: note("celery.around", "after"), weak=False)
 signals.task_failure.connect(lambda exception, **_: note("celery.failure", repr(exception)), weak=False)
 signals.task_retry.connect(lambda reason, **_: note("celery.delay", reason.when), weak=False)
+
+
+@signals.before_task_publish.connect
+def submitted(headers, **_):
+    note("celery.submit")
+    headers["sender"] = "web"
 
 
 @signals.before_task_publish.connect

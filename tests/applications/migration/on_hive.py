@@ -27,6 +27,11 @@ def join(parts: list[str]) -> str:
     return job("".join(parts))
 
 
+@app.task
+def sender(ctx) -> str:
+    return ctx.labels["sender"]
+
+
 @app.task(max_attempts=4, retry_on=(OSError,))
 def busy() -> None:
     raise TaskError("busy", retry_after=30)
@@ -41,6 +46,12 @@ def halfway(ctx) -> None:
 @app.workflow
 async def delegate(ctx) -> str:
     return await ctx.call(plain, "inner")
+
+
+@app.on_submit
+def submitted(submission):
+    note("hive.submit")
+    submission.labels["sender"] = "web"
 
 
 @app.on_start

@@ -130,6 +130,24 @@ class TestTasks:
         assert celery_delays(lambda: old.app.send_task("shop.five_retries", ["OSError"])) == [180] * 5
         assert hive_delays(new.plain.handle(create_task("shop.five_retries", {"action": "OSError"}))) == [1, 2]
 
+    @rows("before_task_publish")
+    def test_the_submit_hook(self):
+        assert old.sender.delay().get(SECONDS) == new.sender.submit().result(SECONDS) == "web"
+        celery_delays(lambda: old.app.send_task(old.busy.name))
+        hive_delays(new.busy.handle(create_task("shop.busy", {})))
+        assert (len(notes("celery.submit")), len(notes("hive.submit"))) == (5, 1)
+
+    @rows("task_id=key")
+    def test_finding_a_task_by_a_key(self):
+        for _ in range(2):
+            old.plain.apply_async(["hold"], task_id="key")
+            new.plain.with_options(unique="key").submit("hold")
+        found = new.plain.find("key")
+        note("release")
+        finish_both()
+        assert old.plain.AsyncResult("key").get(SECONDS) == found.result(SECONDS) == "hold!"
+        assert (notes("celery").count("hold"), notes("hive").count("hold"), new.plain.find("key")) == (2, 1, None)
+
     @rows("Results", "An unknown task id")
     def test_stored_results(self):
         result, handle = old.plain.delay("a"), new.plain.submit("a")
