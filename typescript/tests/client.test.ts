@@ -149,6 +149,20 @@ test("a plan passes results on, and waits for an approval", async () => {
   expect((await collect(client.listPlans({ name_contains: "squares" }))).map(({ id }) => id)).toEqual([run.id]);
 });
 
+test("a failed plan throws the error of its step, also if it went on after the failure", async () => {
+  const fail = task("fail", { maxAttempts: 1 }, (message: string) => {
+    throw new RangeError(message);
+  });
+  await work([fail]);
+  for (const failure_policy of ["fail_fast", "continue"] as const) {
+    const plan = new PlanBuilder("failing", { failure_policy });
+    plan.call(fail, "fatal", { needs: [plan.call(fail, "allowed", { allowFailure: true })] });
+    const run = await client.submitPlan(plan);
+    const message = expect.stringContaining("fatal");
+    await expect(run.result()).rejects.toMatchObject({ taskId: run.id, errorType: "RangeError", message });
+  }
+});
+
 test("results that are too large for an assignment still reach the next step", async () => {
   const text = task("text", (letter: string) => letter.repeat(100_000));
   const sizes = task("sizes", (texts: string[]) => texts.map((one) => `${one[0]} ${one.length}`));

@@ -297,6 +297,23 @@ export class PlanHandle extends Handle {
     return step.partOf(await new Handle(this.client, (await this.step(step.name)).id, step.output).result());
   }
 
+  /** A plan has no error of its own, so it gets that of a failed step, as an array gets that of an item. */
+  protected override async failureOf(plan: Api.Task): Promise<TaskFailedError> {
+    if (plan.status.reason !== "plan_failed") return super.failureOf(plan);
+    const named = (await this.status()).failed_step_task_id; // the plan's message already quotes this one
+    const id = named || (await this.#firstFailedStep());
+    if (!id) return super.failureOf(plan);
+    const step = (await this.client.waitForTask(id)).status;
+    const reason_text = named ? plan.status.reason_text : `${plan.status.reason_text}; ${id}: ${step.reason_text}`;
+    return super.failureOf({ ...plan, status: { ...plan.status, reason_text, error: step.error } });
+  }
+
+  async #firstFailedStep(): Promise<string | undefined> {
+    for await (const { id, status } of this.client.listTasks({ plan_id: this.id, states: ["failed"] }))
+      if (id !== this.id && !status.allows_failure) return id;
+    return undefined;
+  }
+
   /** The task of one step. */
   async step(name: string): Promise<Handle> {
     for await (const step of this.steps())
