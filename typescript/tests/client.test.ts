@@ -83,7 +83,7 @@ test.each(["", "127.0.0.1:7119", "http://127.0.0.1:7119/api/v1"])("the URL '%s' 
 longTest("concurrent waits share requests, and an unknown id fails only its own", async () => {
   const handles = await Promise.all(Array.from({ length: 1001 }, (_, index) => square.submit(index)));
   await work([square]);
-  const requests = vi.spyOn(Client.connectionOf(client), "bytes");
+  const requests = vi.spyOn(globalThis, "fetch");
   onTestFinished(() => requests.mockRestore());
   const unknown = ["task-zzzzzzzzzzzzz", "task-0008000zzzzzz"].map((id) =>
     client.waitForTask(id).catch(({ code }) => code),

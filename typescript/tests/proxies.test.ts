@@ -49,49 +49,76 @@ async function startProxy(intercept?: (url: URL, response: ServerResponse) => bo
   return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, seen, open };
 }
 
-async function roundTrip(nodeUrl: string, proxyUrl: string): Promise<string> {
-  const env = childEnv({ HIVE_URL: nodeUrl, HTTP_PROXY: proxyUrl });
+async function roundTrip(nodeUrl: string, proxyUrl: string, exempt = ""): Promise<string> {
+  const env = childEnv({ HIVE_URL: nodeUrl, HTTP_PROXY: proxyUrl, NO_PROXY: exempt });
   const options = deno ? ["run", "--allow-all"] : !bun && readsProxyVariables ? ["--use-env-proxy"] : [];
   const words = [...options, pathOf("programs/round_trip.js")];
   return (await promisify(execFile)(process.execPath, words, { env, timeout: 50_000, killSignal: "SIGKILL" })).stdout;
 }
 
-test("a client and a worker both leave out the proxy if they can reach the node", async ({ skip }) => {
+test("an app's client and worker both leave out the proxy for a node in NO_PROXY", async ({ skip }) => {
   skip(!readsProxyVariables, NO_PROXIES);
   const proxy = await startProxy();
-  expect(await roundTrip(server.url, proxy.url)).toBe("task.completed hello Ada\n");
+  expect(await roundTrip(server.url, proxy.url, "127.0.0.1")).toBe("task.completed hello Ada\n");
   expect(proxy.seen).toEqual([]);
 });
 
-test("a client and a worker both use the proxy if only that reaches the node", async ({ skip }) => {
+test("an app's client and worker both use the proxy", async ({ skip }) => {
   skip(!readsProxyVariables, NO_PROXIES);
   const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
   expect(await roundTrip(`http://127.0.0.1:${closed}`, proxy.url)).toBe("task.completed hello Ada\n");
 });
 
-test("submits and reads use fetch only for a node that cannot be reached directly", async () => {
-  const hidden = `http://127.0.0.1:${await freePorts(1)}/hidden`;
+/** Sets the proxy variables, and replaces fetch with one that notes each path. */
+function stubProxy(): string[] {
+  const paths: string[] = [];
+  vi.stubEnv("NODE_USE_ENV_PROXY", "1");
+  vi.stubEnv("HTTPS_PROXY", server.url); // no request of these tests uses HTTPS
   const { fetch } = globalThis;
-  const proxy = vi.spyOn(globalThis, "fetch");
-  onTestFinished(() => proxy.mockRestore());
-  proxy.mockImplementation((url, options) => fetch(String(url).replace(hidden, server.url), options));
-  for (const url of [server.url, hidden]) {
-    expect(proxy).not.toHaveBeenCalled();
-    const handle = await new Client({ url, token: "", logger }).submit("mail");
-    expect((await handle.get()).spec.type).toBe("mail");
-  }
+  vi.stubGlobal("fetch", (url: string, options: RequestInit) => {
+    paths.push(new URL(url).pathname);
+    return fetch(url, options);
+  });
+  onTestFinished(() => void vi.unstubAllGlobals().unstubAllEnvs());
+  return paths;
+}
+
+test("a plain client submits directly and reads with fetch, even if an app shares it", async () => {
+  const paths = stubProxy();
+  const app = newApp();
+  app.client = client;
+  await app.client.submit("mail");
+  expect(paths.splice(0)).toHaveLength(1);
+  expect(app.client).toBe(app.client);
+  const handle = await client.submit("mail");
+  await handle.get();
+  expect(paths).toEqual([`/api/v1/tasks/${handle.id}`]);
 });
 
-test.each([200, 403])("a proxy that answers with its own %i page gets neither a call nor the token", async (status) => {
-  const url = `http://127.0.0.1:${await freePorts(1)}/behind-${status}`;
-  vi.stubEnv("HTTPS_PROXY", url);
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const proxy = vi.spyOn(globalThis, "fetch").mockImplementation(async () => new Response("<html>", { status }));
-  onTestFinished(() => proxy.mockRestore());
-  const call = new Client({ url, token: "secret", logger, timeout: 100 }).lastCursor();
-  await expect(call).rejects.toMatchObject({ code: "unavailable" });
-  await expect.poll(() => proxy.mock.calls.length).toBeGreaterThan(0);
-  expect(JSON.stringify(proxy.mock.calls)).not.toMatch(/secret|events/);
+test("a failed direct request says how to use the proxy, and is not sent there", async () => {
+  const url = `http://127.0.0.1:${await freePorts(1)}`;
+  const paths = stubProxy();
+  const submit = new Client({ url, token: "", logger, timeout: 100 }).submit("mail");
+  await expect(submit).rejects.toThrow("tried directly; to use the proxy, use an app's client");
+  expect(paths).toEqual([]);
+});
+
+test("a 504 ends a call that is not a long poll with deadline_exceeded", async () => {
+  const proxy = await startProxy((_, response) => Boolean(response.writeHead(504).end("<html>")));
+  const call = new Client({ url: proxy.url, token: "", logger }).findTask("key");
+  await expect(call).rejects.toMatchObject({ code: "deadline_exceeded" });
+  expect(proxy.seen).toHaveLength(1);
+});
+
+test("a caller's own wait is kept when its request is repeated", async () => {
+  const waits: unknown[] = [];
+  const proxy = await startProxy(
+    (url, response) => waits.push(url.searchParams.get("wait")) === 1 && Boolean(response.writeHead(502).end()),
+  );
+  const { id } = await client.submit("mail");
+  const options = { query: { wait: "5ms" }, waitMs: 5 };
+  await new Client({ url: proxy.url, token: "", logger }).request("GET", `/tasks/${id}`, options);
+  expect(waits).toEqual(["5ms", "5ms"]);
 });
 
 test.each([502, 504, "a reset"] as const)("waits go on although every long poll ends with %s", async (ending) => {

@@ -215,7 +215,7 @@ const CODE_OF_STATUS: Record<number, ErrorCode> = {
   429: "resource_exhausted",
   502: "unavailable",
   503: "unavailable",
-  504: "unavailable",
+  504: "deadline_exceeded",
 };
 
 /** A problem document, or the status of one item of a batch. */

@@ -23,8 +23,8 @@ import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { Connection, inPath, pause, type Query, REQUEST_OPTIONS, type RequestOptions } from "../http/connection.js";
-import { nodeSender } from "../http/send.js";
-import { CLIENT_OPTIONS, type ClientOptions, consoleLogger, readSettings } from "../http/settings.js";
+import { hasProxy, senderFor, sendWithFetch } from "../http/send.js";
+import { CLIENT_OPTIONS, type ClientOptions, consoleLogger, readSettings, type Settings } from "../http/settings.js";
 import { ITEM_MARKER } from "../base/markers.js";
 import {
   ARRAY_OPTIONS,
@@ -109,11 +109,15 @@ function documentWith(plan: PlanLike, choices: object): Api.PlanDocument {
   return { ...documentOf(plan), ...Object.fromEntries(given) };
 }
 
+/** The key of settings that are already checked, among a client's options. */
+const SETTINGS = Symbol("settings");
+
 /** Calls the nodes of one cluster. It retries a call on all of them when that is safe, and needs no closing. */
 export class Client {
   /** Uploads and downloads files and folders. */
   readonly files: Files;
   readonly #connection: Connection;
+  readonly #direct: Connection;
   /** By submit timeout, because the creates of a batch share theirs. */
   readonly #creators = new Map<number | undefined, Creator>();
   readonly #waiter: Waiter;
@@ -121,12 +125,14 @@ export class Client {
   constructor(options: ClientOptions = {}) {
     const logger = options.logger ?? consoleLogger;
     checkArguments("new Client", arguments, takes(CLIENT_OPTIONS), () => logger);
-    const settings = readSettings(options);
+    const settings = (options as { [SETTINGS]?: Settings })[SETTINGS] ?? readSettings(options);
     const renewFiles = (body: string, connection: Connection) => {
       const due = dueIn(body, connection);
       return due.length > 0 ? Files.renew(this.files, due) : undefined;
     };
-    this.#connection = new Connection(settings, logger, nodeSender(settings.tls), renewFiles);
+    const direct = new Connection(settings, logger, senderFor(settings), renewFiles);
+    this.#connection = settings.tls ? direct : new Connection(settings, logger, sendWithFetch, renewFiles);
+    this.#direct = direct; // fetch would add about a sixth to the time until a task starts
     this.#waiter = new Waiter(this.#connection);
     this.files = new Files(this.#connection);
   }
@@ -136,9 +142,9 @@ export class Client {
     return client.#connection;
   }
 
-  /** For handles, which cannot import this class. */
+  /** For requests, published state and streams, where fetch would add to the latency. */
   [CONNECTION](): Connection {
-    return this.#connection;
+    return this.#direct;
   }
 
   /** Calls any route below `/api/v1`, and logs the response's warnings. The type `Api` has the bodies. */
@@ -471,7 +477,7 @@ export class Client {
 
   async #create<Result>({ app, config }: TaskRef, spec: Api.TaskSpec): Promise<Handle<Result>> {
     const timeoutMs = app?.submitTimeoutMs();
-    const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#connection, timeoutMs);
+    const creator = this.#creators.get(timeoutMs) ?? new Creator(this.#direct, timeoutMs);
     this.#creators.set(timeoutMs, creator);
     const created = await creator.create(spec);
     if (app && created.holder_type) {
@@ -585,6 +591,19 @@ export function getClient(): Client {
   checkArguments("getClient", arguments, takes());
   defaultClient ??= new Client();
   return defaultClient;
+}
+
+const proxyClients = new WeakMap<Client, Client>();
+
+/** The client, or behind a proxy a copy whose requests all follow it. Other users of the client keep their routes. */
+export function followingProxy(client: Client): Client {
+  if (!hasProxy()) return client;
+  const { settings, logger } = Client.connectionOf(client);
+  if (settings.tls || settings.followsProxy) return client;
+  const options = { logger, [SETTINGS]: { ...settings, followsProxy: true } };
+  const copy = proxyClients.get(client) ?? new Client(options);
+  proxyClients.set(client, copy);
+  return copy;
 }
 
 /** The client of a task function's app, or else the default one. */

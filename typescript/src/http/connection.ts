@@ -7,7 +7,7 @@ import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal } from "
 import { isIdempotencyKey, isRejectFlag } from "../base/hazards.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
-import type { Incoming, Send } from "./send.js";
+import { hasProxy, type Incoming, type Send, sendWithFetch } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
 import { SlowLink } from "./slow_link.js";
 
@@ -139,6 +139,7 @@ async function noticeClosedConnections(): Promise<void> {
 
 function mayRepeat(request: Request, error: unknown): error is HiveError {
   if (request.onWait && hasCode(error, "resource_exhausted", "deadline_exceeded")) return true;
+  if (request.isPoll && request.waitMs && hasCode(error, "deadline_exceeded")) return true; // a proxy's 504
   // With a field, the error is about what was asked for, such as a full queue, and not about the node.
   if (hasCode(error, "resource_exhausted")) return !error.field;
   if (error instanceof NotReachedError || hasCode(error, "not_leader")) return true;
@@ -202,6 +203,8 @@ class Watchdog {
 export class Connection {
   readonly #send: Send;
   readonly #tokenOfFile: () => string | undefined;
+  /** Follows the URL in the message of a network error. */
+  readonly #routeNote: string;
   #current = 0;
   /** Once a request has succeeded, a proxy's refusal counts as an outage. */
   #wasAccepted = false;
@@ -214,6 +217,8 @@ export class Connection {
     readonly prepare?: (body: string, connection: Connection) => Promise<void> | undefined,
   ) {
     this.#send = send;
+    const skipsProxy = send !== sendWithFetch && !settings.followsProxy && hasProxy();
+    this.#routeNote = skipsProxy ? " (tried directly; to use the proxy, use an app's client without tls options)" : "";
     this.#tokenOfFile = watchedFile(settings.token ? undefined : settings.tokenFile, "tokenFile");
     this.#token();
   }
@@ -330,7 +335,7 @@ export class Connection {
     timeoutMs: number,
     endsAt = Number.POSITIVE_INFINITY,
   ): Promise<Buffer> {
-    const watchdog = new Watchdog(url, request.signal);
+    const watchdog = new Watchdog(url + this.#routeNote, request.signal);
     const link = request.allowsSlowLink
       ? new SlowLink(body, timeoutMs, endsAt, (ms) => this.#isAlive(url, request.signal, ms))
       : undefined;

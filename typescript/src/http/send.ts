@@ -1,13 +1,10 @@
 // Two ways to send one HTTP request.
 import http from "node:http";
 import https from "node:https";
-import type { Socket } from "node:net";
-import { routeTo } from "./route.js";
-import { type TlsOptions, watchedFile } from "./settings.js";
+import { type Settings, type TlsOptions, watchedFile } from "./settings.js";
 
 /** Less than nodes (75 s) and common proxies (60 s) allow, so that no request crosses their close on its way. */
 const IDLE_MS = 30_000;
-const CONNECT_MS = 10_000;
 
 export interface Outgoing {
   method: string;
@@ -65,20 +62,8 @@ function incoming(response: http.IncomingMessage): Incoming {
   };
 }
 
-/** Gives up on a dead machine while it is still certain that the request has not left. */
-function limitConnect(request: http.ClientRequest, socket: Socket): void {
-  if (!socket.connecting) return;
-  const expire = () => {
-    const error = Object.assign(new Error(`no connection within ${CONNECT_MS} ms`), { code: "EHOSTUNREACH" });
-    if (socket.connecting) request.destroy(error);
-  };
-  const timer = setTimeout(expire, CONNECT_MS);
-  socket.once("connect", () => clearTimeout(timer));
-  for (const event of ["response", "error", "close"]) request.once(event, () => clearTimeout(timer));
-}
-
 /** Unlike fetch, `node:http` takes a CA and a client certificate. It also needs less time for a request. */
-function directSender(tls: TlsOptions = {}): Send {
+export function nodeSender(tls: TlsOptions = {}): Send {
   const pool = { keepAlive: true, timeout: IDLE_MS };
   const plain = new http.Agent(pool);
   const secure = new https.Agent(pool); // a renewed certificate gets connections of its own
@@ -101,28 +86,21 @@ function directSender(tls: TlsOptions = {}): Send {
         request.destroy(signal.reason);
         reject(signal.reason); // Deno 2.5 emits no event for a request whose connection was cut
       });
-      request.on("socket", (socket) => limitConnect(request, socket));
       request.on("error", reject);
       request.on("response", (response) => resolve(incoming(response)));
       request.end(body);
     });
 }
 
-function unlessAborted<Value>(promise: Promise<Value>, signal: AbortSignal): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    signal.addEventListener("abort", () => reject(signal.reason));
-    promise.then(resolve, reject);
-  });
+/** For submits, messages, workers and relays, which avoid the cost of fetch unless they need its proxy. */
+export function senderFor({ tls, followsProxy }: Settings): Send {
+  return followsProxy ? sendWithFetch : nodeSender(tls);
 }
 
-/** How clients, workers and relays all reach their nodes. With TLS files, that is never through a proxy. */
-export function nodeSender(tls?: TlsOptions): Send {
-  const sendDirectly = directSender(tls);
-  if (tls) return sendDirectly;
-  return async (url, request) => {
-    const found = routeTo(url.slice(0, url.lastIndexOf("/api/v1/")));
-    const route = typeof found === "string" ? found : await unlessAborted(found, request.signal);
-    request.signal.throwIfAborted();
-    return route === "fetch" ? sendWithFetch(url, request) : sendDirectly(url, request);
-  };
+/** Whether a proxy variable is set, and fetch reads it. Node.js does so only on request. */
+export function hasProxy(): boolean {
+  const { env, versions } = process;
+  const isRequested = env.NODE_USE_ENV_PROXY === "1" || Reflect.get(http.globalAgent, "options")?.proxyEnv;
+  if (!isRequested && !versions.bun && !versions.deno) return false;
+  return ["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"].some((name) => env[name] || env[name.toLowerCase()]);
 }

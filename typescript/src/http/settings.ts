@@ -46,6 +46,8 @@ export interface Settings {
   tokenFile: string | undefined;
   tls: TlsOptions | undefined;
   timeoutMs: number;
+  /** Sends every request with fetch, so that the runtime applies its proxy variables to all of them. */
+  followsProxy?: boolean;
 }
 
 function checkedUrl(given: string): string {

@@ -3,7 +3,7 @@ import { errorOf, HiveError, hasCode, isNewerField, type Refusal } from "../base
 import { isRecord, Raw } from "../base/json.js";
 import type * as Api from "../generated/api.js";
 import { Connection, type Request } from "../http/connection.js";
-import { nodeSender, type Send } from "../http/send.js";
+import { type Send, senderFor } from "../http/send.js";
 import type { Logger, Settings } from "../http/settings.js";
 import type { Outcome, Row } from "./session.js";
 
@@ -75,7 +75,7 @@ export class Sender {
   #tryMs = TRY_MS;
 
   constructor(settings: Settings, logger: Logger) {
-    this.#connection = new Connection(settings, logger, withListRefusals(nodeSender(settings.tls)));
+    this.#connection = new Connection(settings, logger, withListRefusals(senderFor(settings)));
   }
 
   /** Throws `permission_denied` if the credentials cannot create tasks. */

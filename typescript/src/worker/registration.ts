@@ -1,4 +1,3 @@
-import http from "node:http";
 import { Worker as Thread } from "node:worker_threads";
 import { errorOf, HiveError, hasCode } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
@@ -147,7 +146,7 @@ export class Registration {
     const workerData: ThreadData = { ...worker, settings: connection.settings, memory: this.#shared.memory, started };
     // The thread needs none of the program's loaders and preloaded modules.
     const env: NodeJS.ProcessEnv = { ...process.env, NODE_OPTIONS: "" };
-    if (Reflect.get(http.globalAgent, "options")?.proxyEnv) env.NODE_USE_ENV_PROXY = "1"; // for --use-env-proxy
+    if (connection.settings.followsProxy) env.NODE_USE_ENV_PROXY = "1"; // in place of --use-env-proxy
     const options = { workerData, execArgv: [], env };
     this.#thread = new Thread(SESSION_THREAD_SOURCE, { ...options, eval: true });
     this.#thread.on("message", (message: ThreadMessage) => this.#heed(message));

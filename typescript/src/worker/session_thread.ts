@@ -6,7 +6,7 @@ import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { type HiveError, hasCode } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { backoffMs, Connection, NotReachedError } from "../http/connection.js";
-import { nodeSender } from "../http/send.js";
+import { senderFor } from "../http/send.js";
 import { Raw } from "../base/json.js";
 import { Offer } from "./offer.js";
 import { Routing } from "./routing.js";
@@ -24,7 +24,7 @@ const tell = (message: ThreadMessage) => worker.postMessage(message);
 const connection = new Connection(
   settings,
   { warn: (text) => tell({ kind: "warning", text }) },
-  nodeSender(settings.tls),
+  senderFor(settings),
 );
 const offer = new Offer(spec, (text) => connection.logger.warn(text));
 const routing = new Routing((text) => connection.logger.warn(text));

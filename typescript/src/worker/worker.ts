@@ -20,7 +20,7 @@ import { Client, clientOf } from "../client/client.js";
 import { JOURNAL_LEVEL } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import { Connection } from "../http/connection.js";
-import { nodeSender } from "../http/send.js";
+import { senderFor } from "../http/send.js";
 import type { OutboxDatabase } from "../outbox/database.js";
 import { Relay, SIGNALS } from "../outbox/relay.js";
 import { Engine, type EngineOptions } from "./engine.js";
@@ -293,7 +293,7 @@ export class Worker implements AsyncDisposable {
       workflows: workflowTypes(this.#tasks),
     };
     const { settings, logger } = Client.connectionOf(this[CLIENT]);
-    const connection = new Connection(settings, logger, nodeSender(settings.tls));
+    const connection = new Connection(settings, logger, senderFor(settings));
     this.#engine = new Engine({ ...this.#options, spec, tasks, connection });
     const relay = this.#newRelay(this[CLIENT])?.start();
     this.#isRunning = true;
