@@ -20,6 +20,13 @@ from hive_orchestration.django import HiveBackend, deferred, outbox, relaying
 from hive_orchestration.django import tasks_api as api
 from hive_orchestration.outbox import Relay
 
+app = hive.Hive("store", edition=2027)
+
+
+@app.task
+def double(number: int) -> int:
+    return 2 * number
+
 
 @pytest.fixture(autouse=True)
 def edition():
@@ -193,3 +200,16 @@ def test_the_worker_does_not_start_without_the_right_to_relay(node, monkeypatch)
 def test_a_wrong_option_is_named(options, message):
     with pytest.raises(ImproperlyConfigured, match=message):
         HiveBackend("default", {"OPTIONS": options})
+
+
+@pytest.mark.parametrize(("alias", "advice"), [("default", "outbox"), ("other", "outbox.using('other')")])
+def test_an_apps_function_is_not_sent_from_inside_a_transaction(node, alias, advice):
+    function = double.with_options(client=node.client)
+    with transaction.atomic(alias):
+        for send in (lambda: function.submit(1), lambda: function.map([1])):
+            with pytest.raises(hive.FailedPreconditionError) as refusal:
+                send()
+            assert f"{advice}.submit(double, ...)" in str(refusal.value)
+        transaction.on_commit(lambda: function.submit(1), alias)
+        hive.task("released")(double.function).submit(1)
+    assert [one.task_type for one in sent()] == ["released", "store.double"]

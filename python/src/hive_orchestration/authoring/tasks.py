@@ -27,6 +27,7 @@ from typing import (
     overload,
 )
 
+from ..base import framework
 from ..client import Client, KeyedHandle, client_at, get_client
 from ..client.handles import Handle, handles_of
 from ..client.messaging import check_start_options
@@ -146,7 +147,10 @@ class TaskFunction(Generic[P, Returned, Result]):
         return returned
 
     def submit(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
-        """Creates a task of this call. Blocks until it is on disk; in ``async def`` use :meth:`submit_async`."""
+        """Creates a task of this call. Blocks until it is on disk; in ``async def`` use :meth:`submit_async`.
+
+        Inside Django's ``atomic``, an app's function raises FailedPreconditionError: use the outbox there."""
+        self._check_transaction()
         clock = SubmitClock(self.submit_timeout)
         with clock:
             spec = self.spec_of(args, kwargs)
@@ -177,6 +181,7 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def map(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """A task for each element, as the builtin ``map`` makes a call for each; all are created together."""
+        self._check_transaction()
         clock = SubmitClock(self.submit_timeout)
         specs = self._specs(iterables, clock)
         if submit_hook is not None:
@@ -289,6 +294,13 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def _note_journal_use(self) -> None:
         self.has_used_journal = self.may_use_journal = True
+
+    def _check_transaction(self) -> None:
+        if framework.installed is None or not self.durable.has_edition:
+            return
+        # An eager task runs inside its caller's transaction, which it would not have on a worker.
+        if submit_hook is None or not context_for_call().task_id:
+            framework.installed.check_submit(getattr(self, "__name__", self._name))
 
     def _refuse_call_name(self) -> None:
         if self.call_name:

@@ -31,6 +31,8 @@ class Framework(NamedTuple):
     """The databases on which this thread is in a transaction."""
     capture_locale: Callable[[], Callable[[], None]]
     """Returns a function that activates the caller's language and time zone on another thread."""
+    check_submit: Callable[[str], None]
+    """Raises if a task of the named function, sent now, would miss this thread's transaction."""
 
 
 installed: Framework | None = None

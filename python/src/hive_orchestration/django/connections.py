@@ -14,7 +14,7 @@ from django.utils import timezone, translation
 
 from ..base.framework import Framework
 from ..errors import FailedPreconditionError
-from .transactions import open_transactions, raise_if_rolled_back, roll_back_since
+from .transactions import check_submit, open_transactions, raise_if_rolled_back, roll_back_since
 
 _log = logging.getLogger("hive_orchestration.django")
 
@@ -156,4 +156,5 @@ FRAMEWORK = Framework(
     inner_scope,
     open_transactions,
     _capture_locale,
+    check_submit,
 )
