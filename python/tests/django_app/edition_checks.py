@@ -2,6 +2,7 @@
 
 # ruff: noqa: F811 - the fixtures are imported
 
+import sqlite3
 from contextlib import closing, contextmanager
 from contextvars import ContextVar
 
@@ -213,3 +214,24 @@ def test_an_apps_function_is_not_sent_from_inside_a_transaction(node, alias, adv
         transaction.on_commit(lambda: function.submit(1), alias)
         hive.task("released")(double.function).submit(1)
     assert [one.task_type for one in sent()] == ["released", "store.double"]
+
+
+def begins_with_write_lock(alias="default"):
+    connection = connections[alias]
+    connection.close()
+    with closing(connection), transaction.atomic(alias), closing(sqlite3.connect("default.db", timeout=0)) as writer:
+        try:
+            writer.execute("BEGIN IMMEDIATE")
+        except sqlite3.OperationalError:
+            return True
+    return False
+
+
+def test_the_relay_cannot_take_sqlites_lock_during_a_transaction(monkeypatch):
+    assert begins_with_write_lock()
+    with override_settings(TASKS={"default": {"BACKEND": BACKEND}}):
+        assert not begins_with_write_lock()
+    monkeypatch.setitem(connections["other"].settings_dict, "NAME", "default.db")
+    assert not begins_with_write_lock("other")
+    monkeypatch.setitem(connections["default"].settings_dict, "OPTIONS", {"transaction_mode": "DEFERRED"})
+    assert not begins_with_write_lock()

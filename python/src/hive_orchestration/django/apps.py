@@ -10,6 +10,7 @@ from ..base import framework
 from .checks import check_tasks_setting
 from .connections import FRAMEWORK
 from .late_commits import guard_commits
+from .sqlite_locks import begin_immediately
 from .timeouts import use_web_timeout
 
 
@@ -25,4 +26,5 @@ class HiveConfig(AppConfig):
         checks.register(check_tasks_setting)
         framework.install(FRAMEWORK)
         connection_created.connect(guard_commits)
+        connection_created.connect(begin_immediately)
         use_web_timeout()
