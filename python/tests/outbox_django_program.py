@@ -14,11 +14,14 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
 from django.db import connections, transaction
+from django.test import override_settings
 from outbox_scene import created_values, echo
+from psycopg.errors import ReadOnlySqlTransaction
 
 from hive_orchestration import get_client
 from hive_orchestration.django import outbox
 from hive_orchestration.outbox import Relay
+from hive_orchestration.outbox.relay import describe_database_failure
 
 
 def greet(name: str) -> str:
@@ -55,6 +58,21 @@ def check_task_of_django() -> None:
     assert greet.get_result(task_id).kwargs == {"name": "you"}
 
 
+def check_read_only_transaction() -> None:
+    """As on a replica, it cannot hold a task's row. Nor does it keep the row out of a transaction that can."""
+    backend = {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2027}}
+    before = len(get_client().list_tasks())
+    with override_settings(TASKS={"default": backend}), transaction.atomic():
+        connections["default"].cursor().execute("SET TRANSACTION READ ONLY")
+        greet.enqueue("reader")
+        with transaction.atomic("other"):
+            greet.enqueue("writer")
+            assert outbox.using("other").status().waiting == 1
+        assert len(get_client().list_tasks()) == before
+    assert len(get_client().list_tasks()) == before + 1
+    assert "exclude a replica" in describe_database_failure(ReadOnlySqlTransaction())
+
+
 def main(databases: dict) -> None:
     """Without databases, only checks that the project still works."""
     settings.configure(
@@ -78,6 +96,7 @@ def main(databases: dict) -> None:
     assert created_values(get_client()) == [f"100% {alias}" for alias in aliases]
     if django.VERSION >= (5,):  # on Python 3.9, pip installs Django 4.2 and no backport of its tasks
         check_task_of_django()
+        check_read_only_transaction()
     with pytest.raises(ImproperlyConfigured, match="not in DATABASES"):
         outbox.database("missing")
     connections.close_all()

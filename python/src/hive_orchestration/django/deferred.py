@@ -24,6 +24,7 @@ from .relaying import outbox_aliases
 
 _KEY = re.compile("django-[0-9a-f]{8}-[0-9a-f]{32}")
 _ROW_OF_KEY = Sql("SELECT request, due_ms, error FROM hive_outbox WHERE task_key = :key", has_rows=True)
+_READ_ONLY = Sql("SHOW transaction_read_only", has_rows=True)
 
 _migrated: set[tuple[str, str]] = set()
 # Only Django's on_commit lists keep an entry alive, so a rollback removes it.
@@ -56,7 +57,9 @@ def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) ->
 
     ``send`` takes it to the node if none of these databases has an outbox.
     """
-    home = next(filter(_has_outbox, aliases), "")
+    writable = [alias for alias in aliases if not _is_read_only(alias)]
+    aliases = writable or aliases  # a read-only transaction has no rows that the task must wait for
+    home = next(filter(_has_outbox, writable), "")
     key = _key_prefix(home) + secrets.token_hex(16)
     spec = snapshot({**spec, "unique": {"key": key, "lasting": "always"}})
 
@@ -101,6 +104,14 @@ def find_unsent(key: str) -> Unsent | None:
 def _key_prefix(alias: str) -> str:
     """Django limits an id to 63 characters, which an alias could exceed."""
     return f"django-{zlib.crc32(alias.encode()):08x}-"
+
+
+def _is_read_only(alias: str) -> bool:
+    connection = connections[alias]
+    if connection.vendor != "postgresql":
+        return False
+    ((setting,),) = execute(connection, _READ_ONLY)
+    return bool(setting == "on")
 
 
 def _has_outbox(alias: str) -> bool:

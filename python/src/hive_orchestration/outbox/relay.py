@@ -158,6 +158,8 @@ def describe_database_failure(failure: Exception) -> str:
     text = f"{type(failure).__name__}: {first_line}"
     if type(failure).__name__ == "UndefinedTable" or "no such table" in text:  # SQLite has no code for this
         text += "; run your migrations, or python -m hive_orchestration outbox create DATABASE"
+    elif type(failure).__name__ == "ReadOnlySqlTransaction":
+        text += "; connect to the primary, or in Django, exclude a replica with a router's allow_migrate"
     return text
 
 
