@@ -29,6 +29,11 @@ def double(number: int) -> int:
     return 2 * number
 
 
+@app.task
+def delegate(number: int) -> int:
+    return double.submit(number).result()
+
+
 @pytest.fixture(autouse=True)
 def edition():
     for alias in connections:
@@ -235,3 +240,20 @@ def test_the_relay_cannot_take_sqlites_lock_during_a_transaction(monkeypatch):
     assert not begins_with_write_lock("other")
     monkeypatch.setitem(connections["default"].settings_dict, "OPTIONS", {"transaction_mode": "DEFERRED"})
     assert not begins_with_write_lock()
+
+
+def test_eager_mode_runs_an_apps_function_from_the_outbox_and_refuses_its_submit(hive_eager):
+    with transaction.atomic():
+        keys = [outbox.submit(delegate, number) for number in (1, 2)]
+        with pytest.raises(hive.FailedPreconditionError, match="inside a transaction"):
+            double.submit(1)
+    assert [outbox.find(key).result() for key in keys] == [2, 4]
+    assert outbox.status().waiting == 0
+
+
+def test_the_outbox_finds_an_enqueued_task_by_its_results_id(node):
+    with transaction.atomic():
+        result = tasks.echo.enqueue()
+    relay()
+    outbox.find(result.id).cancel()
+    assert status_of(result) == "FAILED"

@@ -16,6 +16,7 @@ from asgiref.sync import sync_to_async
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, connections
 
+from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
 from ..base.time_limit import time_limit
 from ..client.handles import Handle
@@ -38,10 +39,14 @@ class Outbox:
     is_alias_implied: bool = False
 
     def submit(self, function: Any, /, *args: Any, **kwargs: Any) -> str:
-        """Inserts a call of a task of hive or of Django in the current transaction, and returns its key."""
+        """Inserts a call of a task of hive or of Django in the current transaction, and returns its key.
+
+        In eager mode, an app's function runs in place instead."""
         if self.is_alias_implied:
             check_default_is_meant("outbox.using({}).submit(...)")
         connection = _connection(self.alias)
+        if tasks.submit_hook is not None and isinstance(function, TaskFunction) and function.durable.has_edition:
+            return submitting.submit_eagerly(function, args, kwargs)
         if isinstance(function, TaskFunction) or not hasattr(function, "get_backend"):
             return submitting.submit(connection, function, *args, **kwargs)
         return submitting.submit_spec(connection, prepare_call(function, args, kwargs).spec)

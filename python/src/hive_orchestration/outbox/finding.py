@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
 from ..client import Client, get_client
 from ..client.handles import Handle
 from ..errors import FailedPreconditionError, NotFoundError
 from ..messages.exchange import Steps, get, once
+from ..messages.records import EAGER_PREFIX
 from .connections import Rows, Sql, execute, execute_async
 from .submitting import checked_key
 from .table import KEY_LABEL
@@ -54,6 +56,8 @@ def _is_waiting(key: str, rows: Rows) -> bool:
 
 
 def _search(key: str, function: TaskFunction[Any, Any, Any] | None, client: Client) -> Steps[Handle[Any]]:
+    if tasks.submit_hook is not None and key.startswith(EAGER_PREFIX):
+        return function.handle(key, client) if function else Handle(key, client)
     query: dict[str, Any] = {"label": f"{KEY_LABEL}={key}", "newest_first": True, "limit": 1}
     while True:
         page = yield from once(get("/tasks", query))

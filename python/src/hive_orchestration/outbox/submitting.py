@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import json
 import logging
 import re
 import secrets
@@ -62,6 +63,12 @@ async def submit_async(
 def submit_spec(connection: Any, spec: Spec, *, key: str = "", has_edition: bool = False) -> str:
     """:func:`submit` for a spec, whose generated idempotency key is replaced by ``key`` or a new one."""
     return _insert(connection, *_request_of(spec, key, has_edition))
+
+
+def submit_eagerly(function: TaskFunction[Any, Any, Any], args: Any, kwargs: Any) -> str:
+    """For eager mode: runs the request that :func:`submit` would insert. The task's id serves as its key."""
+    _, request = _request_of_call(function, args, kwargs)
+    return str(function.submit_spec(json.loads(request)).task_id)
 
 
 def _insert(connection: Any, key: str, request: str) -> str:
