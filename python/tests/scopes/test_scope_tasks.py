@@ -3,9 +3,11 @@
 from typing import Any, List
 
 import pytest
+from file_rig import objects_in
 from journal_session import entry_key
 from message_session import Events
-from scope_scene import Json, Node, Team, Worker, as_task, new_name, refusal_code, refused, step
+from scope_scene import Json, Node, Team, Worker, as_task, file_ref, new_name, refusal_code, refused, sha256, step
+from waiting_for import eventually
 
 PROGRAM = {"type": "process", "payload": {"argv": ["true"]}}
 
@@ -287,3 +289,40 @@ def test_an_explanation_hides_the_failure_that_holds_a_shared_limit(team: Team, 
     assert "is held until" in why["summary"]
     outside.assert_hidden_in(why, outside.worker.name)
     assert outside.secret in team.admin.ask("ExplainTask", task_id=task)["summary"]
+
+
+def test_an_explanation_hides_the_task_for_which_units_are_reserved(team: Team, outside: Team) -> None:
+    limit = {"name": new_name("limit")}
+    team.admin.ask("SetLimit", {**limit, "max_running": 2, "reserve_after_ms": 1})
+    holder = outside.begin(limits=[limit])
+    large = outside.create(limits=[{**limit, "units": 2}])
+
+    def is_reserved() -> bool:
+        outside.create(limits=[limit])  # a reservation begins when a smaller task would overtake
+        if holder.poll():
+            holder.report(completed={})
+        return "are reserved" in team.admin.ask("ExplainTask", task_id=large)["summary"]
+
+    eventually(is_reserved, "units are reserved")
+    task = team.create(limits=[limit])
+    why = team.reader.ask("ExplainTask", task_id=task)
+    assert "are reserved for a task that has waited long" in why["summary"]
+    outside.assert_hidden_in(why, large)
+    assert large in team.admin.ask("ExplainTask", task_id=task)["summary"]
+
+
+def test_an_explanation_hides_the_task_that_made_a_lost_file(team: Team, outside: Team) -> None:
+    content = new_name("content").encode()
+    maker = outside.begin(outputs=[{"name": "out", "path": "out"}])
+    maker.report(completed={"files": [{"name": "out", "file": file_ref(outside.worker.upload(content))}]})
+    file = file_ref(team.submitter.upload(content))
+    task = team.create(input_files=[{"path": "in", "file": file}])
+    team.submitter.ask("CancelTasks", {}, task_id=task)
+    (piece,) = (path for path in objects_in(team.node.server.folder / "data/files") if sha256(content) in path.name)
+    piece.unlink()
+    refused(team.admin.send("GetPiece", tree=file["tree"], hash=sha256(content)), "data_loss")
+    made_by = maker.held["task_id"]
+    eventually(lambda: made_by in str(team.admin.ask("ExplainTask", task_id=task)), "the piece counts as lost")
+    why = team.reader.ask("ExplainTask", task_id=task)
+    assert "The input 'in' has lost a piece. Rerun the task that made it." in why["details"]
+    outside.assert_hidden_in(why, made_by)
