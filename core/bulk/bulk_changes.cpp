@@ -165,6 +165,17 @@ task_id whole_of(const context& on, task_id id, const v1::TaskStatus& status) {
   return is_item(status) ? task_id{read_array(on.tables, status.array_id()).task_id()} : id;
 }
 
+/// Whether a newer task has replaced this one, or an array, plan or workflow that it works for.
+bool is_replaced_work(const context& on, task_id id) {
+  while (const auto status = load_status(on, id)) {
+    if (is_replaced_task(on, id)) return true;
+    const task_id whole = whole_of(on, id, *status);
+    if (whole == id && status->parent().is_detached()) return false;
+    id = whole == id ? task_id{status->parent().task_id()} : whole;
+  }
+  return false;
+}
+
 /// The unique keys that the retries of a dry run would have taken in this tick, with their tasks.
 using retaken_keys = std::map<std::string, task_id>;
 
@@ -219,7 +230,7 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
     return refuse(errc::failed_precondition,
                   "the task is an entity that keeps its state: to reset it, purge it by its id", "change.filter");
   if (on.has(feature::replaced_tasks) && change.action() == v1::BulkChange::ACTION_RETRY && is_final(status.state()) &&
-      is_replaced_task(on, whole_of(on, id, status)))
+      is_replaced_work(on, id))
     return refuse(errc::failed_precondition, "a newer task has replaced it: to run it anyway, retry it by its id",
                   "change.filter");
   return change.is_dry_run() ? try_task(on, change, id, status, keys) : change_task(on, change, id, status);

@@ -90,9 +90,8 @@ void set_message(const context& on, v1::JournalEntry& entry, const stored_text& 
 stored_text failure_of_entry(const v1::JournalEntry& entry) {
   // Hive's own wording must not become part of a user's text.
   const stored_text message{entry.message(), entry.has_message_wording() ? &entry.message_wording() : nullptr};
-  if (message.code())
-    return message.followed_by("; ", user_text(describe_key(entry.key()) + ": " + message.user_part()));
-  return user_text(describe_key(entry.key())).followed_by(": ", message);
+  const stored_text named = user_text(describe_key(entry.key())).followed_by(": ", user_text(message.user_part()));
+  return message.code() ? message.followed_by("; ", named) : named;
 }
 
 void write_entry(const open_journal& journal, const v1::JournalEntry& entry, const v1::JournalEntry* before) {

@@ -24,6 +24,7 @@
 #include "core/state/within_scope.hpp"
 #include "core/tasks/replaced_tasks.hpp"
 #include "core/tasks/task_rows.hpp"
+#include "core/tasks/uniqueness.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -269,6 +270,7 @@ void replace_run(context& on, v1::Schedule& schedule, task_id id, const v1::Task
   if (is_held(status.state()) || has_begun_run(status)) return;
   mark_replaced(on, id);
   cancel_task(on, id, hive_text(on, "its schedule now starts another function, and has replaced this run"));
+  release_unique_key(on, id, status, v1::Unique::ALWAYS);
   v1::ScheduleFiring firing;
   firing.set_fire_unix_ms(time.fire_unix_ms());
   firing.set_fire_time(time.fire_time());
@@ -284,6 +286,15 @@ bool is_same_function(const v1::TaskSpec& one, const v1::TaskSpec& other) {
          (one.type_module().empty() || other.type_module().empty() || one.type_module() == other.type_module());
 }
 
+/// Whether the task is an unfinished run from before the schedule's last change, which the schedule may move.
+bool follows_schedule(const context& on, const v1::Schedule& schedule, task_id id, const v1::TaskStatus& status) {
+  if (!on.has(feature::moved_runs) || !schedule.spec().has_task()) return false;
+  if (is_final(status.state()) || status.is_plan_parent() || status.has_rerun()) return false;
+  if (status.created_seq() >= std::strtoull(schedule.revision().c_str(), nullptr, 10)) return false;
+  const v1::TaskScope* const scope = scope_in(schedule.status());
+  return scope == nullptr || scope_view{on.tables, *scope}.has_task(id.value, status);
+}
+
 void move_run(context& on, v1::Schedule& schedule, task_id id, const v1::TaskStatus& status) {
   const v1::TaskSpec& wanted = schedule.spec().task();
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
@@ -295,23 +306,30 @@ void move_run(context& on, v1::Schedule& schedule, task_id id, const v1::TaskSta
   apply_move_task(on, move);  // refuses a run that a worker has
 }
 
+/// [stores] A backfill can have more runs than an update moves, so each also follows when its turn comes. Returns
+/// whether the run has been replaced, which puts another one first.
+bool move_next_backfilled_run(context& on, v1::Schedule& schedule) {
+  const task_id id = first_waiting_run(on, schedule.id());
+  const auto status = id.is_set() ? load_status(on, id) : std::nullopt;
+  if (!status || !follows_schedule(on, schedule, id, *status)) return false;
+  move_run(on, schedule, id, *status);
+  if (first_waiting_run(on, schedule.id()) == id) return false;
+  store_schedule(on, schedule);
+  return true;
+}
+
 }  // namespace
 
 void move_waiting_runs(context& on, v1::Schedule& schedule) {
   if (!on.has(feature::moved_runs) || !schedule.spec().has_task()) return;
-  const std::uint64_t changed_seq = std::strtoull(schedule.revision().c_str(), nullptr, 10);
   std::vector<task_id> runs;
   scan_runs(on.tables, schedule.id(), [&](task_id run, bool) {
     runs.push_back(run);
     return runs.size() < moved_runs_max;
   });
-  const v1::TaskScope* const scope = scope_in(schedule.status());
   for (const task_id id : runs) {
     const auto status = load_status(on, id);
-    if (!status || is_final(status->state()) || status->is_plan_parent() || status->has_rerun()) continue;
-    if (status->created_seq() >= changed_seq) return;
-    if (scope == nullptr || scope_view{on.tables, *scope}.has_task(id.value, *status))
-      move_run(on, schedule, id, *status);
+    if (status && follows_schedule(on, schedule, id, *status)) move_run(on, schedule, id, *status);
   }
 }
 
@@ -361,6 +379,7 @@ void note_run(context& on, task_id id, const v1::TaskStatus& status, v1::TaskSta
 
 void on_schedule_start(context& on, std::uint64_t id) {
   auto schedule = load_schedule(on, id);
+  if (schedule && move_next_backfilled_run(on, *schedule)) return arm_timer(on, on.now, timer_kind::schedule_start, id);
   if (start_backfilled_run(on, id, schedule)) return;
   if (!schedule || schedule->status().waiting().empty() || first_run(on, id).is_set()) return;
   if (const std::uint32_t turns = schedule->status().regular_turns_left(); turns != 0)

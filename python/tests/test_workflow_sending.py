@@ -72,7 +72,9 @@ def test_sends_wait_in_order_until_a_canceled_entity_is_continued(scene):
     run.cancel()
     scene.ended(run)
     handle = order.submit()
-    assert "the message was not delivered" in scene.wait_parked(handle)
+    why = scene.wait_parked(handle)
+    assert "the message was not delivered" in why
+    assert why.endswith(("; step send:add", "; step send:add#2"))
     scene.client.retry_task(run.task_id)
     assert handle.result(SECONDS) == testing.replay(order, handle.journal()).result == 2
 
