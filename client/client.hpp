@@ -106,6 +106,7 @@ class async_client {
   future<v1::ListWebhooksResponse> list_webhooks(std::string name = {});
   future<void> read_barrier();
   future<v1::StatusResponse> status(std::uint32_t activity_periods = 0);
+  future<v1::GetTypeStatsResponse> type_stats(v1::GetTypeStatsRequest request = {});
   future<v1::CheckResponse> check();
   future<v1::ClusterStatusResponse> cluster_status();
   future<v1::ChangeClusterResponse> change_cluster(v1::ChangeClusterRequest request, milliseconds timeout);
@@ -375,6 +376,7 @@ class client {
   result<void> read_barrier();
   /// `activity_periods`: also what tasks did in the last so many times 5 s, at most 180.
   result<v1::StatusResponse> status(std::uint32_t activity_periods = 0);
+  result<v1::GetTypeStatsResponse> type_stats(v1::GetTypeStatsRequest request = {});
   /// Proves the node's tables consistent; takes seconds on a large node, so its timeout is ten minutes.
   result<v1::CheckResponse> check();
   /// The cluster as the connected node knows it; a node that stands alone says so in `role`.

@@ -14,6 +14,8 @@ enum class feature : std::uint32_t {
   ancestor_stops = 21,        // a cancel or pause holds nested work before its sweep gets there
   apply_sets = 21,            // definitions, schedules, queues, limits and webhooks record the set that applied them
   assertions = 21,            // a failed HIVE_ASSERT fails its command
+  attempt_filters = 22,       // a bulk change can select tasks by reason, error, version and failures
+  attempt_versions = 22,      // an attempt records its worker's version, and its last event has its run time
   attempts_left = 21,         // a worker is told how many more attempts may fail
   batched_gather = 21,        // an array gathers its items' output files within the row budget
   cached_item_counts = 21,    // an array counts the items that the cache has completed
@@ -24,12 +26,14 @@ enum class feature : std::uint32_t {
   checked_successors = 21,    // a replaced or retried task loses its place behind the holder of its unique key
   clamped_attempts = 22,      // a step that asks for too many attempts gets the limit
   completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
+  conditional_pauses = 22,    // a pause or resume of a schedule can depend on why it is paused
   deliveries = 22,            // a function sends to and asks any task, marks undos, and has persistent steps
   error_fields = 21,          // a failed step keeps its exception's arguments and fields
   error_origins = 22,         // an error group depends on where the exception was raised
   event_number_skips = 21,    // a restore skips the event numbers that may have been used
   exact_outputs = 21,         // an output that is stored as base64 is decoded, and one that cannot be read is not null
   failure_recovery = 21,      // a task whose rule throws ends with an internal error
+  fallback_attempts = 22,     // a task can name the attempts that it gets if its queue sets none
   family_throttling = 21,     // nested work is counted, and waits while too much of it is pending
   folder_parts = 21,          // a gathered folder that exceeds the limits of one tree is stored in parts
   frugal_eviction = 21,       // an upload that cannot fit evicts nothing from the cache
@@ -43,6 +47,7 @@ enum class feature : std::uint32_t {
   journal_digests = 21,       // entries keep digests, positions and flags, and can be opened, withdrawn and shielded
   kept_approvals = 21,        // a plan's rerun can carry over the answers to its approvals
   kept_limits = 21,           // a workflow keeps its units of concurrency limits while it waits
+  kept_signals = 22,          // a task that is canceled before it has taken a signal can keep its key
   label_index = 21,           // labels are indexed, and a bulk change skips the tasks that lack its labels
   large_arguments = 21,       // a plan's arguments may exceed 64 KiB, and the large ones get rows of their own
   large_listings = 21,        // a tree's listing may exceed level_20_listing_bytes_max
@@ -50,9 +55,11 @@ enum class feature : std::uint32_t {
   lineage_keys = 21,          // new plans record their lineage, use the full cache key, and choose a twin at its lease
   lost_work = 22,             // failed cleanups and dropped signals are listed among the failures
   marked_item_source = 21,    // an item's cache key covers the step that listed it, if a marker names that step
+  merged_keys = 22,           // an idempotency key can lead to the task that a unique key returned
   moved_runs = 22,            // a schedule takes its waiting runs along to another queue or type
   named_items = 21,           // an array can name its items, and take the items of an earlier array
   newer_syntax = 21,          // more units, counts and shell launchers are understood (base/syntax_scope.hpp)
+  outcome_retention = 22,     // a task or queue can have a retention for each outcome
   output_patterns = 21,       // an output's path can be a template or a glob
   own_sub_plan_pauses = 21,   // a client's pause of a sub-plan is independent of the plan above it
   paced_hold_checks = 21,     // the queue timeout of a held task is rechecked at most once a second
