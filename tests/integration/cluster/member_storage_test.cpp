@@ -275,13 +275,17 @@ TEST_CASE_METHOD(small_cluster,
         return status && status->storage_used_bytes() > status->storage_limit_bytes();
       },
       member_patience));
-  // Until then, results may rightly end a backup that pins their room.
   REQUIRE(eventually(
       [&] { return members.hived(members.wait_leader()).output().find("reports are waiting") != std::string::npos; },
       member_patience));
-  const auto backup = members.ctl({"backup", (members.folder() / "full.backup").string()});
-  INFO(backup.output);
-  CHECK(backup.status == 0);
+  // A checkpoint can still make room for more results, and those rightly end a backup that pins it.
+  CHECK(eventually(
+      [&] {
+        const auto backup = members.ctl({"backup", (members.folder() / "full.backup").string()});
+        if (backup.status != 0) REQUIRE_THAT(backup.output, Catch::Contains("running work needed the room"));
+        return backup.status == 0;
+      },
+      member_patience));
   purge_as_completed(ids);
 }
 
