@@ -16,8 +16,8 @@ constexpr const char* policy =
     "form-action 'none'; frame-ancestors 'none'";
 
 /// First parts of the paths that the page itself understands.
-constexpr std::array<std::string_view, 11> views{"tasks",  "plans",   "workers", "queues",      "limits", "schedules",
-                                                 "events", "cluster", "login",   "definitions", "search"};
+constexpr std::array<std::string_view, 12> views{"tasks",  "plans",   "workers", "queues",      "limits", "schedules",
+                                                 "events", "cluster", "login",   "definitions", "search", "types"};
 
 bool is_view(std::string_view path) {
   const std::string_view first = path.substr(1, path.find('/', 1) - 1);
