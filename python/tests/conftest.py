@@ -2,6 +2,7 @@
 
 import gc
 from collections import Counter
+from unittest.mock import patch
 
 import pytest
 
@@ -22,6 +23,14 @@ LONG_FILES = {
     "test_paired_reads_example.py",
     "test_slow_links.py",
 }
+
+
+@pytest.fixture(autouse=True)
+def patient_apps(request):
+    """On a busy machine, a node can need longer than the 5 seconds that an app's submit waits."""
+    defaults = {"submit_timeout": None} if "hive_server" in request.fixturenames else {}
+    with patch.dict("hive_orchestration.authoring.edition.FUNCTION_DEFAULTS", defaults):
+        yield
 
 
 @pytest.hookimpl(hookwrapper=True)

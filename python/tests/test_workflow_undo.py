@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, suppress
 
 import pytest
-from durable_scene import editions, in_all_modes, only_async, only_plain, scene  # noqa: F401
+from durable_scene import editions, in_all_modes, only_async, only_plain, scene, stop  # noqa: F401
 from file_rig import Rig
 from waiting_for import SECONDS, eventually
 
@@ -221,18 +221,21 @@ def test_a_run_that_a_cancel_cannot_reach_parks_and_undoes_after_a_fix(scene, mo
 
     def block(ctx):
         waiting.append(ctx._front().journal.machine.ledger)
-        return asyncio.Event().wait() if len(waiting) == 1 else ctx.signal("go")
+        return ctx.signal("go") if "fixed" in scene.notes() else asyncio.Event().wait()
 
     handle = order_of(scene, block).submit()
-    scene.work()
+    old = scene.work()
     eventually(lambda: waiting, "the function waits")
     handle.cancel()
     eventually(lambda: waiting[0].is_cancel_pending, "the worker knows of the cancel")
     with monkeypatch.context() as patch:
         patch.setattr(stalls, "STRICT_WAIT_SECONDS", 0)
         assert "cancel reaches it only at a journal call" in scene.wait_parked(handle)
+        stop(old)
+    scene.note("fixed")
     scene.client.retry_task(handle.task_id)
-    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund"])
+    scene.work()
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "fixed", "refund"])
 
 
 def test_local_blocks_of_a_loop_undo_in_reverse_order_even_if_one_undo_fails():

@@ -159,7 +159,6 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
     );
     expect(await bugOf(run)).toMatch(/the signal deposit cannot be handled, and is kept: .*503/);
     isFixed = true;
-    await run.move({ delay: 0 });
     expect(await account.request("balance")).toBe(0);
   });
 

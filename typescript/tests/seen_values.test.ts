@@ -190,8 +190,7 @@ test("a restart may pass on fields that a deployment has removed or begun to tra
 async function drop(run: Handle): Promise<void> {
   const [, id, name] = (await bugOf(run))?.match(/hivectl task signal (\S+) (\S+) && hivectl task retry \1$/) ?? [];
   expect(id).toBe(run.id);
-  await run.signal(name as string);
-  await run.retry();
+  await run.signal(name as string); // a retry would be refused if the automatic one came first
 }
 
 test("an operator drops a signal that has parked an entity, and a wider schema does not bring it back", async () => {
