@@ -6,6 +6,7 @@
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/records/journal_use.hpp"
+#include "core/state/attempt_end.hpp"
 #include "core/tasks/parked_index.hpp"
 #include "core/tasks/task_hooks.hpp"
 #include "core/tasks/task_transitions.hpp"
@@ -42,6 +43,7 @@ void pause_for_bug(context& on, task_id id, v1::TaskStatus& status, const std::s
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
   emit_task(on, "task.parked", id, status,
             {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = status.ran_ms()});
+  mark_attempt_end(on, status);
   store_status(on, id, status);
   admit_task(on, id, status);
 }

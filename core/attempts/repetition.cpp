@@ -9,6 +9,7 @@
 #include "core/plans/places.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/state/attempt_end.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/step_values.hpp"
 #include "core/steps/waits.hpp"
@@ -37,6 +38,7 @@ result<bool> ask(context& on, task_id id, const v1::TaskStatus& status, const st
 /// The step rests, and holds neither a worker nor a place. An item keeps its place among those of its array.
 void pause_step(context& on, task_id id, v1::TaskStatus& status, std::int64_t pause_ms) {
   if (status.has_journal()) renew_journal(on, id, status);
+  const bool was_on_worker = is_on_worker(status);
   transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_REPEATING);
   status.set_failures(0);
   status.set_workers_lost(0);
@@ -44,6 +46,7 @@ void pause_step(context& on, task_id id, v1::TaskStatus& status, std::int64_t pa
   status.set_due_unix_ms(due_after(on.now, pause_ms));
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
   emit_task(on, "task.repeated", id, status, {.due_unix_ms = status.due_unix_ms()});
+  if (was_on_worker) mark_attempt_end(on, status);
   if (is_item(status)) {
     store_status(on, id, status);
     admit_item(on, id, status);

@@ -23,6 +23,7 @@
 #include "core/plans/plan_changes.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/runs/run_options.hpp"
+#include "core/state/attempt_end.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/stopping.hpp"
 #include "core/tasks/task_hooks.hpp"
@@ -103,6 +104,7 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
   journal.summary().set_needed(needed);
   journal.summary().set_first_new_number(std::min(suspension.seen_number(), journal.summary().last_number()) + 1);
   emit_task(journal.on, "task.suspended", journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});
+  mark_attempt_end(journal.on, journal.status);
   if (needed == 0 || must_hear_of_drain(journal)) {
     wake(journal);
   } else if (is_cancel_pending(journal.status)) {
@@ -180,6 +182,7 @@ void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
     renew_journal(on, journal.id, journal.status);
   }
   emit_task(on, "task.restarted", journal.id, journal.status);
+  mark_attempt_end(on, journal.status);
   wake(journal);
   store_status(on, journal.id, journal.status);
 }

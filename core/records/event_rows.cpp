@@ -30,6 +30,9 @@ void set_numbers(v1::Event& event, std::uint64_t seq, const event_numbers& numbe
   v1::TaskEvent& task = *event.mutable_task();
   task.set_task_id(numbers[1]);
   task.set_step_index(static_cast<std::uint32_t>(numbers[2]));
+  // A pattern has ran_ms relative to wait_ms. The two are mostly equal, so run times do not make patterns differ.
+  if (task.has_ran_ms() && !task.is_published())
+    task.set_ran_ms(task.ran_ms() - task.wait_ms() + static_cast<std::int64_t>(numbers[3]));
   task.set_wait_ms(static_cast<std::int64_t>(numbers[3]));
   task.set_total_ms(static_cast<std::int64_t>(numbers[4]));
 }

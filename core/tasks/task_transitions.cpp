@@ -27,6 +27,7 @@
 #include "core/records/journal_use.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/runs/version_counts.hpp"
+#include "core/state/attempt_end.hpp"
 #include "core/state/machine_state.hpp"
 #include "core/state/retention.hpp"
 #include "core/tasks/array_task.hpp"
@@ -107,6 +108,7 @@ void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended,
   v1::PastAttempt& one = *past.Add();
   one.set_attempt(status.attempt());
   one.set_worker_id(status.worker_id());
+  one.set_worker_version(status.worker_version());
   one.set_queued_unix_ms(status.queued_unix_ms());
   one.set_leased_unix_ms(status.leased_unix_ms());
   one.set_started_unix_ms(status.started_unix_ms());
@@ -114,6 +116,15 @@ void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended,
   one.set_reason(reason);
   if (status.has_usage()) *one.mutable_usage() = status.usage();
   set_text(one, text.cut(past_text_bytes_max));
+}
+
+/// The task keeps a copy, because its worker can be purged, or register again with another version.
+void note_worker_version(const context& on, v1::TaskStatus& status) {
+  status.clear_worker_version();
+  const auto worker = on.state.workers.find(status.worker_id());
+  if (!on.has(feature::attempt_versions) || worker == on.state.workers.end()) return;
+  const std::string& version = worker->second.record.spec().version();
+  if (!version.empty()) status.set_worker_version(version);
 }
 
 /// Such a task is never queued. Its timer delivers the message.
@@ -247,9 +258,12 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
 
 void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                 const v1::TaskSpec* spec) {
+  const bool was_on_worker = is_on_worker(status);
   enter_ready(on, id, status, reason, text, spec);
-  if (status.state() == v1::TASK_STATE_QUEUED)
+  if (status.state() == v1::TASK_STATE_QUEUED) {
     emit_task(on, "task.queued", id, status, {.message = reason_text_of(status)});
+    if (was_on_worker) mark_attempt_end(on, status);
+  }
   const bool is_open_array = status.state() == v1::TASK_STATE_RUNNING;
   if (is_open_array) emit_task(on, "task.started", id, status);
   store_status(on, id, status);
@@ -262,6 +276,7 @@ void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reas
 void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how) {
   HIVE_ASSERT(on, is_final(how.state));
   const bool was_held = is_held(status.state());
+  const bool was_on_worker = is_on_worker(status);
   if (how.is_revoked && was_held) abandon_attempt(on, id, status, how.reason);
   const bool is_workflow = status.has_journal() && status.run().is_structured() && status.run().is_fixed();
   if (skips_cleanup(on, id, status, how)) {
@@ -299,6 +314,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
             {.message = reason_text_of(status),
              .wait_ms = was_held ? run_time(on, status) : 0,
              .total_ms = on.now - status.created_unix_ms()});
+  if (was_on_worker) mark_attempt_end(on, status);
   if (status.plan_id() == 0 && !is_item(status) && !status.is_sub_plan()) {
     arm_timer(on, due_after(on.now, retention_of(on, status)), timer_kind::retention, id.value);
   }
@@ -330,6 +346,7 @@ void fail_or_stall(context& on, task_id id, v1::TaskStatus& status, const ending
   status.clear_failure_reason();
   set_failure_text(status, {});
   emit_task(on, "task.parked", id, status, {.message = reason_text_of(status)});
+  mark_attempt_end(on, status);
   store_status(on, id, status);
   admit_task(on, id, status);
 }
@@ -363,6 +380,7 @@ void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worke
   status.set_reason(reason);
   set_reason_text(status, {});
   status.set_worker_id(worker.value);
+  note_worker_version(on, status);
   status.set_attempt(status.attempt() + 1);
   status.set_attempt_log_bytes(0);
   status.set_leased_unix_ms(on.now);
@@ -412,6 +430,7 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
   emit_task(on, "task.returned", id, status,
             {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
+  mark_attempt_end(on, status);
   store_status(on, id, status);
   admit_task(on, id, status);
 }
@@ -439,6 +458,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
     if (status.failures() < attempts_of(spec.retry(), on.state.limits) && is_in_retry_time(on, status, due)) {
       if (how.is_revoked) abandon_attempt(on, id, status, how.reason);
       const std::int64_t run_ms = run_time(on, status);
+      const bool was_on_worker = is_on_worker(status);
       transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_RETRY_BACKOFF, how.text);
       if (!status.past_attempts().empty()) status.mutable_past_attempts()->rbegin()->set_reason(how.reason);
       status.set_failure_reason(how.reason);
@@ -448,6 +468,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
       arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
       emit_task(on, "task.retry_scheduled", id, status,
                 {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
+      if (was_on_worker) mark_attempt_end(on, status);
       store_status(on, id, status);
       admit_task(on, id, status);
       return;

@@ -93,6 +93,8 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
     }
   }
   emit_task(on, "task.leased", id, status, {.wait_ms = on.now - status.queued_unix_ms()});
+  if (!status.worker_version().empty())
+    on.out.events.back().mutable_task()->set_worker_version(status.worker_version());
 }
 
 std::uint32_t lease_items(context& on, task_id id, v1::TaskStatus& array, receiver& to, std::uint32_t count_max) {
