@@ -1,25 +1,12 @@
 #include "metrics/activity.hpp"
 
 #include <algorithm>
-#include <cmath>
 #include <sstream>
 #include <string_view>
 #include <utility>
 
 namespace hive::metrics {
 namespace {
-
-constexpr double bucket_growth = 1.25;
-
-std::size_t bucket_of(std::int64_t wait_ms, std::size_t buckets) {
-  if (wait_ms <= 1) return wait_ms <= 0 ? 0 : 1;
-  const double place = std::ceil(std::log(static_cast<double>(wait_ms)) / std::log(bucket_growth));
-  return std::min(buckets - 1, static_cast<std::size_t>(place) + 1);
-}
-
-std::uint64_t end_of_bucket(std::size_t bucket) {
-  return bucket == 0 ? 0 : static_cast<std::uint64_t>(std::pow(bucket_growth, static_cast<double>(bucket - 1)));
-}
 
 template <class Count>
 void increase(v1::ActivityPeriod& period, Count get, void (v1::ActivityPeriod::*set)(std::uint64_t),
@@ -102,7 +89,7 @@ void activity::add_task(const v1::TaskEvent& event) {
     increase(now, &one::created, &one::set_created);
   } else if (name == "task.leased") {
     increase(now, &one::started, &one::set_started);
-    ++pending_waits_[bucket_of(event.wait_ms(), buckets)];
+    ++pending_waits_[bucket_of(event.wait_ms())];
   } else if (name == "task.completed") {
     increase(now, &one::completed, &one::set_completed);
   } else if (name == "task.failed") {
@@ -119,7 +106,12 @@ void activity::add(const v1::Event& event) {
   if (!event.has_task() && !is_plan) return;
   if (event.has_task() ? event.task().is_published() : event.workflow().is_published()) return;
   const std::lock_guard lock(mutex_);
+  // A restarted member can apply entries again. The time tells those from the events of a new cluster in this folder.
+  if (loaded_.seq != 0 && event.seq() <= loaded_.seq && event.time_unix_ms() <= loaded_.unix_ms) return;
+  if (event.seq() > counted_.seq || event.time_unix_ms() > counted_.unix_ms)
+    counted_ = {event.seq(), event.time_unix_ms()};
   ++changes_;
+  if (event.has_task()) types_.add(event.task(), event.time_unix_ms());
   move_to(event.time_unix_ms());
   if (event.has_task()) return add_task(event.task());
   increase(pending_, &v1::ActivityPeriod::created, &v1::ActivityPeriod::set_created, event.workflow().step_count());
@@ -137,6 +129,11 @@ void activity::read(std::size_t count, std::int64_t now_unix_ms,
     for (std::size_t i = periods.size() - std::min(count, periods.size()); i < periods.size(); ++i)
       *to.Add() = periods[i];
   }
+}
+
+type_activity activity::types() {
+  const std::lock_guard lock(mutex_);
+  return types_;
 }
 
 void activity::series::save(std::ostream& out) const {
@@ -167,12 +164,16 @@ bool activity::series::load(std::istream& in, std::int64_t length_ms, std::int64
 }
 
 std::string activity::save() {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (!has_begun_) return {};
   flush();
   std::ostringstream out;
   out << pending_.begin_unix_ms() << '\n';
   for (const series& one : series_) one.save(out);
+  out << counted_.seq << ' ' << counted_.unix_ms << '\n';
+  const type_activity by_type = types_;
+  lock.unlock();
+  by_type.save(out);
   return out.str();
 }
 
@@ -184,8 +185,14 @@ bool activity::load(const std::string& text, std::int64_t latest_unix_ms) {
   for (std::size_t i = 0; i < loaded.size(); ++i) {
     if (!loaded[i].load(in, lengths_ms[i], saved_unix_ms)) return false;
   }
+  log_position position;
+  type_activity by_type;
+  const bool has_types = !(in >> std::ws).eof();  // the text of release 1.2.0 ends here
+  if (has_types && !by_type.load(in >> position.seq >> position.unix_ms)) return false;
   const std::lock_guard lock(mutex_);
   series_ = std::move(loaded);
+  types_ = std::move(by_type);
+  counted_ = loaded_ = position;
   move_to(saved_unix_ms);
   return true;
 }

@@ -9,6 +9,8 @@
 #include <string>
 
 #include "hive/v1/api.pb.h"
+#include "metrics/duration_counts.hpp"
+#include "metrics/type_activity.hpp"
 
 namespace hive::metrics {
 
@@ -28,6 +30,8 @@ class activity {
   /// included, except before the first event.
   void read(std::size_t count, std::int64_t now_unix_ms, google::protobuf::RepeatedPtrField<v1::ActivityPeriod>& to,
             std::chrono::milliseconds length = period);
+  /// A copy of the history of each task type, so that reading it holds up no event.
+  type_activity types();
 
   /// The whole history as text; empty before the first event.
   std::string save();
@@ -39,8 +43,7 @@ class activity {
 
  private:
   static constexpr std::array<std::int64_t, 3> lengths_ms{5'000, 30'000, 600'000};
-  /// Waits by length: a bucket ends a quarter above the one before it.
-  static constexpr std::size_t buckets = 120;
+  static constexpr std::size_t buckets = duration_buckets;
   using histogram = std::array<std::uint64_t, buckets>;
 
   struct series {
@@ -52,6 +55,11 @@ class activity {
 
     std::deque<v1::ActivityPeriod> periods;
     histogram waits{};  // of the newest period
+  };
+
+  struct log_position {
+    std::uint64_t seq = 0;
+    std::int64_t unix_ms = 0;
   };
 
   void add_task(const v1::TaskEvent& event);
@@ -66,6 +74,9 @@ class activity {
   v1::ActivityPeriod pending_;
   histogram pending_waits_{};
   std::array<series, lengths_ms.size()> series_;
+  type_activity types_;
+  log_position counted_;  // the newest event so far
+  log_position loaded_;   // the newest event in the text of load()
 };
 
 }  // namespace hive::metrics

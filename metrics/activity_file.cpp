@@ -13,7 +13,7 @@
 namespace hive::metrics {
 namespace {
 
-constexpr std::uintmax_t activity_file_bytes_max = 256 << 10;
+constexpr std::uintmax_t activity_file_bytes_max = 64 << 20;
 /// A history from further in the future would collect all new events in its last period.
 constexpr std::int64_t activity_clock_slack_ms = 60'000;
 

@@ -391,6 +391,10 @@ async_client::future<v1::StatusResponse> async_client::status(std::uint32_t acti
   return ask(*channel_, std::move(request));
 }
 
+async_client::future<v1::GetTypeStatsResponse> async_client::type_stats(v1::GetTypeStatsRequest request) {
+  return ask(*channel_, std::move(request));
+}
+
 async_client::future<v1::CheckResponse> async_client::check() {
   return ask(*channel_, v1::CheckRequest{}, repeat::always, check_timeout);
 }

@@ -167,6 +167,9 @@ result<void> client::read_barrier() { return async().read_barrier().get(); }
 result<v1::StatusResponse> client::status(std::uint32_t activity_periods) {
   return async().status(activity_periods).get();
 }
+result<v1::GetTypeStatsResponse> client::type_stats(v1::GetTypeStatsRequest request) {
+  return async().type_stats(std::move(request)).get();
+}
 result<v1::CheckResponse> client::check() { return async().check().get(); }
 result<v1::ClusterStatusResponse> client::cluster_status() { return async().cluster_status().get(); }
 result<v1::ChangeClusterResponse> client::change_cluster(v1::ChangeClusterRequest request, milliseconds timeout) {

@@ -165,6 +165,9 @@ void channel::attempt(const call_ptr& one) {
     return finish(one, error{errc::unavailable, "the caller has closed its connection", {}});
   const link_session_ptr session = link_->current();
   if (!session) return park(one);
+  if (is_release_1_2_or_older(session->hello)) {
+    if (const auto adapted = adapt_to_release_1_2(one->content); !adapted) return finish(one, adapted.failure());
+  }
   if (!knows_calls(*session)) {
     if (const auto adapted = adapt_to_release_1_1(one->content); !adapted) return finish(one, adapted.failure());
   }

@@ -134,6 +134,12 @@ result<void> adapt_to_release_1_1(caf::message& request) {
   return {};
 }
 
+result<void> adapt_to_release_1_2(caf::message& request) {
+  const Message* const message = view_message(request);
+  if (dynamic_cast<const v1::GetTypeStatsRequest*>(message) != nullptr) return node_is_too_old();
+  return {};
+}
+
 bool uses_newer_fields(const caf::message& request) {
   const auto unpacked = unpack_message(request);
   return unpacked != nullptr && has_newer_field(*unpacked);

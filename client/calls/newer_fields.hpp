@@ -21,6 +21,8 @@ inline bool is_release_1_2_or_older(const v1::HelloResponse& hello) {
 
 /// Rewrites the request for a node of release 1.1.0 or older. Fails if such a node could not be told all of it.
 result<void> adapt_to_release_1_1(caf::message& request);
+/// The same for a node of release 1.2.0 or older.
+result<void> adapt_to_release_1_2(caf::message& request);
 
 /// Whether the request uses a field that release 1.0.0 does not know.
 bool uses_newer_fields(const caf::message& request);

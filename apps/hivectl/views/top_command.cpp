@@ -23,6 +23,8 @@ constexpr std::uint32_t periods_asked = 25;
 constexpr std::uint32_t rows_max = 100;
 constexpr std::int64_t hour_ms = 3'600'000;
 constexpr std::int64_t interval_ms_min = 100;
+constexpr std::int64_t top_period_ms_min = 60'000;
+constexpr std::int64_t top_period_ms_max = 12 * hour_ms;
 
 termios terminal_before{};
 
@@ -71,12 +73,19 @@ class whole_screen {
   }
 };
 
-result<top_facts> read_facts(client& connection) {
+result<top_facts> read_facts(client& connection, std::int64_t period_ms) {
   top_facts facts;
   auto status = connection.status(periods_asked);
   if (!status) return status.failure();
   facts.status = std::move(*status);
   if (auto cluster = connection.cluster_status()) facts.cluster = std::move(*cluster);
+  v1::GetTypeStatsRequest period;
+  period.set_period_ms(period_ms);
+  if (auto stats = connection.type_stats(period)) {
+    facts.type_stats = std::move(*stats);
+  } else if (stats.failure().code != errc::failed_precondition) {  // an older node lacks the call
+    return stats.failure();
+  }
   v1::ListPlansRequest plans;
   for (const auto state : {v1::PLAN_STATE_RUNNING, v1::PLAN_STATE_PAUSED, v1::PLAN_STATE_FAILING,
                            v1::PLAN_STATE_CANCELING, v1::PLAN_STATE_WAITING})
@@ -112,7 +121,8 @@ nlohmann::ordered_json facts_json(const top_facts& facts) {
           {"cluster", schema::to_json(facts.cluster)},
           {"plans", list(facts.plans)},
           {"workers", list(facts.workers)},
-          {"error_groups", list(facts.errors)}};
+          {"error_groups", list(facts.errors)},
+          {"type_stats", schema::to_json(facts.type_stats)}};
 }
 
 /// In one write, so that nothing flickers.
@@ -127,8 +137,8 @@ void show(const session& context, const std::vector<top_line>& lines, bool is_wh
   std::cout << text << (is_whole ? "\x1b[J" : "") << std::flush;
 }
 
-int show_once(const session& context, client& connection) {
-  const auto facts = read_facts(connection);
+int show_once(const session& context, client& connection, std::int64_t period_ms) {
+  const auto facts = read_facts(connection, period_ms);
   if (!facts) return fail(context, facts.failure());
   if (!context.out.is_table()) return print_data(context, facts_json(*facts));
   constexpr std::size_t lines_max = 1'000;
@@ -137,11 +147,11 @@ int show_once(const session& context, client& connection) {
   return 0;
 }
 
-int watch(const session& context, client& connection, std::chrono::milliseconds interval) {
+int watch(const session& context, client& connection, std::int64_t period_ms, std::chrono::milliseconds interval) {
   const whole_screen screen;
   std::vector<top_line> lines;
   do {
-    const auto facts = read_facts(connection);
+    const auto facts = read_facts(connection, period_ms);
     const auto [columns, rows] = whole_screen::size();
     if (facts) {
       lines = draw_top(*facts, columns, rows - 1);
@@ -161,22 +171,30 @@ int watch(const session& context, client& connection, std::chrono::milliseconds 
 void add_view_commands(CLI::App& app, session& context) {
   struct top_options {
     std::string interval = "2s";
+    std::string period = "15m";
     bool is_once = false;
   };
   auto options = std::make_shared<top_options>();
   auto* top = app.add_subcommand("top", "Show a live view of throughput, queue latency, workers, plans and failures.");
   top->add_option("--interval", options->interval, "Refresh interval, such as 500ms")->capture_default_str();
+  top->add_option("--period", options->period,
+                  "Compare each task type over this period with the one before, from 1m to 12h")
+      ->capture_default_str();
   top->add_flag("--once", options->is_once, "Print once and exit (the default when the output is not a terminal)");
   top->callback([&context, options] {
     context.action = [&context, options] {
       const auto interval = parse_duration_option(options->interval, "--interval");
       if (!interval) return fail(context, interval.failure());
       if (*interval < interval_ms_min) return fail_usage("--interval must be at least 100ms", "hivectl top --help");
+      const auto period = parse_duration_option(options->period, "--period");
+      if (!period) return fail(context, period.failure());
+      if (*period < top_period_ms_min || *period > top_period_ms_max)
+        return fail_usage("--period must be from 1m to 12h", "hivectl top --help");
       const auto connection = context.any_connection();
       if (!connection) return context.failed_status;
       const bool has_screen = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
-      if (options->is_once || !has_screen || !context.out.is_table()) return show_once(context, *connection);
-      return watch(context, *connection, std::chrono::milliseconds{*interval});
+      if (options->is_once || !has_screen || !context.out.is_table()) return show_once(context, *connection, *period);
+      return watch(context, *connection, *period, std::chrono::milliseconds{*interval});
     };
   });
   add_report_command(app, context);

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include "apps/hivectl/output/output.hpp"
 #include "apps/hivectl/output/progress.hpp"
@@ -131,6 +132,60 @@ list describe_types(const v1::StatusResponse& status) {
   return made;
 }
 
+/// "12/s", "30/min" or "4/h".
+std::string attempt_rate(const v1::TypeFigures& figures) {
+  if (figures.covered_ms() == 0) return "-";
+  if (figures.started() == 0) return "0";
+  const auto covered_ms = static_cast<std::uint64_t>(figures.covered_ms());
+  const auto per = [&](std::uint64_t unit_ms) { return (figures.started() * unit_ms + covered_ms / 2) / covered_ms; };
+  if (per(1'000) >= 10) return std::to_string(per(1'000)) + "/s";
+  if (per(60'000) >= 10) return std::to_string(per(60'000)) + "/min";
+  return per(3'600'000) == 0 ? "<1/h" : std::to_string(per(3'600'000)) + "/h";
+}
+
+std::string failed_share(const v1::TypeFigures& figures) {
+  const std::uint64_t ended = figures.attempts_ended();
+  if (ended == 0) return "-";
+  const std::uint64_t percent = (figures.attempts_failed() * 100 + ended / 2) / ended;
+  return percent == 0 && figures.attempts_failed() != 0 ? "<1%" : std::to_string(percent) + "%";
+}
+
+std::string describe_figures(const std::string& name, const v1::TypeFigures& figures) {
+  const auto cell = [](bool is_known, std::int64_t ms, std::size_t width) {
+    return right(is_known ? format_duration_ms(ms) : "-", width);
+  };
+  const bool has_waits = figures.started() != 0;
+  const bool has_runs = figures.attempts_ended() > figures.attempts_failed();
+  return padded(name, 24) + right(attempt_rate(figures), 9) + right(failed_share(figures), 7) +
+         cell(has_waits, figures.wait_p50_ms(), 9) + cell(has_waits, figures.wait_p95_ms(), 7) +
+         cell(has_runs, figures.run_p50_ms(), 8) + cell(has_runs, figures.run_p95_ms(), 7);
+}
+
+/// A row for each type, and below it one for the period before. Types that need attention come first, then busy ones.
+list describe_attempts(const v1::GetTypeStatsResponse& stats) {
+  list made{padded("ATTEMPTS", 24) + "     RATE FAILED WAIT P50    P95 RUN P50    P95", {}};
+  std::vector<const v1::TypeStats*> types;
+  for (const v1::TypeStats& type : stats.types()) types.push_back(&type);
+  const auto rank = [](const v1::TypeStats* type) {
+    return std::pair{type->is_failing() || type->is_slower(), type->current().started()};
+  };
+  std::stable_sort(types.begin(), types.end(),
+                   [&](const auto* one, const auto* other) { return rank(one) > rank(other); });
+  for (const v1::TypeStats* type : types) {
+    std::string row = describe_figures(type->type(), type->current());
+    if (type->is_failing()) row += "  FAILING";
+    if (type->is_slower()) row += "  SLOWER";
+    if (type->retrying() != 0)
+      row += "  " + std::to_string(type->retrying()) + (stats.is_retrying_partial() ? "+" : "") + " retrying";
+    made.rows.push_back(std::move(row));
+    if (type->previous().covered_ms() != 0)
+      made.rows.push_back(describe_figures("  before " + type->since_version(), type->previous()));
+  }
+  if (stats.untracked_attempts() != 0)
+    made.rows.push_back("attempts of other types: " + std::to_string(stats.untracked_attempts()));
+  return made;
+}
+
 list describe_plans(const std::vector<v1::Plan>& plans) {
   list made{padded("PLAN", 24) + "  " + padded("STATE", 10) + "  STEPS", {}};
   for (const v1::Plan& plan : plans) {
@@ -174,8 +229,8 @@ std::vector<top_line> draw_top(const top_facts& facts, std::size_t columns, std:
     drawn.push_back({std::string{cut_to_width(one_line(text), columns)}, is_heading});
   };
   for (const std::string& line : describe_all(facts)) add(line, drawn.empty());
-  std::vector<list> lists{describe_types(facts.status), describe_plans(facts.plans), describe_workers(facts.workers),
-                          describe_errors(facts.errors)};
+  std::vector<list> lists{describe_attempts(facts.type_stats), describe_types(facts.status),
+                          describe_plans(facts.plans), describe_workers(facts.workers), describe_errors(facts.errors)};
   std::erase_if(lists, [](const list& one) { return one.rows.empty(); });
   for (std::size_t i = 0; i < lists.size(); ++i) {
     // A blank line and the heading of each; what a short list leaves free is for those behind it.

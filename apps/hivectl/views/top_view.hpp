@@ -13,7 +13,8 @@ namespace hive::hivectl {
 struct top_facts {
   v1::StatusResponse status;
   v1::ClusterStatusResponse cluster;
-  std::vector<v1::Plan> plans;  // under way
+  v1::GetTypeStatsResponse type_stats;  // empty if the node is too old
+  std::vector<v1::Plan> plans;          // under way
   std::vector<v1::Worker> workers;
   std::vector<v1::ErrorGroup> errors;  // of the last hour
 };

@@ -1,0 +1,129 @@
+#include "metrics/attempt_history.hpp"
+
+#include <algorithm>
+#include <array>
+#include <istream>
+#include <ostream>
+#include <utility>
+
+namespace hive::metrics {
+namespace {
+
+struct resolution {
+  std::int64_t period_ms_max;
+  std::int64_t step_ms;  // a multiple of the one before
+};
+constexpr std::array<resolution, 4> resolutions{
+    {{300'000, 5'000}, {900'000, 30'000}, {3'600'000, 120'000}, {attempt_history::period_ms_max, 600'000}}};
+
+/// The finest step that a read can still need at this age; 0 if no read can. A read has two periods, and each begins up
+/// to a step early.
+std::int64_t step_ms_at_age(std::int64_t age_ms) {
+  for (const resolution& one : resolutions) {
+    if (age_ms <= 2 * (one.period_ms_max + one.step_ms)) return one.step_ms;
+  }
+  return 0;
+}
+
+}  // namespace
+
+std::int64_t attempt_history::step_ms_of(std::int64_t period_ms) {
+  for (const resolution& one : resolutions) {
+    if (period_ms <= one.period_ms_max) return one.step_ms;
+  }
+  return resolutions.back().step_ms;
+}
+
+void attempt_history::span::add(const span& other) {
+  completed += other.completed;
+  failed += other.failed;
+  waits.add(other.waits);
+  runs.add(other.runs);
+}
+
+void attempt_history::add(const v1::TaskEvent& event, std::int64_t unix_ms) {
+  constexpr std::int64_t step_ms = resolutions.front().step_ms;
+  const bool is_start = !event.has_ran_ms();
+  const bool is_deployment = is_start && versions_.note_attempt(event.worker_version(), unix_ms);
+  if (spans_.empty() || is_deployment || unix_ms / step_ms != last_unix_ms() / step_ms) {
+    merge_old_spans(unix_ms);
+    spans_.emplace_back().begin_unix_ms = unix_ms;
+  }
+  span& newest = spans_.back();
+  if (is_start) {
+    newest.waits.add(event.wait_ms());
+  } else if (event.is_attempt_failed()) {
+    ++newest.failed;
+  } else {
+    newest.runs.add(event.ran_ms());
+    if (event.state() == v1::TASK_STATE_COMPLETED) ++newest.completed;
+  }
+}
+
+void attempt_history::merge_old_spans(std::int64_t now_unix_ms) {
+  const auto deployed = deployed_unix_ms();
+  std::vector<span> kept;
+  kept.reserve(spans_.size() + 1);
+  for (span& one : spans_) {
+    const std::int64_t step_ms = step_ms_at_age(now_unix_ms - one.begin_unix_ms);
+    if (step_ms == 0) continue;
+    const bool shares_step = !kept.empty() && kept.back().begin_unix_ms / step_ms == one.begin_unix_ms / step_ms;
+    if (shares_step && one.begin_unix_ms != deployed) {
+      kept.back().add(one);
+    } else {
+      kept.push_back(std::move(one));
+    }
+  }
+  spans_ = std::move(kept);
+}
+
+std::vector<attempt_history::span>::const_iterator attempt_history::first_from(std::int64_t unix_ms) const {
+  return std::ranges::lower_bound(spans_, unix_ms, {}, &span::begin_unix_ms);
+}
+
+std::optional<std::int64_t> attempt_history::deployed_unix_ms() const {
+  const auto first = versions_.all().empty() ? spans_.end() : first_from(versions_.all().back().unix_ms);
+  return first == spans_.end() ? std::nullopt : std::optional{first->begin_unix_ms};
+}
+
+v1::TypeFigures attempt_history::sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const {
+  span all;
+  for (auto one = first_from(from_unix_ms); one != spans_.end() && one->begin_unix_ms < to_unix_ms; ++one)
+    all.add(*one);
+  v1::TypeFigures figures;
+  figures.set_begin_unix_ms(from_unix_ms);
+  figures.set_started(all.waits.total());
+  figures.set_completed(all.completed);
+  figures.set_attempts_ended(all.runs.total() + all.failed);
+  figures.set_attempts_failed(all.failed);
+  figures.set_wait_p50_ms(all.waits.percentile_ms(50));
+  figures.set_wait_p95_ms(all.waits.percentile_ms(95));
+  figures.set_run_p50_ms(all.runs.percentile_ms(50));
+  figures.set_run_p95_ms(all.runs.percentile_ms(95));
+  return figures;
+}
+
+void attempt_history::save(std::ostream& out) const {
+  versions_.save(out);
+  out << spans_.size() << '\n';
+  for (const span& one : spans_) {
+    out << one.begin_unix_ms << ' ' << one.completed << ' ' << one.failed;
+    one.waits.save(out);
+    one.runs.save(out);
+    out << '\n';
+  }
+}
+
+bool attempt_history::load(std::istream& in) {
+  std::size_t count = 0;
+  if (!versions_.load(in) || !(in >> count)) return false;
+  for (; count > 0; --count) {
+    span one;
+    in >> one.begin_unix_ms >> one.completed >> one.failed;
+    if (!one.waits.load(in) || !one.runs.load(in) || one.begin_unix_ms < last_unix_ms()) return false;
+    spans_.push_back(std::move(one));
+  }
+  return true;
+}
+
+}  // namespace hive::metrics

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstdint>
+#include <iosfwd>
+#include <optional>
+#include <vector>
+
+#include "hive/v1/api.pb.h"
+#include "metrics/duration_counts.hpp"
+#include "metrics/version_marks.hpp"
+
+namespace hive::metrics {
+
+/// The attempts of one task type in the last day. They are counted in spans of 5 seconds, which merge into longer ones
+/// as they age. Idle times take no memory.
+class attempt_history {
+ public:
+  static constexpr std::int64_t period_ms_max = 43'200'000;
+
+  /// The resolution at which the last two periods of this length are kept.
+  static std::int64_t step_ms_of(std::int64_t period_ms);
+
+  /// Counts an event that begins or ends an attempt. `unix_ms` must not go back.
+  void add(const v1::TaskEvent& event, std::int64_t unix_ms);
+
+  /// The counts and percentiles of the spans that begin in [from, to).
+  [[nodiscard]] v1::TypeFigures sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const;
+  /// When the newest span began; 0 if there is none.
+  [[nodiscard]] std::int64_t last_unix_ms() const { return spans_.empty() ? 0 : spans_.back().begin_unix_ms; }
+  /// When the first span after the newest version mark began.
+  [[nodiscard]] std::optional<std::int64_t> deployed_unix_ms() const;
+  [[nodiscard]] const version_marks& versions() const { return versions_; }
+
+  void save(std::ostream& out) const;
+  /// Reads what save() wrote. False if the text has another form.
+  bool load(std::istream& in);
+
+ private:
+  struct span {
+    void add(const span& other);
+
+    std::int64_t begin_unix_ms = 0;  // of its first event
+    std::uint64_t completed = 0;
+    std::uint64_t failed = 0;
+    duration_counts waits;  // of the attempts that began
+    duration_counts runs;   // of the attempts that ended without failing
+  };
+
+  [[nodiscard]] std::vector<span>::const_iterator first_from(std::int64_t unix_ms) const;
+  void merge_old_spans(std::int64_t now_unix_ms);
+
+  std::vector<span> spans_;  // oldest first
+  version_marks versions_;
+};
+
+}  // namespace hive::metrics

@@ -1,0 +1,66 @@
+#include "metrics/duration_counts.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <istream>
+#include <ostream>
+
+namespace hive::metrics {
+namespace {
+
+constexpr double bucket_growth = 1.25;
+
+}  // namespace
+
+std::size_t bucket_of(std::int64_t duration_ms) {
+  if (duration_ms <= 1) return duration_ms <= 0 ? 0 : 1;
+  const double place = std::ceil(std::log(static_cast<double>(duration_ms)) / std::log(bucket_growth));
+  return std::min(duration_buckets - 1, static_cast<std::size_t>(place) + 1);
+}
+
+std::uint64_t end_of_bucket(std::size_t bucket) {
+  return bucket == 0 ? 0 : static_cast<std::uint64_t>(std::pow(bucket_growth, static_cast<double>(bucket - 1)));
+}
+
+void duration_counts::add_to(std::size_t bucket, std::uint64_t count) {
+  auto at = std::find_if(entries_.begin(), entries_.end(), [bucket](const entry& one) { return one.bucket >= bucket; });
+  if (at == entries_.end() || at->bucket != bucket)
+    at = entries_.insert(at, entry{static_cast<std::uint32_t>(bucket), 0});
+  at->count = static_cast<std::uint32_t>(std::min<std::uint64_t>(at->count + count, UINT32_MAX));
+}
+
+void duration_counts::add(const duration_counts& other) {
+  for (const entry& one : other.entries_) add_to(one.bucket, one.count);
+}
+
+std::uint64_t duration_counts::total() const {
+  std::uint64_t sum = 0;
+  for (const entry& one : entries_) sum += one.count;
+  return sum;
+}
+
+std::int64_t duration_counts::percentile_ms(std::uint64_t percent) const {
+  std::uint64_t left = (total() * percent + 99) / 100;
+  for (const entry& one : entries_) {
+    if (left <= one.count) return static_cast<std::int64_t>(end_of_bucket(one.bucket));
+    left -= one.count;
+  }
+  return 0;
+}
+
+void duration_counts::save(std::ostream& out) const {
+  out << ' ' << entries_.size();
+  for (const entry& one : entries_) out << ' ' << one.bucket << ' ' << one.count;
+}
+
+bool duration_counts::load(std::istream& in) {
+  std::size_t size = 0;
+  for (in >> size; size > 0; --size) {
+    entry one;
+    if (!(in >> one.bucket >> one.count) || one.bucket >= duration_buckets) return false;
+    add_to(one.bucket, one.count);
+  }
+  return !in.fail();
+}
+
+}  // namespace hive::metrics

@@ -1,0 +1,43 @@
+#pragma once
+
+#include <cstdint>
+#include <iosfwd>
+#include <map>
+#include <string>
+#include <unordered_map>
+
+#include "hive/v1/api.pb.h"
+#include "metrics/attempt_history.hpp"
+
+namespace hive::metrics {
+
+/// The part of `activity` that is kept by task type, for up to names::types_max types. Not thread-safe.
+class type_activity {
+ public:
+  static constexpr std::int64_t period_ms_min = 60'000;
+  static constexpr std::int64_t period_ms_default = 900'000;
+
+  /// Call it for every event that the node emits about a task. It counts those that begin or end an attempt.
+  void add(const v1::TaskEvent& event, std::int64_t unix_ms);
+
+  /// The request's period must be set and in range. `retrying` has the number of tasks that wait for a retry, by type.
+  [[nodiscard]] v1::GetTypeStatsResponse read(const v1::GetTypeStatsRequest& request, std::int64_t now_unix_ms,
+                                              const std::map<std::string, std::uint64_t>& retrying) const;
+
+  void save(std::ostream& out) const;
+  /// Reads what save() wrote. False if the text has another form, which leaves this object partly filled.
+  bool load(std::istream& in);
+
+ private:
+  attempt_history& history_of(const std::string& type);
+  [[nodiscard]] v1::TypeStats describe(const attempt_history& history, const v1::GetTypeStatsRequest& request,
+                                       std::int64_t now_unix_ms) const;
+
+  std::unordered_map<std::string, attempt_history> types_;
+  attempt_history untracked_;
+  std::int64_t first_unix_ms_ = 0;  // of the events so far; 0: there were none
+  std::int64_t last_unix_ms_ = 0;
+  std::int64_t full_until_unix_ms_ = 0;  // no type can be evicted before this time
+};
+
+}  // namespace hive::metrics
