@@ -589,6 +589,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/type-stats": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get each task type's rate, failed attempts, and wait and run times, beside the period before. */
+        get: operations["GetTypeStats"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/workers": {
         parameters: {
             query?: never;
@@ -1921,6 +1938,13 @@ export interface components {
              * @description The largest share of a delay that is taken off, in thousandths. A hash of the task's id and attempt picks the share.
              */
             jitter_permille?: number;
+            /**
+             * Format: uint32
+             * @description The number of attempts if neither the task nor its queue sets `max_attempts`.
+             */
+            fallback_attempts?: number;
+            /** @description Output only. True if `max_attempts` is the node's default, as nobody chose one. */
+            readonly has_default_attempts?: boolean;
         };
         /** @description The time limits of a task. 0 means no limit. */
         Timeouts: {
@@ -2050,6 +2074,8 @@ export interface components {
             on_conflict?: components["schemas"]["UniqueOnConflict"];
             /** @description If the holder has another type, the request fails with `already_exists`, whatever `on_conflict` says. Ignored until all members run release 1.3.0 or later. */
             is_type_checked?: boolean;
+            /** @description If a signal has started the task, and it is canceled before it has taken any, it keeps its key and its signals until it is retried or purged. Ignored until all members run release 1.3.0 or later. */
+            keeps_signals?: boolean;
         };
         /** @description The run of a schedule that a task was created for. */
         ScheduledTime: {
@@ -2121,6 +2147,24 @@ export interface components {
             resources?: {
                 [key: string]: string;
             };
+        };
+        /** @description How long a finished task is kept, by outcome. Each time is at least 1 s. If one is not set, the task's queue decides, or else the node. Refused until all members run release 1.3.0 or later. */
+        Retention: {
+            /**
+             * Format: int64
+             * @description For a completed task.
+             */
+            completed_ms?: number;
+            /**
+             * Format: int64
+             * @description For a failed task, and for one with failed items or lost work.
+             */
+            failed_ms?: number;
+            /**
+             * Format: int64
+             * @description For a canceled task.
+             */
+            canceled_ms?: number;
         };
         /** @description What a task is and how it should run. */
         TaskSpec: {
@@ -2229,6 +2273,14 @@ export interface components {
             type_module?: string;
             /** @description Up to 16 features that the worker must declare, besides those that follow from the other fields. */
             worker_features?: string[];
+            /** @description How long the finished task is kept. Steps cannot have it. */
+            retention?: components["schemas"]["Retention"];
+            /** @description Labels about the request rather than the work, such as a request id. The node adds those that `labels` lacks. A request with the same idempotency key may have other values. */
+            context_labels?: {
+                [key: string]: string;
+            };
+            /** @description If the unique key returns an existing task, the idempotency key leads to that task from then on. */
+            keeps_merged_key?: boolean;
         };
         /**
          * @description A task to create.
@@ -2764,6 +2816,8 @@ export interface components {
             text?: string;
             /** @description What the attempt used, if its worker measured it. */
             usage?: components["schemas"]["ResourceUsage"];
+            /** @description The version of the worker that had the attempt. */
+            worker_version?: string;
         };
         /** @description The latest retry of a task that had already finished. Traces show each such run as a span of its own. */
         Rerun: {
@@ -3500,6 +3554,12 @@ export interface components {
             lost_work?: components["schemas"]["LostWork"];
             /** @description Set if the task stands for a signal that was sent with a delay. */
             delayed_message?: components["schemas"]["DelayedMessage"];
+            /** @description Internal. The spec has a retention. */
+            has_own_retention?: boolean;
+            /** @description The version of the worker that had the latest attempt. */
+            worker_version?: string;
+            /** @description Internal. Idempotency keys of other requests lead to this task. */
+            has_merged_keys?: boolean;
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -3644,6 +3704,25 @@ export interface components {
             version?: string;
             /** @description Only tasks whose function has recorded or suspended. */
             has_journal?: boolean;
+            /** @description Only tasks that are in their state for one of these reasons. */
+            reasons?: components["schemas"]["Reason"][];
+            /** @description Only tasks with a recent attempt whose error contains this text of up to 256 bytes, ignoring ASCII case. */
+            error_contains?: string;
+            /** @description Only tasks whose latest attempt, or one of the 10 before it, ran on a worker of this version. */
+            ran_on_version?: string;
+            /**
+             * Format: uint32
+             * @description Only tasks with at least this many failed attempts.
+             */
+            min_failures?: number;
+            /** @description Lists one page of recent tasks, by the run time of their latest attempt. A bulk change refuses this. */
+            slowest_first?: boolean;
+            /** @description Error groups also include tasks that wait for a retry, or that have completed after a failed attempt. */
+            with_retried?: boolean;
+            /** @description Only the task that this idempotency key leads to. A bulk change refuses this filter. */
+            idempotency_key?: string;
+            /** @description Only the task that holds this unique key now. A bulk change refuses this filter. */
+            unique_key?: string;
         };
         /** @description The number of tasks that match a filter. */
         TaskCounts: {
@@ -3708,6 +3787,16 @@ export interface components {
              * @description The number of plans with a step in this group.
              */
             plan_count: number;
+            /**
+             * Format: uint64
+             * @description With `with_retried`: how many of the tasks have not ended yet.
+             */
+            retrying?: number;
+            /**
+             * Format: uint64
+             * @description With `with_retried`: how many of the tasks have completed since.
+             */
+            recovered?: number;
         };
         /** @description A page of tasks. The node examines at most 100,000 tasks for a page, so even an empty page can have a successor. */
         ListTasksResponse: {
@@ -4899,6 +4988,8 @@ export interface components {
             reserve_after_ms?: number;
             /** @description The set of `hivectl apply --set` that it belongs to, at most 128 bytes. A request without one keeps the current set. */
             apply_set?: string;
+            /** @description How long finished tasks are kept, by outcome. Takes precedence over `retention_ms`. */
+            retention?: components["schemas"]["Retention"];
         };
         /** @description The stored queue. */
         SetQueueResponse: {
@@ -5222,6 +5313,118 @@ export interface components {
              * @description Pass this as `older_than` to get the next page. 0 on the last page.
              */
             next_older_than: number;
+        };
+        GetTypeStatsRequest: {
+            /**
+             * Format: int64
+             * @description The length of the period, from 1 minute to 12 hours. Default: 15 minutes.
+             */
+            period_ms?: number;
+            /** @description Only this type, with its `series`. */
+            type?: string;
+        };
+        /** @description The attempts of one task type in one span of time. Percentiles are approximate. */
+        TypeFigures: {
+            /**
+             * Format: date-time
+             * @description When the span begins.
+             */
+            begin_at: string;
+            /**
+             * Format: int64
+             * @description How much of the span the history covers. Divide a count by this to get a rate.
+             */
+            covered_ms: number;
+            /**
+             * Format: uint64
+             * @description The number of attempts that workers took.
+             */
+            started: number;
+            /**
+             * Format: uint64
+             * @description The number of attempts that completed their task.
+             */
+            completed: number;
+            /**
+             * Format: uint64
+             * @description The number of attempts that ended.
+             */
+            attempts_ended: number;
+            /**
+             * Format: uint64
+             * @description How many of those failed.
+             */
+            attempts_failed: number;
+            /**
+             * Format: int64
+             * @description The median wait for a worker.
+             */
+            wait_p50_ms: number;
+            /**
+             * Format: int64
+             * @description The 95th percentile of that wait.
+             */
+            wait_p95_ms: number;
+            /**
+             * Format: int64
+             * @description The median run time of the attempts that did not fail.
+             */
+            run_p50_ms: number;
+            /**
+             * Format: int64
+             * @description The 95th percentile of that run time.
+             */
+            run_p95_ms: number;
+        };
+        /** @description The time when a worker version began to run a task type. */
+        VersionMark: {
+            /** @description The worker version. */
+            version: string;
+            /**
+             * Format: date-time
+             * @description When it took its first attempt.
+             */
+            first_seen_at: string;
+        };
+        /** @description How one task type has done lately, beside the period before. */
+        TypeStats: {
+            /** @description The task type. */
+            type: string;
+            /** @description The period that ends now. */
+            current: components["schemas"]["TypeFigures"];
+            /** @description The period before it. */
+            previous: components["schemas"]["TypeFigures"];
+            /**
+             * Format: uint64
+             * @description The number of its tasks that wait for a retry now.
+             */
+            retrying: number;
+            /** @description True if it keeps failing attempts. */
+            is_failing: boolean;
+            /** @description True if it has become much slower. */
+            is_slower: boolean;
+            /** @description If the request names the type: both periods in short spans, oldest first. */
+            series: components["schemas"]["TypeFigures"][];
+            /** @description Its newest 16 worker versions, oldest first. */
+            versions: components["schemas"]["VersionMark"][];
+            /** @description Set if `current` is shortened to begin when this worker version appeared. */
+            since_version?: string;
+        };
+        GetTypeStatsResponse: {
+            /** @description Up to 100 types, sorted by name. */
+            types: components["schemas"]["TypeStats"][];
+            /**
+             * Format: uint64
+             * @description The number of attempts in the period whose types did not fit into the history.
+             */
+            untracked_attempts: number;
+            /**
+             * Format: date-time
+             * @description The node's time.
+             */
+            now_at: string;
+            /** @description True if too many tasks are scheduled to count, so `retrying` is a lower bound. */
+            is_retrying_partial: boolean;
         };
         /** @description The options of a task type that a worker runs as a workflow. A run keeps those of its first record until it restarts. */
         WorkflowType: {
@@ -6968,6 +7171,11 @@ export interface components {
             run_timeouts?: components["schemas"]["Timeouts"];
             /** @description The scope of the caller who set it, if that had one. All its runs must lie in it. */
             scope?: components["schemas"]["TaskScope"];
+            /**
+             * Format: uint64
+             * @description Internal. The event number at which the function or queue of its runs last changed.
+             */
+            routed_seq?: number;
         };
         /** @description Creates tasks or plans at set times. */
         Schedule: {
@@ -7010,6 +7218,8 @@ export interface components {
             next_count?: number;
             /** @description Add `runs` and `step_names`, up to 100,000 cells (runs times names). */
             with_steps?: boolean;
+            /** @description Add `declared_digests`. */
+            with_declarations?: boolean;
         };
         /** @description A plan that was started from a definition. */
         DefinitionRun: {
@@ -7052,6 +7262,8 @@ export interface components {
             runs: components["schemas"]["DefinitionRun"][];
             /** @description With steps: the steps of the newest run, then those that only older runs have. */
             step_names: string[];
+            /** @description For a schedule that code declares: the digests of the declarations that live workers have, at most 100. */
+            declared_digests?: string[];
         };
         /** @description Reads a page of schedules. */
         ListSchedulesRequest: {
@@ -7086,6 +7298,8 @@ export interface components {
             name?: string;
             /** @description The reason, for people. */
             message?: string;
+            /** @description The request fails with `failed_precondition` unless the schedule is paused for this reason. An empty text expects a schedule that is not paused. Refused until all members run release 1.3.0 or later. */
+            expected_pause_text?: string;
         };
         /** @description The paused schedule. */
         PauseScheduleResponse: {
@@ -7096,6 +7310,8 @@ export interface components {
         ResumeScheduleRequest: {
             /** @description Leave this out of the body, because the path gives it. */
             name?: string;
+            /** @description The request fails with `failed_precondition` unless the schedule is paused for this reason. Refused until all members run release 1.3.0 or later. */
+            expected_pause_text?: string;
         };
         /** @description The resumed schedule. */
         ResumeScheduleResponse: {
@@ -7525,6 +7741,15 @@ export interface components {
             queue?: string;
             /** @description For `task.approval_requested`: the id to answer with. */
             question_id?: string;
+            /** @description When an attempt begins or ends: the version of its worker. */
+            worker_version?: string;
+            /**
+             * Format: int64
+             * @description When a worker's attempt ends: how long it ran.
+             */
+            ran_ms?: number;
+            /** @description With `ran_ms`: true after an error, a timeout or the loss of the worker. */
+            is_attempt_failed?: boolean;
         };
         /**
          * @description An event about a plan.
@@ -9263,6 +9488,7 @@ export type FileInput = components['schemas']['FileInput'];
 export type OutputSpec = components['schemas']['OutputSpec'];
 export type CachePolicy = components['schemas']['CachePolicy'];
 export type ResourceVariant = components['schemas']['ResourceVariant'];
+export type Retention = components['schemas']['Retention'];
 export type TaskSpec = components['schemas']['TaskSpec'];
 export type NewTask = components['schemas']['NewTask'];
 export type NewTaskBatch = components['schemas']['NewTaskBatch'];
@@ -9408,6 +9634,11 @@ export type GetBulkChangeRequest = components['schemas']['GetBulkChangeRequest']
 export type GetBulkChangeResponse = components['schemas']['GetBulkChangeResponse'];
 export type ListBulkChangesRequest = components['schemas']['ListBulkChangesRequest'];
 export type ListBulkChangesResponse = components['schemas']['ListBulkChangesResponse'];
+export type GetTypeStatsRequest = components['schemas']['GetTypeStatsRequest'];
+export type TypeFigures = components['schemas']['TypeFigures'];
+export type VersionMark = components['schemas']['VersionMark'];
+export type TypeStats = components['schemas']['TypeStats'];
+export type GetTypeStatsResponse = components['schemas']['GetTypeStatsResponse'];
 export type WorkflowType = components['schemas']['WorkflowType'];
 export type WorkerSpec = components['schemas']['WorkerSpec'];
 export type WorkerState = components['schemas']['WorkerState'];
@@ -9769,6 +10000,22 @@ export interface operations {
                 version?: string;
                 /** @description Only tasks whose function has recorded or suspended. */
                 has_journal?: boolean;
+                /** @description Only tasks that are in their state for one of these reasons. */
+                reasons?: components["schemas"]["Reason"][];
+                /** @description Only tasks with a recent attempt whose error contains this text of up to 256 bytes, ignoring ASCII case. */
+                error_contains?: string;
+                /** @description Only tasks whose latest attempt, or one of the 10 before it, ran on a worker of this version. */
+                ran_on_version?: string;
+                /** @description Only tasks with at least this many failed attempts. */
+                min_failures?: number;
+                /** @description Lists one page of recent tasks, by the run time of their latest attempt. A bulk change refuses this. */
+                slowest_first?: boolean;
+                /** @description Error groups also include tasks that wait for a retry, or that have completed after a failed attempt. */
+                with_retried?: boolean;
+                /** @description Only the task that this idempotency key leads to. A bulk change refuses this filter. */
+                idempotency_key?: string;
+                /** @description Only the task that holds this unique key now. A bulk change refuses this filter. */
+                unique_key?: string;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
@@ -11437,6 +11684,42 @@ export interface operations {
             };
         };
     };
+    GetTypeStats: {
+        parameters: {
+            query?: {
+                /** @description The length of the period, from 1 minute to 12 hours. Default: 15 minutes. */
+                period_ms?: number;
+                /** @description Only this type, with its `series`. */
+                type?: string;
+                /** @description Server-side timeout, such as 10s; at most 10m */
+                timeout?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetTypeStatsResponse"];
+                };
+            };
+            /** @description An error, as problem details (RFC 9457) */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     ListWorkers: {
         parameters: {
             query?: {
@@ -12207,6 +12490,8 @@ export interface operations {
                 next_count?: number;
                 /** @description Add `runs` and `step_names`, up to 100,000 cells (runs times names). */
                 with_steps?: boolean;
+                /** @description Add `declared_digests`. */
+                with_declarations?: boolean;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
