@@ -132,6 +132,7 @@ def do_workers(api: Connection) -> str:
     api.ask("ListWorkers")
     api.ask("DrainVersion", {}, version="v1")
     api.ask("ListWorkerVersions")
+    api.ask("GetTypeStats")
     api.ask("GetDemand", with_unmatched="true")
     api.ask("DeregisterWorker", worker_id=worker)
     session = api.ask("OpenSession", {"name": "w", "slots": 2, "incarnation": 7, "running": []})["session_id"]

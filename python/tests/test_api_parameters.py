@@ -445,6 +445,32 @@ def try_versions(trial, api):
     assert trial.changes("GetDemand", lambda answer: answer["startable"], task_types="pinned")(version="v2") == 1
 
 
+def try_attempts(trial, api):
+    worker = Session(api, "flaky", journal_level=21, version="v3")
+    retry = {"backoff_initial_ms": 600_000, "backoff_max_ms": 600_000}
+    task = worker.begin(retry=retry, idempotency_key="flaky", unique={"key": "flaky"})
+    worker.report(failed={"message": "No route", "is_retryable": True})
+    trial.task(type="flaky", delay_ms=600_000)
+    listed = trial.changes("ListTasks", column("tasks", "id"), type="flaky")
+    assert listed(reasons="retry_backoff") == listed(error_contains="no route") == listed(min_failures=1) == [task]
+    assert listed(ran_on_version="v3") == listed(slowest_first="true") == [task]
+    assert listed(idempotency_key="flaky") == listed(unique_key="flaky") == [task]
+    groups = trial.changes("ListTasks", column("error_groups", "retrying"), type="flaky", with_error_groups="true")
+    assert groups(with_retried="true") == [1]
+
+    assert trial.changes("GetTypeStats", column("types", "type"))(type="flaky") == ["flaky"]
+    begins = trial.changes("GetTypeStats", lambda answer: answer["types"][0]["previous"]["begin_at"], type="flaky")
+    assert begins(period_ms=43_200_000)[15:19] == "0:00"
+
+
+def try_declarations(trial):
+    task = {"type": "declared", "annotations": {"hive.declared": '["abc"]'}}
+    trial.ask("SetSchedule", {"spec": {"name": "declared", "cron": ["0 0 29 2 *"], "task": task}})
+    trial.ask("OpenSession", {"name": "declaring", "task_types": ["declared"], "labels": {"hive.schedules.0": "abc"}})
+    digests = trial.changes("GetSchedule", lambda answer: answer["declared_digests"], name="declared")
+    assert digests(with_declarations="true") == ["abc"]
+
+
 def try_timeouts(trial, api):
     """A timeout only shows when the node does not answer, so this proves that every route reads it."""
     for operation in api.description.operations():
@@ -481,6 +507,8 @@ def test_every_documented_parameter_has_an_effect():
         try_large_arguments(trial)
         try_demand(trial)
         try_versions(trial, api)
+        try_attempts(trial, api)
+        try_declarations(trial)
         try_timeouts(trial, api)
         operations = api.description.operations()
         parameters = [(one.name, each) for one in operations for each in one.parameters if each["in"] != "path"]

@@ -28,6 +28,7 @@ ITEMS = {
     "parameters": lambda n: {"name": f"p{n}"},
     "columns": lambda n: {"name": f"c{n}"},
     "vary": lambda _: "HIVE_STEP",
+    "reasons": lambda _: "retry_backoff",
     "keys": lambda n: {"key": f"{n:04}"},
     "workflows": lambda n: {"type": f"n{n}"},
     "published": lambda n: {"name": f"n{n}", "value": None},
@@ -131,6 +132,7 @@ def places(api):
             "TaskSpec": task,
             "RetryPolicy": ({}, inside(task, "retry")),
             "Timeouts": ({}, inside(task, "timeouts")),
+            "Retention": ({}, inside(task, "retention")),
             "FanOut": ({"range_first": 1, "range_last": 2}, inside(task, "fan_out")),
             "FanOut.items_of": ({}, after_arrays),
             "Axis": ({"name": "a", "values": [1]}, inside(({}, inside(task, "fan_out")), "axes", is_list=True)),
@@ -140,7 +142,7 @@ def places(api):
             "OutputSpec": ({"name": "o", "path": "o"}, inside(task, "outputs", is_list=True)),
             "TaskStatusUpdate": ({"has_progress": True, "state": "running"}, fresh_task),
             "GetTasksRequest": ({"task_ids": [held["task_id"]]}, post("/tasks/wait?wait=1ms")),
-            "ListTasksRequest": ({}, lambda query: is_accepted(api, "GET", "/tasks?" + urlencode(query))),
+            "ListTasksRequest": ({}, lambda query: is_accepted(api, "GET", "/tasks?" + urlencode(query, doseq=True))),
             "BulkChange": ({"action": "move", "priority": 1, "filter": {"type": "none"}}, post("/bulk-changes")),
             "CreatePlanRequest": submission,
             "PlanDocument": plan,
@@ -285,8 +287,8 @@ def test_the_node_accepts_a_parameter_at_its_bound_and_refuses_it_beyond(api):
         for one in (one for one in operation.parameters if one["in"] != "header"):
             for at, beyond in edges(one["schema"]):
                 path, body = operation.path.format(**known), bodies.get(operation.name)
-                values = [sized("", one["schema"], size) for size in (at, beyond)]
-                targets = [f"{path}?{urlencode({**query, one['name']: value})}" for value in values]
+                values = [sized(one["name"], one["schema"], size) for size in (at, beyond)]
+                targets = [f"{path}?{urlencode({**query, one['name']: value}, doseq=True)}" for value in values]
                 if [is_accepted(api, operation.method, target, body) for target in targets] != [True, False]:
                     wrong.append(f"{operation.name}: {one['name']} at {at}")
     assert not wrong

@@ -1,0 +1,162 @@
+"""The figures of task types, from real nodes, over HTTP and in hivectl top."""
+
+import json
+import re
+from contextlib import closing
+
+import pytest
+from api_document import Connection
+from cluster import Cluster
+from journal_session import Session, entry_key
+from programs import hivectl
+from waiting_for import eventually
+
+from hive_orchestration.testing import Server
+
+# A Session sends no heartbeats.
+SETTINGS = {"HIVE_WORKERS_GRACE_MS": "120000"}
+LONG_BACKOFF = {"backoff_initial_ms": 3_600_000, "backoff_max_ms": 3_600_000}
+COUNTS = ("started", "attempts_ended", "attempts_failed", "completed")
+
+
+@pytest.fixture(scope="module")
+def node():
+    with Server(environment=SETTINGS) as server:
+        yield server
+
+
+@pytest.fixture
+def api(node):
+    with closing(Connection(node.url)) as connection:
+        yield connection
+
+
+def counts(figures):
+    return tuple(figures[name] for name in COUNTS)
+
+
+def stats_of(node, task_type, expected):
+    """The type's figures, once its current period has the expected counts. They follow the responses."""
+    with closing(Connection(node.url)) as api:
+
+        def read():
+            return api.ask("GetTypeStats", type=task_type)["types"]
+
+        eventually(lambda: [counts(one["current"]) for one in read()] == [expected], f"{task_type} counts {expected}")
+        return read()[0]
+
+
+def deploy_a_bug(node):
+    """Two tasks complete on version v1. Then five fail on v2, and wait for a retry."""
+    with closing(Connection(node.url)) as api:
+        for version, count, report in (("v1", 2, {"completed": {}}), ("v2", 5, {"failed": {"is_retryable": True}})):
+            worker = Session(api, "mail", name=version, version=version, journal_level=21, queues=[version])
+            for _ in range(count):
+                worker.begin(queue=version, retry=LONG_BACKOFF)
+                worker.report(**report)
+
+
+def check_the_bug_shows(node):
+    stats = stats_of(node, "mail", (5, 5, 5, 0))
+    assert counts(stats["previous"]) == (2, 2, 0, 2)
+    assert (stats["since_version"], stats["retrying"], stats["is_failing"]) == ("v2", 5, True)
+    assert [mark["version"] for mark in stats["versions"]] == ["v1", "v2"]
+    assert sum(point["started"] for point in stats["series"]) == 7
+
+
+def check_own_history(member):
+    """hivectl top asks the member itself, even if it is a follower."""
+
+    def shown():
+        facts = json.loads(hivectl(member, "top", "-o", "json"))
+        assert facts["status"]["data_dir"] == str(member.folder / "data")
+        return [(counts(one["previous"]), counts(one["current"])) for one in facts["type_stats"]["types"]]
+
+    eventually(lambda: shown() == [((2, 2, 0, 2), (5, 5, 5, 0))], "the member has counted each attempt once")
+
+
+def test_a_bad_deployment_shows_in_the_api_and_in_top_and_after_a_restart():
+    with Server(environment=SETTINGS) as node:
+        deploy_a_bug(node)
+        check_the_bug_shows(node)
+        assert re.search(
+            r"\nmail +\d+/\w+ +100% .* - +-  FAILING  5 retrying\n  before v2 .* 0% ", hivectl(node, "top")
+        )
+        (shown,) = json.loads(hivectl(node, "top", "--period", "12h", "-o", "json"))["type_stats"]["types"]
+        assert counts(shown["current"]) == (5, 5, 5, 0)
+        assert shown["previous"]["begin_at"][15:19] == "0:00"
+        node.stop()
+        check_the_bug_shows(node.start())
+
+
+def test_the_items_of_an_array_count_but_not_the_array_or_its_plan(node, api):
+    step = {"name": "each", "task": {"type": "item", "fan_out": {"items": [1, 2]}}}
+    plan = api.ask("CreatePlan", {"document": {"steps": [step]}})["plan_id"]
+    worker = Session(api, "item")
+    for outcome in ("completed", "failed"):
+        worker.claim()
+        worker.report(**{outcome: {}})
+    assert api.ask("GetPlanStatus", plan_id=plan, wait="30s")["plan"]["status"]["state"] == "failed"
+    assert stats_of(node, "item", (2, 2, 1, 1))["versions"] == []
+    events = api.ask("ReadEvents", plan_ids=plan, names="task.*")["events"]
+    assert sum("ran_ms" in event["task"] for event in events) == 2
+
+
+def test_each_waking_of_a_workflow_is_an_attempt_and_parking_is_a_failure(node, api):
+    worker = Session(api, "flow", journal_level=21)
+    task = worker.begin()
+    worker.report(restarted={})
+    worker.claim()
+    worker.report(suspended={"awaited": [entry_key("signal", "go")]})
+    api.ask("SignalTask", {}, task_id=task, name="go")
+    worker.claim()
+    worker.report(parked={"message": "a bug"})
+    worker.claim()
+    worker.report(completed={})
+    assert not stats_of(node, "flow", (4, 4, 1, 1))["is_failing"]
+
+
+def test_each_round_of_a_step_is_an_attempt(node, api):
+    repeat = {"until": "false", "max_rounds": 2, "every_ms": 3_600_000}
+    api.ask("CreatePlan", {"document": {"steps": [{"name": "poll", "task": {"type": "poll"}, "repeat": repeat}]}})
+    worker = Session(api, "poll")
+    worker.claim()
+    worker.report(completed={})
+    assert stats_of(node, "poll", (1, 1, 0, 0))["retrying"] == 0
+
+
+def test_a_run_timeout_fails_an_attempt_and_a_queue_timeout_does_not(node, api):
+    unclaimed = api.ask("CreateTasks", {"type": "slow", "timeouts": {"queue_ms": 1}})["task_id"]
+    assert api.ask("GetTasks", task_id=unclaimed, wait="30s")["status"]["state"] == "failed"
+    worker = Session(api, "slow")
+    worker.begin(timeouts={"run_ms": 600_000}, retry=LONG_BACKOFF)
+    worker.report(failed={"is_time_over": True})
+    assert stats_of(node, "slow", (1, 1, 1, 0))["retrying"] == 1
+
+
+def test_a_period_out_of_range_is_refused(node, api):
+    for period in (-1, 59_999, 43_200_001):
+        assert api.ask("GetTypeStats", period_ms=period, status=400)["field"] == "period_ms"
+    for period in ("0", "59s", "13h"):
+        assert "--period must be from 1m to 12h" in hivectl(node, "top", "--period", period)
+
+
+def test_a_caller_with_a_scope_is_refused(api):
+    secret = api.ask("CreateToken", {"name": "team", "role": "reader", "queues": ["team"]})["secret"]
+    assert "scope" in api.ask("GetTypeStats", headers={"Authorization": f"Bearer {secret}"}, status=403)["detail"]
+
+
+@pytest.mark.long
+def test_every_member_has_the_history_after_a_restart_and_a_failover():
+    with Cluster(SETTINGS) as cluster:
+        deploy_a_bug(cluster.leader())
+        first = cluster.leader()
+        others = [member for member in cluster.nodes if member is not first]
+        for member in cluster.nodes:
+            check_own_history(member)
+        others[0].stop()
+        check_own_history(others[0].start())
+        first.kill()
+        for member in others:
+            check_the_bug_shows(member)
+            check_own_history(member)

@@ -1,0 +1,235 @@
+// The history of attempts by task type.
+#include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "metrics/activity.hpp"
+
+namespace hive::metrics {
+namespace {
+
+struct type_history_fixture {
+  static constexpr std::int64_t minute = 60'000;
+  static constexpr std::int64_t hour = 60 * minute;
+  static constexpr std::int64_t fails = -1;
+
+  /// Adds attempts of `type` on `version`, each `every_ms` after the one before.
+  void run(int count, std::int64_t ran_ms, std::int64_t every_ms = 1) {
+    for (; count > 0; --count) {
+      v1::Event event;
+      event.set_time_unix_ms(now += every_ms);
+      v1::TaskEvent& task = *event.mutable_task();
+      task.set_type(type);
+      task.set_worker_version(version);
+      task.set_name("task.leased");
+      task.set_wait_ms(3);
+      add(event);
+      task.set_name(ran_ms == fails ? "task.retry_scheduled" : "task.completed");
+      task.set_state(ran_ms == fails ? v1::TASK_STATE_SCHEDULED : v1::TASK_STATE_COMPLETED);
+      task.set_ran_ms(std::max<std::int64_t>(ran_ms, 0));
+      task.set_is_attempt_failed(ran_ms == fails);
+      add(event);
+    }
+  }
+  void run_on(const std::string& next, int count, std::int64_t ran_ms, std::int64_t every_ms = 1) {
+    version = next;
+    run(count, ran_ms, every_ms);
+  }
+  void add(v1::Event event) {
+    event.set_seq(events.size() + 1);
+    history.add(events.emplace_back(std::move(event)));
+  }
+
+  v1::GetTypeStatsResponse read(const std::string& only = {}, std::int64_t period_ms = 15 * minute) {
+    v1::GetTypeStatsRequest request;
+    request.set_period_ms(period_ms);
+    request.set_type(only);
+    return history.types().read(request, now, retrying);
+  }
+  v1::TypeStats stats(std::int64_t period_ms = 15 * minute) {
+    const auto response = read(type, period_ms);
+    REQUIRE(response.types_size() == 1);
+    return response.types(0);
+  }
+  std::string marks() {
+    const v1::TypeStats found = stats();
+    std::string text;
+    for (const auto& mark : found.versions()) text += mark.version() + ";";
+    return text;
+  }
+
+  activity history;
+  std::vector<v1::Event> events;
+  std::map<std::string, std::uint64_t> retrying;
+  std::int64_t now = 1'800'000'000'000;
+  std::string type = "mail";
+  std::string version;
+};
+
+TEST_CASE_METHOD(type_history_fixture, "a type's figures count attempts, and its run times leave out failures") {
+  run(90, 100);
+  run(10, 2'000);
+  run(200, fails);
+  now += minute;
+  const v1::TypeFigures figures = stats().current();
+  CHECK(figures.started() == 300);
+  CHECK(figures.attempts_ended() == 300);
+  CHECK(figures.attempts_failed() == 200);
+  CHECK(figures.completed() == 100);
+  CHECK(figures.wait_p95_ms() == 3);
+  CHECK(figures.run_p50_ms() == 108);
+  CHECK(figures.run_p95_ms() == 2'465);
+  CHECK(figures.covered_ms() == minute + 300);
+  CHECK(stats().previous().covered_ms() == 0);
+  CHECK(stats().series_size() == 3);
+  CHECK(read().types(0).series().empty());
+  CHECK(read("unknown").types().empty());
+}
+
+TEST_CASE_METHOD(type_history_fixture, "published events and endings without a worker are no attempts") {
+  run(1, 10);
+  v1::Event event = events.back();
+  event.mutable_task()->set_is_published(true);
+  add(event);
+  event.mutable_task()->set_is_published(false);
+  event.mutable_task()->clear_ran_ms();
+  add(event);
+  CHECK(stats().current().attempts_ended() == 1);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "old spans merge without changing any period's counts, and go after a day") {
+  run(1'000, 10, 97'000);
+  run(700, 10, 3'100);
+  for (const std::int64_t period : {minute, 5 * minute, 5 * minute + 1, 15 * minute, hour, hour + 1, 12 * hour}) {
+    CAPTURE(period);
+    v1::TypeStats found = stats(period);
+    CHECK(std::min(found.current().covered_ms(), found.previous().covered_ms()) >= period);
+    *found.add_series() = found.current();
+    *found.add_series() = found.previous();
+    for (const v1::TypeFigures& one : found.series()) {
+      const auto first_from = [&](std::int64_t at) {
+        return std::ranges::lower_bound(events, at, {}, &v1::Event::time_unix_ms);
+      };
+      const auto inside = first_from(one.begin_unix_ms() + one.covered_ms()) - first_from(one.begin_unix_ms());
+      REQUIRE(one.started() + one.attempts_ended() == static_cast<std::uint64_t>(inside));
+    }
+  }
+  const auto saved_spans = [&] {
+    return std::ranges::count(history.save(), '\n') - 3 * std::int64_t{activity::periods_max};
+  };
+  CHECK(saved_spans() < 370);
+  run(1, 10, 25 * hour);
+  CHECK(stats(12 * hour).previous().started() == 0);
+  CHECK(history.save().size() < 6'000);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a type is failing if enough of its attempts fail") {
+  const auto [good, bad, expected] =
+      GENERATE(table<int, int, bool>({{20, 5, true}, {21, 5, false}, {1, 4, false}, {0, 3, true}, {0, 2, false}}));
+  run(good, 10);
+  run(bad, fails);
+  CHECK(stats().is_failing() == expected);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a type stays failing through a long backoff, until an attempt succeeds") {
+  retrying[type] = 90;
+  CHECK(stats().is_failing());
+  CHECK(stats().current().covered_ms() == 0);
+  run(1, fails);
+  CHECK(stats().is_failing());
+  run(1, 10);
+  CHECK_FALSE(stats().is_failing());
+  CHECK(stats().retrying() == 90);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a type without versions is slower if its median has grown enough") {
+  const auto [before, after, count, expected] = GENERATE(
+      table<int, int, int, bool>({{100, 350, 5, true}, {100, 350, 4, false}, {100, 250, 5, false}, {2, 50, 5, false}}));
+  run(5, before);
+  now += 20 * minute;
+  run(count, after);
+  CHECK(stats().is_slower() == expected);
+  CHECK(marks().empty());
+}
+
+TEST_CASE_METHOD(type_history_fixture, "the current period begins exactly at a new version, also after spans merge") {
+  run_on(GENERATE("v1", ""), 100, 20);
+  CHECK(stats().since_version().empty());
+  run_on("v2", 5, 500);
+  CHECK(stats().since_version() == "v2");
+  CHECK(stats().is_slower());
+  run(1, 500, 3 * hour);
+  CHECK(stats().since_version().empty());
+  CHECK(stats(12 * hour).previous().started() == 100);
+  CHECK(stats(12 * hour).current().started() == 6);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a rolling deployment gets one mark, and so does its rollback") {
+  for (int round = 0; round < 5; ++round) {
+    run_on("v1", 20, 10, 1'000);
+    run_on("v2", 20, fails, 1'000);
+  }
+  run_on("v1", 2, 10, 2 * minute);  // a run that is pinned to the old version
+  run_on("v2", 1, fails);
+  CHECK(marks() == "v1;v2;");
+  CHECK(stats().is_failing());
+  const std::int64_t rolled_back = now + 1'000;
+  run_on("v1", 61, 10, 1'000);
+  REQUIRE(marks() == "v1;v2;v1;");
+  CHECK(stats().versions(2).first_seen_unix_ms() == rolled_back);
+  CHECK(stats().since_version() == "v1");
+  CHECK(stats().current().attempts_failed() == 0);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "many versions side by side do not keep restarting the period") {
+  for (int i = 0; i < 100; ++i) run_on(std::to_string(i % 20), 1, fails);
+  CHECK(stats().is_failing());
+  run_on("next", 1, 10, hour);
+  CHECK(marks() == "1;2;3;4;5;6;7;8;9;10;11;12;13;14;15;next;");
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a type beyond the hundredth is untracked until another has idled for an hour") {
+  for (int i = 0; i <= 100; ++i) {
+    type = std::to_string(i);
+    run(2, 10);
+  }
+  CHECK(read().types_size() == 100);
+  CHECK(read().untracked_attempts() == 2);
+  run(1, 10, hour);
+  CHECK(stats().current().started() == 1);
+  CHECK(read().types_size() == 1);
+  CHECK(read("0", 12 * hour).types().empty());
+  CHECK(read("1", 12 * hour).types_size() == 1);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a loaded history counts each event once, even if the log is applied again") {
+  type = "a \"b\"\n\\";
+  run_on("v1", 5, 10, minute);
+  run_on("v2", 5, fails);
+  type_history_fixture restarted;
+  REQUIRE(restarted.history.load(history.save(), now));
+  run(1, 10, 0);
+  for (const v1::Event& event : events) restarted.history.add(event);
+  CHECK(restarted.read(type).DebugString() == read(type).DebugString());
+  CHECK(restarted.history.save() == history.save());
+
+  restarted.now = now;
+  restarted.run(1, 10);  // a new cluster counts its events from 1
+  CHECK(restarted.stats().current().started() == 1);
+}
+
+TEST_CASE_METHOD(type_history_fixture,
+                 "a saved history may lack the types, as in release 1.2.0, but not a part of them") {
+  run_on("v1", 1, 10);
+  const std::string text = history.save();
+  const std::size_t old_size = text.find("\n2 " + std::to_string(now)) + 1;
+  CHECK(activity{}.load(text.substr(0, old_size), now));
+  for (std::size_t size = old_size + 1; size + 1 < text.size(); ++size)
+    CHECK_FALSE(activity{}.load(text.substr(0, size), now));
+}
+
+}  // namespace
+}  // namespace hive::metrics
