@@ -148,6 +148,23 @@ test.each([502, 504, "a reset"] as const)("waits go on although every long poll 
   expect(Math.max(...waitsMs.values())).toBeLessThan(15_000);
 });
 
+test.each([
+  [11, "canceled"],
+  [30, "unavailable"],
+])("a wait whose outage outlasts the client's timeout by %i s ends as %s", async (seconds, outcome) => {
+  const handle = await client.submit("mail");
+  await handle.cancel();
+  const now = performance.now.bind(performance);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const proxy = await startProxy((url, response) => {
+    if (url.searchParams.get("wait") === "0ms") return false;
+    vi.spyOn(performance, "now").mockImplementation(() => now() + 1000 * (1 + seconds));
+    return Boolean(response.writeHead(503).end());
+  });
+  const wait = new Client({ url: proxy.url, token: "", logger, timeout: "1s" }).waitForTask(handle.id);
+  expect(await wait.then(({ status }) => status.state).catch((error) => error.code)).toBe(outcome);
+});
+
 test("the event stream goes on after a proxy has cut it", async () => {
   const proxy = await startProxy();
   const options = { names: ["tick"], after: await client.lastCursor() };

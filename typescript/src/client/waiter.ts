@@ -11,6 +11,8 @@ const TASKS_MAX = 1000;
 const POLLS_MAX = 32;
 const LONG_POLLS_MAX = 16; // the others return soon, and pick up what has joined the line meanwhile
 const SHORT_POLL_MS = 250;
+/** In an outage, a wait lasts this much longer than the client's timeout, however short its polls are. */
+const OUTAGE_MS = 30_000;
 
 /** Ends the wait, but not the task. */
 export interface WaitOptions {
@@ -118,7 +120,8 @@ export class Waiter {
   async #ask(ids: string[], waitMs: number, signal: AbortSignal): Promise<void> {
     try {
       const body = { task_ids: ids, with_result: true };
-      const request = { query: { wait: `${waitMs}ms` }, body, isRepeatable: true, isPoll: true, waitMs, signal };
+      const times = { waitMs, graceMs: OUTAGE_MS - waitMs };
+      const request = { query: { wait: `${waitMs}ms` }, body, isRepeatable: true, isPoll: true, ...times, signal };
       const { items } = await this.connection.json<Api.TaskWaitResult>("POST", "/tasks/wait", request);
       for (const { task, task_id, status } of items) {
         if (task) this.#settle(task.id, (listener) => listener.resolve(task));

@@ -46,13 +46,15 @@ export interface Request extends RequestOptions {
   allowsSlowLink?: boolean;
   /** The caller asks again after an answer without news, so a repeat may drop the `wait` of the query. */
   isPoll?: boolean;
+  /** How much longer than usual the request is repeated in an outage. */
+  graceMs?: number;
 }
 
 /** `client.request` passes its options on, so JavaScript programs can set those of any request. */
 export const REQUEST_OPTIONS = optionsOf<Request>()(
   [
     "query", "body", "isRepeatable", "waitMs", "signal", "method", "path", "callId", "headers", "onWait",
-    "allowsSlowLink", "submitTimeoutMs", "isPoll",
+    "allowsSlowLink", "submitTimeoutMs", "isPoll", "graceMs",
   ],
   { hazards: [isRejectFlag, isIdempotencyKey], advice: "put the fields of the request into body" },
 );
@@ -244,13 +246,13 @@ export class Connection {
   }
 
   async bytes(asked: Request): Promise<Buffer> {
-    const { waitMs = 0, isRepeatable = asked.method === "GET", onWait, submitTimeoutMs } = asked;
+    const { waitMs = 0, graceMs = 0, isRepeatable = asked.method === "GET", onWait, submitTimeoutMs } = asked;
     let request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
     const body = this.#bodyOf(request);
     const prepared = typeof body === "string" && this.prepare?.(body, this);
     if (prepared) await prepared;
     const limitMs = submitTimeoutMs ?? this.settings.timeoutMs;
-    const endsAt = onWait ? Number.POSITIVE_INFINITY : performance.now() + limitMs + waitMs;
+    const endsAt = onWait ? Number.POSITIVE_INFINITY : performance.now() + limitMs + waitMs + graceMs;
     // A silent node must leave time to ask another.
     const firstTryMs = submitTimeoutMs && this.settings.urls.length > 1 ? Math.min(limitMs / 2, TRY_MS) : TRY_MS;
     let warnsAt = performance.now() + WARN_AFTER_MS + waitMs;
