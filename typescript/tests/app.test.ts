@@ -223,6 +223,13 @@ test("an app says why its worker cannot run a function", async () => {
   await expect(app.start()).rejects.toThrow("repeats the type");
 });
 
+test("under --frozen-intrinsics, only an app's workflows are refused", async () => {
+  const args = ["--frozen-intrinsics", pathOf("programs/frozen.js")];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env: childEnv({ HIVE_URL: server.url }) });
+  const refusal = expect.stringContaining("Promise is frozen; run them without --frozen-intrinsics");
+  expect(stdout.trim().split("\n")).toEqual(["1 2", refusal, refusal]);
+});
+
 test("without a node, submits and messages end at the submit timeout", async () => {
   const absent = new Client({ url: `http://127.0.0.1:${await freePorts(1)}`, timeout: "1h", logger: { warn() {} } });
   const app = newApp({ client: absent, submitTimeout: "100ms" });

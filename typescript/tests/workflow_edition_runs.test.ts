@@ -474,13 +474,13 @@ async function firstEffects(...args: string[]) {
   return { worker, effects: effects.sort() };
 }
 
-longTest("after a kill, a step gets the same random defaults, even on a worker whose Promise is frozen", async () => {
+longTest("after a kill, a step gets the same random defaults", async () => {
   const run = await client.submit("bank.payment", {});
   await run.signal("card", {});
   const first = await firstEffects("hang");
   first.worker.kill("SIGKILL");
   await once(first.worker, "exit");
-  const second = await firstEffects("frozen");
+  const second = await firstEffects();
   expect(second.effects).toEqual(first.effects);
   await reaches(run, "completed");
   second.worker.kill();

@@ -2,6 +2,7 @@
 //
 // They do not tell their members when they have ended, so they are wrapped. Steps and all other code of the process get
 // the native behavior. No hook is needed, so this works in every runtime.
+import { HiveError } from "../base/errors.js";
 import { batches } from "./handles.js";
 import type { Journal } from "./journal.js";
 import { Group } from "./machine/calls.js";
@@ -82,9 +83,17 @@ function wrap(name: string, kind: Kind): boolean {
   return Reflect.set(Promise, name, new Proxy(Reflect.get(Promise, name), { apply }));
 }
 
+/** Wraps them, once in a process. Throws if that is impossible. */
+export function wrapJoins(): void {
+  isInstalled ??= Object.entries(KINDS).every(([name, kind]) => wrap(name, kind));
+  if (isInstalled) return;
+  const message = "an app's workflows must wrap Promise.race, any, all and allSettled, but Promise is frozen";
+  const nextStep = "run them without --frozen-intrinsics, and do not freeze Promise before the worker has started";
+  throw new HiveError("failed_precondition", message, { nextStep });
+}
+
 /** Follows the joins of this attempt from now on. */
 export function followJoins(journal: Journal): void {
-  isInstalled ??= Object.entries(KINDS).every(([name, kind]) => wrap(name, kind));
-  journal.strays.knowsLosers = isInstalled;
+  wrapJoins();
   journals.set(journal.link.activity, journal);
 }

@@ -10,8 +10,6 @@ const ADVICE =
   "or run it with ctx.start(async () => ...) if the end may cancel it";
 
 export class Strays {
-  /** Whether the joins are followed. Otherwise any branch may have lost a race. */
-  knowsLosers = false;
   /** The unfinished promises of `ctx.start`. One that was passed as a promise has no known branch. */
   readonly #started = new Map<object, Branch | undefined>();
   readonly #branches = new WeakMap<Wait, readonly Branch[]>();
@@ -36,7 +34,7 @@ export class Strays {
     const call = calls.find(({ isEndless }) => !isEndless) ?? calls[0];
     if (!call) return undefined;
     // A listener never ends by itself, and nothing shows which calls an ordinary promise is waiting for.
-    const mayHaveLost = !this.knowsLosers || [...losers].some((one) => !this.#started.has(one));
+    const mayHaveLost = !policy.followsJoins || [...losers].some((one) => !this.#started.has(one));
     const mayBeMeant = call.isEndless || started.has(undefined) || mayHaveLost;
     const message = `the function ends while a branch still awaits ${call.title}; ${ADVICE}`;
     return findingOf(policy, mayBeMeant ? "leftover" : "stray", message);

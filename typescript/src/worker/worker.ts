@@ -17,6 +17,7 @@ import { HiveError, invalid } from "../base/errors.js";
 import { amountTexts } from "../base/options.js";
 import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import { Client, clientOf } from "../client/client.js";
+import { wrapJoins } from "../durable/joins.js";
 import { JOURNAL_LEVEL } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import { Connection } from "../http/connection.js";
@@ -286,6 +287,7 @@ export class Worker implements AsyncDisposable {
     if (this.#engine && !this[EDITION]) throw new HiveError("failed_precondition", "a worker can be started only once");
     if (this.#isRunning) throw new HiveError("failed_precondition", "the app's worker is already running");
     const tasks = this.#functions();
+    if (this.#tasks.some((task) => hasEdition(task) && isWorkflow(task))) wrapJoins();
     const spec = {
       ...this.#options.spec,
       task_types: [...tasks.keys()],

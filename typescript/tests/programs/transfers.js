@@ -25,5 +25,4 @@ app.workflow("payment", { input: schema }, async (order, ctx) => {
   });
 });
 
-if (process.argv.includes("frozen")) Object.freeze(Promise);
 await app.run();
