@@ -258,6 +258,18 @@ describe("a signal and a race", () => {
     await expect(run).rejects.toThrow("the signal stop may be lost");
   });
 
+  test("a signal after which the function awaits a branch is not lost at a restart", async () => {
+    const flow = newApp().workflow("flow", async (isRestarted: boolean, ctx) => {
+      if (isRestarted) return "restarted";
+      await ctx.send(ctx.taskId, "stop", true, { delay: "45d" });
+      const billing = ctx.start(() => month(ctx).then(() => month(ctx)));
+      await ctx.signal("stop");
+      await billing.result();
+      return ctx.restart(true);
+    });
+    expect(await flow.invoke(false)).toBe("restarted");
+  });
+
   test("outside an app it is a warning", async () => {
     const logs: string[] = [];
     await workflow("old", (_, ctx) => subscribe(ctx, native, "45d")).invoke(undefined, { onLog: (t) => logs.push(t) });

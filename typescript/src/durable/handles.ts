@@ -86,6 +86,7 @@ export function startPromise<Value>(activity: Activity, promise: Promise<Value>,
   const onResult = () => {
     isHandled = true;
     activity.noteHandled(promise);
+    if (activity.owner.isDurable) activity.owner.journal.races.noteJoined();
   };
   return new Started(promise, { onResult, cancel });
 }

@@ -192,7 +192,7 @@ export class Activity {
       readonly policy: Policy;
       /** Whether this attempt has a journal. */
       readonly isDurable: boolean;
-      readonly journal: { bug(message: string): void };
+      readonly journal: { bug(message: string): void; readonly races: { noteJoined(): void } };
       /** Writes to the task's log. */
       warn(message: string): void;
       /** Whether the handler is known to be a durable function. */

@@ -69,7 +69,7 @@ export class Races {
     this.losers.delete(promise);
   }
 
-  /** A join has collected a result. That proves nothing if the join may be a part of a loser. */
+  /** A join has collected a result, or the code goes on to await a branch. That proves nothing inside a loser. */
   noteJoined(): void {
     if (!this.#hasLosers) this.noteCollected();
   }
