@@ -307,7 +307,7 @@ test("a schedule starts a task function", async () => {
   await client.pauseSchedule("yearly");
   expect(await collect(client.listSchedules())).toMatchObject([{ status: { is_paused: true } }]);
   await client.resumeSchedule("yearly");
-  expect((await client.getSchedule("yearly")).schedule?.status?.is_paused).toBe(false);
+  expect(await client.getSchedule("yearly")).toMatchObject({ schedule: { status: { is_paused: false } }, next });
   await work([square]);
   expect(await (await client.triggerSchedule("yearly"))[0]?.result()).toBe(25);
 });

@@ -387,8 +387,9 @@ export class Client {
     return this.request("POST", "/schedules", { body: { spec }, isRepeatable: true });
   }
 
+  /** A schedule with its next 10 times. */
   async getSchedule(name: string): Promise<Api.GetScheduleResponse> {
-    return this.request("GET", `/schedules/${inPath(name, "name")}`);
+    return this.request("GET", `/schedules/${inPath(name, "name")}`, { query: { next_count: 10 } });
   }
 
   listSchedules(): AsyncGenerator<Api.Schedule> {
