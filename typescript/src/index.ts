@@ -35,6 +35,7 @@ export type { Approval } from "./durable/outcomes.js";
 export type { ErrorClass } from "./durable/typed_errors.js";
 export type { IncomingRequest } from "./durable/requests.js";
 export { Restarting } from "./durable/restarts.js";
+export type { Retention } from "./base/retention.js";
 export type { Submission } from "./base/submit_hooks.js";
 export type { Duration, DurationText } from "./base/duration.js";
 export {

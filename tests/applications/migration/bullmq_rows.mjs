@@ -265,13 +265,21 @@ describe("adding and managing jobs", () => {
     deepEqual(await pair.list(), []);
   });
 
-  compare("a queue's retention also removes failed tasks", ["removeOnComplete"], async (pair) => {
-    await client.setQueue(pair.name, { retention: "1s" });
-    for (const action of ["a", "fail"]) await pair.add(action, { removeOnComplete: true });
-    await pair.start();
-    await until(async () => (await pair.queue.getFailedCount()) === 1 && (await pair.list()).length === 0);
-    equal(await pair.queue.getCompletedCount(), 0);
-  });
+  for (const [option, age, removed, kept] of [
+    ["removeOnComplete", 3600, "completed", "failed"],
+    ["removeOnFail", 86_400, "failed", "completed"],
+  ]) {
+    compare(`${option} keeps the ${kept} work`, [option], async (pair) => {
+      const { spec } = await (await pair.define("long", options(option)).submit("a", { delay: "1h" })).get();
+      equal(spec.retention[`${removed}_ms`], 1000 * age);
+      for (const action of ["a", "fail"]) await pair.add(action, { [option]: true }, { retention: { [removed]: "1s" } });
+      await pair.start();
+      await pair.begun(2);
+      await until(async () => (await pair.queue.getActiveCount()) === 0 && (await pair.list()).length === 1);
+      deepEqual(await pair.queue.getJobCounts(removed, kept), { [removed]: 0, [kept]: 1 });
+      await until(async () => (await pair.list(kept)).length === 1);
+    });
+  }
 });
 
 describe("duplicates", { concurrency: 3 }, () => {

@@ -98,6 +98,8 @@ const ADVICE = new Map([
   ["jobId", "hive calls it idempotencyKey or unique"],
   ["workflowId", "hive calls it idempotencyKey or unique"],
   ["deduplication", "hive calls it unique"],
+  ["removeOnComplete", 'write retention: { completed: "1h" }'],
+  ["removeOnFail", 'write retention: { failed: "30d" }'],
   ["startToCloseTimeout", "hive calls it runTimeout"],
   ["cache", "pass it to a plan's step: plan.call(task, input, { cache: true })"],
 ]);

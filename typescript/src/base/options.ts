@@ -1,10 +1,11 @@
 // The options of a task, and their form in the API.
 import { randomBytes } from "node:crypto";
 import { type OptionSet, optionsOf, refuseUnknown } from "./arguments.js";
-import { type Duration, milliseconds } from "./duration.js";
+import { type Duration, type DurationText, milliseconds } from "./duration.js";
 import { invalid } from "./errors.js";
 import type * as Api from "../generated/api.js";
 import { consoleLogger, warnOnce } from "./logger.js";
+import { type Retention, retentionSpec } from "./retention.js";
 import { encode, type FileRef } from "./values.js";
 
 export interface RetryOptions {
@@ -46,6 +47,11 @@ export interface TaskOptions extends RetryOptions {
   runTimeout?: Duration;
   /** The longest time from the creation to the end. */
   totalTimeout?: Duration;
+  /**
+   * How long the finished task is kept, such as `"1d"` or `{ completed: "1h", failed: "30d" }`. After that, its result
+   * is gone and its keys are free. A step is kept as long as its plan. Default: that of the queue, or else of the node.
+   */
+  retention?: DurationText | Retention;
   /** The same key creates the task only once. Default: a new key, which makes the client's own retries safe. */
   idempotencyKey?: string;
   /** Only one unfinished task has this key at a time. By default, creating another returns that one. */
@@ -98,6 +104,7 @@ export const TASK_OPTIONS = optionsOf<TaskOptions>()(
     ...RETRY_OPTIONS.names, "title", "description", "priority", "queue", "labels", "delay", "startAt", "queueTimeout",
     "runTimeout", "totalTimeout", "idempotencyKey", "unique", "limits", "fairKey", "fairWeight", "requiredCapabilities",
     "workerSelector", "prefer", "resources", "resourceVariants", "files", "outputs", "contentType", "traceParent",
+    "retention",
   ],
   { isStrict: true, maps: { outputs: OUTPUT_OPTIONS } },
 );
@@ -185,7 +192,7 @@ function outputSpecs(outputs: NonNullable<TaskOptions["outputs"]>): Api.OutputSp
 }
 
 type SetByTheNode = "plan_id" | "step_index" | "made_for" | "required_worker_id" | "preferred_worker_id";
-type SetByCallers = "type" | "payload" | "files" | "fan_out" | "cache";
+type SetByCallers = "type" | "payload" | "files" | "fan_out" | "cache" | "context_labels" | "keeps_merged_key";
 type WithoutOption = "stage" | "annotations" | "trace_state" | "type_module" | "worker_features";
 /** Every other field is required, so the compiler reports a new field of the schema that has no option. */
 type OptionFields = {
@@ -198,7 +205,7 @@ function optionFields(options: TaskOptions): OptionFields {
   const { title, description, priority, queue, labels, delay, startAt, idempotencyKey, unique } = others;
   const { queueTimeout, runTimeout, totalTimeout, limits, fairKey, fairWeight, traceParent } = others;
   const { requiredCapabilities, workerSelector, prefer, resources, resourceVariants } = others;
-  const { files, outputs, contentType } = others;
+  const { files, outputs, contentType, retention } = others;
   return {
     title,
     description,
@@ -214,6 +221,7 @@ function optionFields(options: TaskOptions): OptionFields {
       run_ms: milliseconds(runTimeout, "runTimeout"),
       total_ms: milliseconds(totalTimeout, "totalTimeout"),
     }),
+    retention: retention === undefined ? undefined : retentionSpec(retention),
     idempotency_key: idempotencyKey,
     unique: typeof unique === "string" ? { key: unique } : unique,
     limits: limits?.map(limitUse),

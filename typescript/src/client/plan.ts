@@ -218,6 +218,8 @@ export class PlanBuilder<Time extends Duration = Duration> {
     const placement = sameWorkerAs === undefined ? undefined : placementOf(sameWorkerAs);
     if (placement) used.push(placement.same_worker_as);
     const task = runSubmitHooks(refOf(target).app, specOf(optionsFor(refOf(target), rest)), payload);
+    // A step is purged with its plan. The node refuses a retention that is meant for this step alone.
+    if (!(rest as TaskOptions).retention) task.retention = undefined;
     if (cache) task.cache = cachePolicy(target, cache);
     const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
     for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });

@@ -4,6 +4,7 @@ import { type Duration, milliseconds } from "../base/duration.js";
 import { isBareSetting } from "../base/hazards.js";
 import type * as Api from "../generated/api.js";
 import { timeText } from "../base/options.js";
+import { isByOutcome, type Retention, retentionSpec } from "../base/retention.js";
 
 /** When a schedule fires. Give `cron` or `every`. */
 export interface ScheduleOptions {
@@ -77,8 +78,8 @@ export interface QueueOptions extends Throttle {
   weight?: number;
   /** A task gains one priority step for each such wait. */
   aging?: Duration;
-  /** How long finished tasks are kept. */
-  retention?: Duration;
+  /** How long finished tasks are kept, such as `"1d"` or `{ completed: "1h", failed: "30d" }`. */
+  retention?: Duration | Retention;
   /** How long smaller tasks may overtake one that waits for resources before it reserves a worker. Default: 10 s. */
   reserveAfter?: Duration;
 }
@@ -119,7 +120,8 @@ export function queueSpec(name: string, options: QueueOptions): Api.Queue {
     weight,
     max_queued: maxQueued,
     aging_ms: milliseconds(aging, "aging"),
-    retention_ms: milliseconds(retention, "retention"),
+    retention_ms: isByOutcome(retention) ? undefined : milliseconds(retention, "retention"),
+    retention: isByOutcome(retention) ? retentionSpec(retention) : undefined,
     reserve_after_ms: milliseconds(reserveAfter, "reserveAfter"),
     ...throttle(rest),
   };
