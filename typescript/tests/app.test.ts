@@ -16,11 +16,11 @@ test("an app's requests equal those with written-out options", () => {
   const [short, long] = [app.plan("day"), new PlanBuilder("day", { strict: true })];
   const checked = { key: "42", is_type_checked: true };
   short.call(app.task<number>("ship"), 1, { unique: { key: "42", on_conflict: "replace" } });
-  long.call("shop.ship", 1, { name: "ship", maxAttempts: 10, unique: { key: "shop.ship:42", on_conflict: "replace" } });
+  long.call("shop.ship", 1, { name: "ship", unique: { key: "shop.ship:42", on_conflict: "replace" } });
   short.call(app.workflow<number>("order"), 1, { unique: "42" });
-  long.call("shop.order", 1, { name: "order", maxAttempts: 10, unique: checked });
+  long.call("shop.order", 1, { name: "order", unique: checked });
   short.call(app.task<number>("moved", { prefix: false }), 1, { unique: "42" });
-  long.call("moved", 1, { maxAttempts: 10, unique: checked });
+  long.call("moved", 1, { unique: checked });
   short.map(app.task<number>("queued"), [1], { queue: "mail" });
   long.map("shop.queued", [1], { name: "queued", queue: "mail" });
   short.call(app.task<number>("once", { maxAttempts: 1 }), 1, { maxAttempts: undefined });
@@ -30,7 +30,9 @@ test("an app's requests equal those with written-out options", () => {
   long.call(lasting.type, 1, { name: "lasting", maxAttempts: 2, unique: { key: "shop.lasting:4", lasting: "always" } });
   expect(() => short.call(lasting, 1, { maxAttempts: 3 })).toThrow("cannot be more than the 2 that the function");
   expect(JSON.stringify(short.document().steps?.[0])).toContain("shop.ship:42");
-  expect(short.document()).toEqual(long.document());
+  const expected = long.document();
+  for (const { task } of expected.steps ?? []) (task as Api.TaskSpec).retry ??= { fallback_attempts: 10 };
+  expect(short.document()).toEqual(expected);
 });
 
 test("every way to send a task applies the edition", async () => {
@@ -43,8 +45,10 @@ test("every way to send a task applies the edition", async () => {
     return { rows: [] };
   };
   await outbox.submit({ query } as never, ship, 1, { unique: "0" });
+  const body = JSON.parse(rows[0] as string);
+  const { task_id } = await client.request<Api.TaskResultItem>("POST", "/tasks", { body });
   const specs: Api.TaskSpec[] = [
-    JSON.parse(rows[0] as string),
+    (await client.handle(task_id as string).get()).spec,
     await specOf(ship.submit(1, { unique: "1" })),
     await specOf(client.submit(ship, 1, { unique: "2" })),
   ];
@@ -54,6 +58,28 @@ test("every way to send a task applies the edition", async () => {
   specs.push(await specOf(ship.submitArray([1])));
   expect(specs.map(({ type, retry }) => [type, retry?.max_attempts])).toEqual(Array(5).fill(["ways.ship", 10]));
   expect(specs.map(({ labels }) => labels?.user)).toEqual(["Ada", "Ada", "Ada", undefined, "Ada"]);
+});
+
+test("a run's steps get ten tries, unless its sender or its queue has chosen a number", async () => {
+  const app = newApp();
+  const tries = new Map<string, number>();
+  const flow = app.workflow("flow", { backoff: "1ms", backoffMax: "1ms" }, (_, ctx) =>
+    ctx.step("fail", () => {
+      tries.set(ctx.taskId, (tries.get(ctx.taskId) ?? 0) + 1);
+      throw new Error("down");
+    }),
+  );
+  await client.request("POST", "/queues", { body: { name: "twice", retry: { max_attempts: 2 } } });
+  await app.start();
+  const runs = await Promise.all([
+    flow.submit(undefined, { queue: "mail" }),
+    flow.submit(undefined, { queue: "twice" }),
+    flow.submit(undefined, { maxAttempts: 3 }),
+    client.submit(flow.type),
+  ]);
+  const ended = await Promise.all(runs.map((run) => run.ended()));
+  expect(ended.map(({ spec }) => spec.retry?.max_attempts)).toEqual([10, 2, 3, 3]);
+  expect(runs.map(({ id }) => tries.get(id))).toEqual([10, 2, 3, 10]);
 });
 
 test("the same name or key in two apps, two types or an array gives separate results", async () => {

@@ -50,6 +50,17 @@ test("outside an app, a signal that has failed is dropped and listed", async () 
   expect(await client.listFailureGroups({ type: "plain" })).toMatchObject([dropped]);
 });
 
+test("an entity that is canceled before its first state refuses messages, and keeps its signals for a retry", async () => {
+  const app = newApp();
+  const account = accountOf(app, () => {});
+  const run = await account.signal("deposit", 5);
+  await run.cancel();
+  await expect(account.signal("deposit", 7)).rejects.toMatchObject({ code: "failed_precondition" });
+  await run.retry();
+  await app.start();
+  expect(await account.request("balance")).toBe(5);
+});
+
 test("an app's run parks instead of losing a batch to a race", async () => {
   const app = newApp();
   const flow = app.workflow("edits", async (_, ctx) => {

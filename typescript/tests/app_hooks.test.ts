@@ -52,6 +52,26 @@ test("a submit hook labels each call in its caller's context", async () => {
   expect(ship.options.labels).toEqual({ team: "shop" });
 });
 
+test("a repeated submit keeps the labels that the hook added first, but its own must be the same", async () => {
+  const app = newApp();
+  let count = 0;
+  app.onSubmit(({ labels }) => {
+    labels.request = String(++count);
+  });
+  const ship = app.task("ship");
+  const submit = (team: string) => ship.submit(undefined, { idempotencyKey: "order-7", labels: { team } });
+  const { id } = await submit("shop");
+  expect(await (await submit("shop")).get()).toMatchObject({ id, spec: { labels: { team: "shop", request: "1" } } });
+  await expect(submit("other")).rejects.toMatchObject({ code: "already_exists" });
+});
+
+test("a child in a direct call has the hook's labels", async () => {
+  const app = newApp();
+  app.onSubmit(({ labels }) => Object.assign(labels, { user: "Ada" }));
+  const read = app.task("read", (_, ctx) => ctx.labels.user);
+  expect(await app.workflow("parent", (_, ctx) => ctx.call(read, undefined)).invoke()).toBe("Ada");
+});
+
 test("a replay runs no hook for a recorded child or message, and recognizes a plan with other labels", async () => {
   const app = newApp({ replayAlways: true });
   const payloads: unknown[] = [];

@@ -124,8 +124,10 @@ describe("retries", () => {
   compare("defaults", ["Attempts", "Delay before"], async (pair) => {
     const [plain, queued] = [pair.define("plain"), pair.define("queued", { queue: pair.name })];
     await pair.start();
-    deepEqual(await delays(pair, await pair.add("fail", {}, {}, plain)), [[], [1, 2, 4, 8, 16, 32, 60, 60, 60]]);
-    equal(pair.runs.bullmq.length, 1);
+    for (const task of [plain, queued])
+      deepEqual(await delays(pair, await pair.add("fail", {}, {}, task)), [[], [1, 2, 4, 8, 16, 32, 60, 60, 60]]);
+    equal(pair.runs.bullmq.length, 2);
+    await client.request("POST", "/queues", { body: { name: pair.name, retry: { max_attempts: 3 } } });
     deepEqual(await delays(pair, await pair.add("fail", { attempts: 3 }, {}, queued)), [[], [1, 2]]);
   });
 

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import type * as Api from "../generated/api.js";
 import { invalid } from "./errors.js";
 import { checkOptionValues } from "./option_values.js";
-import { limitUse, type TaskOptions } from "./options.js";
+import { FALLBACK_ATTEMPTS, limitUse, type SentOptions, type TaskOptions } from "./options.js";
 import { hasEdition, isWorkflow, type TaskRef } from "./target.js";
 
 const KEY_BYTES_MAX = 128;
@@ -57,12 +57,12 @@ export function stated<Options extends object>(options: Options): Options {
 }
 
 /** The options to send for one call of a task function. `isFromApp`: the caller is an app's workflow. */
-export function optionsFor(task: TaskRef, given: TaskOptions = {}, isFromApp = false): TaskOptions {
+export function optionsFor(task: TaskRef, given: TaskOptions = {}, isFromApp = false): SentOptions {
   if (!hasEdition(task) && !isFromApp) return { ...task.options, ...given };
   checkOptionValues(stated(given));
-  const options = { ...task.options, ...stated(given) };
+  const options: SentOptions = { ...task.options, ...stated(given) };
   if (hasEdition(task)) checkAttempts(task.options.maxAttempts, options.maxAttempts);
-  if (!options.queue) options.maxAttempts ??= MAX_ATTEMPTS; // it would override the queue's policy
+  if (!options.maxAttempts) options[FALLBACK_ATTEMPTS] = MAX_ATTEMPTS;
   if (!hasEdition(task)) return options;
   options.unique = ownUnique(task, options.unique);
   options.idempotencyKey &&= shortened(options.idempotencyKey);

@@ -227,23 +227,36 @@ export interface Refusal {
   next?: string;
 }
 
-const NEWER_FIELDS = [
+const FIELDS_OF_1_2 = [
   /\bcache\.(vary|source_hash)$/,
   /\bfan_out\.(name_by|items_of)$/,
   /\boutputs\[\d+\]\.(is_glob|path_template)$/,
   /\b(document|plan)\.(is_strict|parameters\[\d+\]\.columns)$/,
   /^(keep_approvals|with_forecast)$/,
 ];
+/** The fields that an app adds to its tasks without being asked. */
+const APP_FIELDS = /\b(context_labels|retry\.fallback_attempts|unique\.keeps_signals)$/;
+const FIELDS_OF_1_3 = [
+  APP_FIELDS,
+  /\b(retention|keeps_merged_key|unique\.is_type_checked)$/,
+  /^(unique_key|idempotency_key)$/,
+];
 
-/** Whether an older node has refused a field of release 1.2.0. Only its words tell that from an invalid value. */
+/** Whether an older node has refused a field of a later release. Only its words tell that from an invalid value. */
 export function isNewerField({ field = "", message }: { field?: string; message: string }): boolean {
-  return message.includes("unknown field") && NEWER_FIELDS.some((pattern) => pattern.test(field));
+  return message.includes("unknown field") && [...FIELDS_OF_1_2, ...FIELDS_OF_1_3].some((one) => one.test(field));
+}
+
+/** Whether that is a field which an app's tasks can do without. */
+export function refusesAppField(error: unknown): boolean {
+  return hasCode(error, "invalid_argument") && isNewerField(error) && APP_FIELDS.test(error.field);
 }
 
 function neededRelease(field: string, message: string): string | undefined {
-  if (isNewerField({ field, message })) return "this option needs release 1.2.0 or later on all nodes";
-  if (!field.endsWith("unique.is_type_checked")) return undefined;
-  return "in an app, a unique key without a prefix needs release 1.3.0 or later on all nodes";
+  if (!isNewerField({ field, message })) return undefined;
+  const subject = field.endsWith("unique.is_type_checked") ? "in an app, a unique key without a prefix" : "this option";
+  const release = FIELDS_OF_1_2.some((one) => one.test(field)) ? "1.2.0" : "1.3.0";
+  return `${subject} needs release ${release} or later on all nodes`;
 }
 
 /** The error that a refusal stands for. */

@@ -9,7 +9,7 @@ import { type Retention, retentionSpec } from "./retention.js";
 import { encode, type FileRef } from "./values.js";
 
 export interface RetryOptions {
-  /** Attempts in all. Default: 3. */
+  /** Attempts in all. Default: that of the queue, or else 10 in an app and 3 elsewhere. */
   maxAttempts?: number;
   /** The pause before the first retry. Default: 1 s. */
   backoff?: Duration;
@@ -120,7 +120,12 @@ export const ITEMS: OptionSet = {
   advice: "pass the items as an array",
 };
 
-function ifAny<Fields extends object>(fields: Fields): Fields | undefined {
+/** The attempts of a task for which neither it nor its queue sets any. It is a symbol, as only the edition sets it. */
+export const FALLBACK_ATTEMPTS = Symbol("hive.fallbackAttempts");
+export type SentOptions = TaskOptions & { [FALLBACK_ATTEMPTS]?: number };
+
+/** The fields, unless all are undefined. */
+export function ifAny<Fields extends object>(fields: Fields): Fields | undefined {
   return Object.values(fields).some((value) => value !== undefined) ? fields : undefined;
 }
 
@@ -238,9 +243,10 @@ function optionFields(options: TaskOptions): OptionFields {
 }
 
 /** A task as the API takes it, with a snapshot of its payload. */
-export function taskSpec(type: string, payload: unknown, options: TaskOptions): Api.TaskSpec {
+export function taskSpec(type: string, payload: unknown, options: SentOptions): Api.TaskSpec {
   const content = encode(payload, "payload");
   const spec: Api.TaskSpec = Object.keys(options).length > 0 ? optionFields(options) : {};
+  if (options[FALLBACK_ATTEMPTS]) spec.retry = { ...spec.retry, fallback_attempts: options[FALLBACK_ATTEMPTS] };
   spec.type = type;
   spec.payload = content.value;
   spec.content_type ??= content.contentType;

@@ -1,7 +1,7 @@
 // The hooks that an app runs before it sends a call of one of its functions.
 import type * as Api from "../generated/api.js";
 import { invalid } from "./errors.js";
-import { digestForms } from "./options.js";
+import { digestForms, ifAny } from "./options.js";
 
 /** A call of an app's function that is about to be sent. It has no task id yet. */
 export interface Submission {
@@ -27,7 +27,7 @@ export function checkSubmitHook(hook: SubmitHook): void {
   if (typeof hook !== "function" || hook.constructor.name === "AsyncFunction") refuseHook();
 }
 
-/** Runs the app's hooks, and returns the spec with their labels. */
+/** Runs the app's hooks, and returns the spec with their labels. Those that they add may differ in a repeated submit. */
 export function runSubmitHooks(app: SubmitHooks | undefined, spec: Api.TaskSpec, payload: unknown): Api.TaskSpec {
   if (!app?.submitHooks.length) return spec;
   const submission: Submission = { taskType: spec.type as string, payload, labels: { ...spec.labels } };
@@ -35,7 +35,11 @@ export function runSubmitHooks(app: SubmitHooks | undefined, spec: Api.TaskSpec,
     const returned: unknown = hook(submission);
     if (typeof Object(returned).then === "function") refuseHook();
   }
-  const labels = { ...submission.labels };
-  digestForms.set(labels, spec.labels); // a replay must recognize a child plan whatever the hooks add
-  return { ...spec, labels };
+  const entries = Object.entries({ ...submission.labels });
+  const isGiven = (name: string) => Object.hasOwn(spec.labels ?? {}, name);
+  const labels = Object.fromEntries(entries.filter(([name]) => isGiven(name)));
+  const added = Object.fromEntries(entries.filter(([name]) => !isGiven(name)));
+  // A replay must recognize a child plan whatever the hooks do.
+  digestForms.set(labels, spec.labels).set(added, undefined);
+  return { ...spec, labels, context_labels: ifAny(added) };
 }

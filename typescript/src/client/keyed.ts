@@ -3,7 +3,7 @@ import { checkUniqueKey, optionsFor } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import { type TaskOptions, taskSpec } from "../base/options.js";
 import { runSubmitHooks } from "../base/submit_hooks.js";
-import type { TaskRef } from "../base/target.js";
+import { hasEdition, type TaskRef } from "../base/target.js";
 import { roundTrip, validate } from "../base/values.js";
 import type { KeyedAddress } from "./address.js";
 import { CONNECTION, Handle, SIGNAL_OPTIONS, type TaskClient } from "./handle.js";
@@ -46,6 +46,7 @@ export class KeyedHandle<Result = unknown> extends Reader {
     const spec = taskSpec(task.type, input, all);
     const checked = task.config.input && { schema: task.config.input, value: roundTrip(input, "payload") };
     spec.unique &&= { ...spec.unique, key };
+    if (hasEdition(task)) spec.unique = { ...spec.unique, key, keeps_signals: true };
     const start = () => runSubmitHooks(task.app, spec, input);
     this.#address = { connection: client[CONNECTION](), app: task.app, uniqueKey: key, start, input: checked };
   }

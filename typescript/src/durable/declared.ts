@@ -3,17 +3,15 @@ import { limitUse, splitRetry } from "../base/options.js";
 import type * as Api from "../generated/api.js";
 import type { Link } from "./link.js";
 
-/** The node's default, which it writes into every task that has no other. */
-export const ATTEMPTS = 3;
-
 /** The most attempts that the task may use, whatever its sender has chosen. */
 export function attemptsCeiling({ task, policy }: Link): number {
   return (policy.heedsDeclared && task.options.maxAttempts) || Number.POSITIVE_INFINITY;
 }
 
 function inheritedTries(link: Link): number {
-  const sent = link.assignment.spec.retry?.max_attempts || ATTEMPTS;
-  const chosen = Math.min(attemptsCeiling(link), sent === ATTEMPTS ? Number.POSITIVE_INFINITY : sent);
+  const { retry } = link.assignment.spec;
+  const sent = retry?.has_default_attempts ? undefined : retry?.max_attempts;
+  const chosen = Math.min(attemptsCeiling(link), sent || Number.POSITIVE_INFINITY);
   return Number.isFinite(chosen) ? chosen : link.policy.stepAttempts;
 }
 

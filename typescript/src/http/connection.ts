@@ -3,9 +3,11 @@ import { randomUUID } from "node:crypto";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { optionsOf } from "../base/arguments.js";
 import { startTimer } from "../base/duration.js";
-import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal } from "../base/errors.js";
+import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal, refusesAppField } from "../base/errors.js";
 import { isIdempotencyKey, isRejectFlag } from "../base/hazards.js";
 import { isRecord, parse, stringify } from "../base/json.js";
+import { warnOnce } from "../base/logger.js";
+import { OLDER_NODE_WARNING, withoutAppFields } from "../base/older_nodes.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
 import { hasProxy, type Incoming, type Send, sendWithFetch } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
@@ -242,7 +244,14 @@ export class Connection {
 
   /** Sends a request to any node, repeats it while that is safe, and parses the response. */
   async json<Body>(method: string, path: string, options: Partial<Request> = {}): Promise<Body> {
-    return jsonOf(await this.bytes({ method, path, ...options }));
+    const request = { method, path, ...options };
+    try {
+      return jsonOf(await this.bytes(request));
+    } catch (error) {
+      if (!refusesAppField(error)) throw error;
+      warnOnce(this.logger, OLDER_NODE_WARNING);
+      return jsonOf(await this.bytes({ ...request, body: withoutAppFields(request.body) }));
+    }
   }
 
   async bytes(asked: Request): Promise<Buffer> {

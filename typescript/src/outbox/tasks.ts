@@ -54,10 +54,11 @@ function startOf({ delay_ms, not_before_at }: Api.TaskSpec, nowMs: number): stri
 
 function requestOf(spec: Api.TaskSpec, key: string, nowMs: number): string {
   const labels = { ...spec.labels, [KEY_LABEL]: key };
-  if (Object.keys(labels).length > LABELS_MAX) {
+  const allLabels = Object.entries({ ...spec.context_labels, ...labels });
+  if (allLabels.length > LABELS_MAX) {
     throw invalid("labels", `must be at most ${LABELS_MAX - 1}, because the outbox adds one`);
   }
-  for (const [name, value] of Object.entries(labels)) {
+  for (const [name, value] of allLabels) {
     // Objects are left to the node, because some become strings in JSON.
     if (value === null || ["number", "bigint", "boolean"].includes(typeof value)) {
       throw invalid(`labels.${name}`, `must be a string, got ${value}`);

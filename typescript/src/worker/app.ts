@@ -118,8 +118,8 @@ export class Hive extends Worker {
   }
 
   /**
-   * Defines the task `APP.NAME`. It gets 10 attempts over about 4 minutes unless it names a queue, so it must be safe
-   * to repeat. Its unique keys cannot clash with those of other types. For steps and waits, use {@link workflow}.
+   * Defines the task `APP.NAME`. By default it gets 10 attempts over about 4 minutes, so it must be safe to repeat.
+   * Its unique keys cannot clash with those of other types. For steps and waits, use {@link workflow}.
    */
   task<Input = void, Output = void>(
     name: string,

@@ -4,7 +4,6 @@ import { HiveError } from "../base/errors.js";
 import { isWorkflow, type TaskRef } from "../base/target.js";
 import { roundTrip } from "../base/values.js";
 import { Client, clientOf } from "../client/client.js";
-import { ATTEMPTS } from "../durable/declared.js";
 import type { Entry, Key } from "../durable/entries.js";
 import type { Delivery } from "../durable/messages.js";
 import type { Files } from "../files/transfer.js";
@@ -19,6 +18,9 @@ import { Audience } from "./direct_audience.js";
 import type { Clock } from "./direct_clock.js";
 import { type Child, type Host, MemoryJournal, type Outcome } from "./direct_journal.js";
 import { assignmentOf, servicesOf } from "./dry_run.js";
+
+/** The node's default. */
+const NODE_ATTEMPTS = 3;
 
 /** What the attempts of one direct call share. */
 export interface Family {
@@ -189,7 +191,7 @@ export class DirectAttempt extends Attempt implements Host {
   // Host
 
   get maxAttempts(): number {
-    return this.spec.retry?.max_attempts || ATTEMPTS;
+    return this.spec.retry?.max_attempts || this.spec.retry?.fallback_attempts || NODE_ATTEMPTS;
   }
 
   get now(): Date {

@@ -65,7 +65,8 @@ export class Run implements Child {
 
   async #run(family: Family, task: TaskRef, given: Given, firstSignals: Message[]): Promise<Outcome> {
     let signals = firstSignals;
-    let spec: Api.TaskSpec = { ...given.spec, outputs: undefined };
+    const labels = { ...given.spec.context_labels, ...given.spec.labels };
+    let spec: Api.TaskSpec = { ...given.spec, labels, outputs: undefined };
     for (let generation = 0; ; generation++) {
       const attempt = new DirectAttempt(family, task, this.id, generation, { ...given, spec });
       this.#attempt = attempt;
