@@ -123,7 +123,7 @@ test("an app hashes long keys, except a workflow's unique key", async () => {
     await expect(client.submit(other, undefined, { unique: path })).rejects.toMatchObject({ field: "unique.key" });
 });
 
-test("find gives the unfinished task of a function's key", async () => {
+test("find gives the task that holds a function's key", async () => {
   const app = newApp({}, "find");
   const [scan, order, path] = [app.task("scan"), app.workflow("order"), "/folder".repeat(40)];
   for (const [one, key] of [[scan, "7"], [scan, path], [order, "7"], [task("plain"), "8"]] as const) {
@@ -137,6 +137,8 @@ test("find gives the unfinished task of a function's key", async () => {
   await kept.cancel();
   expect((await client.findTask("find.scan:9"))?.id).toBe(kept.id);
   expect(await order.find("find.scan:9")).toBeUndefined();
+  await scan.submit(undefined, { unique: { key: "10", lasting: "always", for_ms: 1 } });
+  await expect.poll(() => scan.find("10")).toBeUndefined();
   await expect(scan.find(7 as never)).rejects.toThrow("key: must be the string");
   await expect(client.findTask(path)).rejects.toThrow("uniqueKey: must be a string of 1 to 128 bytes");
 });

@@ -102,10 +102,7 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
     return clientOf(this).handle(taskId, this);
   }
 
-  /**
-   * Finds the unfinished task of this kind that was submitted with a unique key; undefined if there is none. With
-   * `lasting: "always"`, an ended one counts too.
-   */
+  /** Finds the task of this kind that holds a unique key now; undefined if there is none. */
   async find(key: string): Promise<Handle<Result> | undefined> {
     if (typeof key !== "string" || !key) throw invalid("key", "must be the string that the option unique was given");
     const found = await clientOf(this).findTask(uniqueKeyOf(this, key));

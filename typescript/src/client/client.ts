@@ -46,7 +46,6 @@ import { EVENT_OPTIONS, type EventOptions, followEvents, type HiveEvent } from "
 import { CONNECTION, Handle, PlanHandle, TOKEN_OPTIONS } from "./handle.js";
 import { KeyedHandle, type KeyedOptions } from "./keyed.js";
 import { documentOf, type PlanLike, splitDefinition } from "./plan.js";
-import { FINAL_STATES, readState } from "./published.js";
 import * as specs from "./specs.js";
 import { WAIT_OPTIONS, Waiter, type WaitOptions } from "./waiter.js";
 
@@ -222,14 +221,13 @@ export class Client {
   }
 
   /**
-   * The unfinished task with a unique key; undefined if there is none. With `lasting: "always"`, an ended one counts too.
+   * The task that holds a unique key now, with its payload and result; undefined if the key is free.
    * Give the whole key, such as `shop.ship:42`, or use the `find` of the task function.
    */
   async findTask(uniqueKey: string): Promise<Api.Task | undefined> {
     checkUniqueKey(uniqueKey, "uniqueKey");
-    const { taskId } = await readState({ connection: this.#connection, uniqueKey }, {});
-    const task = taskId ? await this.getTask(taskId) : undefined;
-    return FINAL_STATES.includes(task?.status.state) && task?.spec.unique?.lasting !== "always" ? undefined : task;
+    const query = { unique_key: uniqueKey, with_payload: true, with_result: true };
+    return (await this.request<Api.ListTasksResponse>("GET", "/tasks", { query })).tasks[0];
   }
 
   /** A token for a browser that follows one task; see {@link Handle.createToken}. */

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { changes, checkArguments, type OptionsAt, optionsOf, promises, STRICT } from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
 import { optionsFor } from "../base/edition.js";
-import { HiveError, invalid } from "../base/errors.js";
+import { HiveError, hasCode, invalid, isNewerField } from "../base/errors.js";
 import { stringify } from "../base/json.js";
 import { consoleLogger, warnOnce } from "../base/logger.js";
 import { TASK_OPTIONS, type TaskOptions, taskSpec } from "../base/options.js";
@@ -114,6 +114,7 @@ export async function submit<Input = unknown>(
   if (!type) throw invalid("task", "must not be empty");
   const spec = runSubmitHooks(task.app, taskSpec(type, input, optionsFor(task, options)), input);
   checkOnConflict(task, spec);
+  if (hasEdition(task) && spec.unique) spec.keeps_merged_key = true;
   checkCreate(`the task ${type}`, spec.idempotency_key);
   // Without the prefix, the node would take the key for a client's temporary one, and purge it early.
   const key = spec.idempotency_key || `outbox-${randomBytes(16).toString("hex")}`;
@@ -131,6 +132,26 @@ export async function submit<Input = unknown>(
     await rowsOf(connection, INSERT, row);
   }
   return key;
+}
+
+/** For nodes that are older than release 1.3.0. */
+async function taskIdByLabel(client: Client, key: string): Promise<string | undefined> {
+  for await (const found of client.listTasks({ label: `${KEY_LABEL}=${key}`, newest_first: true, limit: 1 })) {
+    // A rerun has the labels of its original, but not its idempotency key. An item has both from its array.
+    if (found.spec.idempotency_key === key) return found.array_task_id || found.id;
+  }
+  return undefined;
+}
+
+async function taskIdOf(client: Client, key: string): Promise<string | undefined> {
+  try {
+    const { tasks } = await client.request<Api.ListTasksResponse>("GET", "/tasks", { query: { idempotency_key: key } });
+    return tasks[0]?.id;
+  } catch (error) {
+    const isOlderNode = hasCode(error, "invalid_argument") && isNewerField(error);
+    if (isOlderNode || hasCode(error, "failed_precondition")) return taskIdByLabel(client, key);
+    throw error;
+  }
 }
 
 const FIND_OPTIONS = optionsOf<OptionsAt<typeof find, 3>>()(["client"], STRICT);
@@ -156,10 +177,8 @@ export async function find<Result = unknown>(
   );
   if (row?.waits) return undefined;
   if (row) throw new SetAsideError(key, row.error);
-  for await (const found of client.listTasks({ label: `${KEY_LABEL}=${key}`, newest_first: true, limit: 1 })) {
-    // A rerun has the labels of its original, but not its idempotency key. An item has both from its array.
-    if (found.spec.idempotency_key === key) return client.handle(found.array_task_id || found.id, task);
-  }
+  const taskId = await taskIdOf(client, key);
+  if (taskId) return client.handle(taskId, task);
   const causes = "its transaction has not committed, its task was purged, or another task had its unique key";
   throw new HiveError("not_found", `no outbox row or task has the key ${key}: ${causes}`, { field: "key" });
 }

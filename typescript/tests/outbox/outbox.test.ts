@@ -102,6 +102,19 @@ describe("submit", () => {
     await expect(outbox.find(pool, idempotencyKey)).rejects.toBeInstanceOf(outbox.SetAsideError);
   });
 
+  test("an app's row that meets the holder of its unique key leads to that task, also in a repeat", async () => {
+    const index = newApp().task("index", { unique: "page-7" });
+    const holder = await index.submit();
+    const send = async () => {
+      const key = await transaction((db) => outbox.submit(db, index, undefined, { idempotencyKey: "merged" }));
+      await drain();
+      return (await found(key)).id;
+    };
+    expect(await send()).toBe(holder.id);
+    await holder.cancel();
+    expect(await send()).toBe(holder.id);
+  });
+
   test("bad input names its field, and leaves the transaction usable", async () => {
     const labels = Object.fromEntries(Array.from({ length: 32 }, (_, index) => [`l${index}`, ""]));
     await transaction(async (db) => {
