@@ -173,7 +173,6 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     });
     expect(await bugOf(run)).toContain("write the undo as { calls");
     isFixed = true;
-    await run.retry();
     expect([await stateOf(run), await pens.request("add", 0)]).toEqual(["failed", 0]);
   });
 
@@ -181,6 +180,7 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     let block: () => void = decline;
     const run = await start((ctx) => ctx.undo("refund", () => {}, block).catch(() => ctx.signal("go")));
     await run.waitUntilAsked("go");
+    await reaches(run, "suspended");
     block = () => {};
     await run.signal("go");
     expect(await bugOf(run)).toContain("an earlier attempt has run the undo refund");
@@ -275,7 +275,6 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     await run.approve("next");
     expect(await bugOf(run)).toContain("the signal stop may be lost");
     isFixed = true;
-    await run.retry();
     expect(await run.result()).toBe("now");
   });
 
@@ -288,7 +287,6 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     });
     expect(await bugOf(run)).toContain("a branch still awaits the approval pack");
     isFixed = true;
-    await run.retry();
     await run.approve("pack");
     expect(await run.result()).toBe("shipped");
   });
@@ -317,6 +315,7 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
       if (await isLate()) await ctx.step("charge", decline);
     });
     await run.waitUntilAsked("shipped");
+    await reaches(run, "suspended");
     isNew = true;
     await run.signal("shipped");
     expect(await stateOf(run)).toBe("completed");
@@ -348,6 +347,7 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
       return ctx.signal("go").then(() => paid);
     });
     await run.waitUntilAsked("go");
+    await reaches(run, "suspended");
     people.reverse();
     await run.signal("go");
     expect(await run.result()).toEqual(["BOB", "ADA"]);
