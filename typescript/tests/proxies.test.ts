@@ -7,7 +7,7 @@ import { pipeline } from "node:stream";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { Client } from "hive-orchestration";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, type TestContext, test, vi } from "vitest";
 import { childEnv, collect, freePorts, newApp, pathOf, sharedNode } from "./scene.js";
 
 const { client, server } = await sharedNode();
@@ -15,6 +15,12 @@ const logger = { warn() {} };
 const { bun, deno } = process.versions;
 const readsProxyVariables = Boolean(bun || deno) || process.allowedNodeEnvironmentFlags.has("--use-env-proxy");
 const NO_PROXIES = "this Node.js ignores HTTP_PROXY; scripts/dev/suites/test-runtimes runs the test";
+
+function requireProxies({ skip }: TestContext): void {
+  if (readsProxyVariables) return;
+  console.log(`Skipped: ${NO_PROXIES}`); // for the summary, because Vitest's JUnit report omits the reason
+  skip(NO_PROXIES);
+}
 
 async function forward(request: IncomingMessage, url: URL, response: ServerResponse): Promise<void> {
   const headers = { accept: request.headers.accept ?? "*/*" };
@@ -56,15 +62,15 @@ async function roundTrip(nodeUrl: string, proxyUrl: string, exempt = ""): Promis
   return (await promisify(execFile)(process.execPath, words, { env, timeout: 50_000, killSignal: "SIGKILL" })).stdout;
 }
 
-test("an app's client and worker both leave out the proxy for a node in NO_PROXY", async ({ skip }) => {
-  skip(!readsProxyVariables, NO_PROXIES);
+test("an app's client and worker both leave out the proxy for a node in NO_PROXY", async (context) => {
+  requireProxies(context);
   const proxy = await startProxy();
   expect(await roundTrip(server.url, proxy.url, "127.0.0.1")).toBe("task.completed hello Ada\n");
   expect(proxy.seen).toEqual([]);
 });
 
-test("an app's client and worker both use the proxy", async ({ skip }) => {
-  skip(!readsProxyVariables, NO_PROXIES);
+test("an app's client and worker both use the proxy", async (context) => {
+  requireProxies(context);
   const [proxy, [closed]] = [await startProxy(), await freePorts(1)];
   expect(await roundTrip(`http://127.0.0.1:${closed}`, proxy.url)).toBe("task.completed hello Ada\n");
 });
