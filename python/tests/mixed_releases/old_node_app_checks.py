@@ -1,8 +1,10 @@
 """Today's apps with the node of release 1.2.0, which HIVE_RELEASE_HIVED names. Run by test-upgrade."""
 
 import os
+from pathlib import Path
 
 import pytest
+from release_packages import TODAY
 from release_scene import Scene
 from waiting_for import SECONDS, eventually
 
@@ -14,6 +16,16 @@ def scene(tmp_path):
     with Scene("plain", tmp_path) as running:
         running.start_node(os.environ["HIVE_RELEASE_HIVED"])
         yield running
+
+
+def test_a_typescript_app_sends_its_tasks_without_the_new_fields(scene, tmp_path):
+    log = tmp_path / "app.log"
+    with TODAY.start(Path(__file__).with_name("old_node_app"), "typescript", [], scene.node.url, log) as process:
+        try:
+            assert process.wait(2 * SECONDS) == 0, log.read_text()
+        finally:
+            process.kill()
+    assert log.read_text().count("a node is older than release 1.3.0") == 1
 
 
 @pytest.mark.parametrize("has_task", [False, True])

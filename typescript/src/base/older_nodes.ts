@@ -14,7 +14,7 @@ export function withoutAppFields<Value>(value: Value): Value {
   if (value instanceof Raw) return withoutAppFields(parse(value.text) as Value);
   if (Array.isArray(value)) return value.map(withoutAppFields) as Value;
   if (!isRecord(value) || "toJSON" in value) return value;
-  const copy: Record<string, unknown> = { ...value, context_labels: undefined };
+  const copy: Record<string, unknown> = { ...value, context_labels: undefined, keeps_merged_key: undefined };
   const { labels, context_labels, retry, unique } = value as Api.TaskSpec;
   if (context_labels) copy.labels = { ...context_labels, ...labels };
   if (unique?.keeps_signals) copy.unique = { ...unique, keeps_signals: undefined };

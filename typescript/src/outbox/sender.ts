@@ -1,6 +1,7 @@
 // A relay's requests to the nodes, and what each answer means for a row.
-import { errorOf, HiveError, hasCode, isNewerField, type Refusal } from "../base/errors.js";
-import { isRecord, Raw } from "../base/json.js";
+import { errorOf, HiveError, hasCode, isNewerField, type Refusal, refusesAppField } from "../base/errors.js";
+import { isRecord, parse, Raw, stringify } from "../base/json.js";
+import { withoutAppFields } from "../base/older_nodes.js";
 import type * as Api from "../generated/api.js";
 import { Connection, type Request } from "../http/connection.js";
 import { type Send, senderFor } from "../http/send.js";
@@ -20,7 +21,7 @@ class ListRefusal extends HiveError {
   readonly blamesFirstRow: boolean;
 
   constructor(error: HiveError, rawField = "") {
-    super(error.code, error.message);
+    super(error.code, error.message, { field: error.field });
     this.blamesFirstRow = error.code === "invalid_argument" && rawField.startsWith("[0]") && !isNewerField(error);
   }
 }
@@ -59,6 +60,17 @@ function defectOf({ key, request }: Row): string | undefined {
   if (!spec) return "the request is not a JSON object";
   if (hasUnpairedSurrogate(request)) return "the request has an unpaired surrogate, which UTF-8 cannot hold";
   return key && spec.idempotency_key === key ? undefined : "the request's idempotency_key differs from task_key";
+}
+
+/** A row that JavaScript cannot rewrite exactly, such as one with Python's `1.0`, stays as it is and is postponed. */
+function forOlderNode(row: Row): Row {
+  try {
+    const spec = parse(row.request as string);
+    if (stringify(spec, "request") !== row.request) return row;
+    return { ...row, request: stringify(withoutAppFields(spec), "request") };
+  } catch {
+    return row;
+  }
 }
 
 function outcomeOf(row: Row, item: Api.TaskResultItem | undefined): Outcome {
@@ -106,6 +118,12 @@ export class Sender {
       yield rows.map((row, index) => outcomeOf(row, items[index]));
     } catch (error) {
       if (!(error instanceof ListRefusal)) throw error;
+      const fitted = refusesAppField(error) ? rows.map(forOlderNode) : rows;
+      if (fitted.some(({ request }, index) => request !== rows[index]?.request)) {
+        yield [];
+        yield* this.#sendList(fitted, signal);
+        return;
+      }
       if (rows.length === 1) {
         const action = error.blamesFirstRow ? "set aside" : "postpone";
         yield [{ row: rows[0] as Row, action, message: error.message }];

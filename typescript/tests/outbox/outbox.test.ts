@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
+import { text } from "node:stream/consumers";
 import { type Api, Client, type Handle, outbox, type TaskOptions, task, Worker } from "hive-orchestration";
 import pg from "pg";
 import { describe, expect, onTestFinished, vi } from "vitest";
@@ -34,8 +35,12 @@ async function newToken(name: string, role: string, admin = client): Promise<str
 }
 
 /** A client of something that gives this answer to every request. */
-async function answeredWith(status: number, body: unknown): Promise<Client> {
-  const fake = createServer((_, response) => response.writeHead(status).end(JSON.stringify(body)));
+function answeredWith(status: number, body: unknown): Promise<Client> {
+  return clientOfFake((_, response) => response.writeHead(status).end(JSON.stringify(body)));
+}
+
+async function clientOfFake(listener: RequestListener): Promise<Client> {
+  const fake = createServer(listener);
   await once(fake.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => fake.close().closeAllConnections());
   return new Client({ url: `http://127.0.0.1:${(fake.address() as AddressInfo).port}`, token: "", logger });
@@ -225,6 +230,24 @@ describe("a relay", () => {
     ]);
     expect(outcome.status).toBe(refusals ? "fulfilled" : "rejected");
     expect(await rows()).toMatchObject([{ refusals, due_ms: expect.any(String) }]);
+  });
+
+  test("sends an app's row to an older node without the new fields, unless that would change its payload", async () => {
+    const accepted: unknown[] = [];
+    const refusal = { code: "invalid_argument", field: "[0].retry.fallback_attempts", detail: "unknown field" };
+    const older = await clientOfFake(async (request, response) => {
+      const body = await text(request);
+      if (body.includes("fallback_attempts")) return response.writeHead(400).end(JSON.stringify(refusal));
+      accepted.push(...JSON.parse(body));
+      return response.end(JSON.stringify({ items: [{ task_id: "task-1" }] }));
+    });
+    const scale = newApp().task<number>("scale", { unique: "7" });
+    for (const input of [1, 2]) await transaction((db) => outbox.submit(db, scale, input));
+    await pool.query(`UPDATE hive_outbox SET request = replace(request, '"payload":2', '"payload":2.0')`);
+    await new outbox.Relay(pool, { client: older }).drain();
+    expect(accepted).toMatchObject([{ payload: 1 }]);
+    expect(accepted[0]).not.toHaveProperty("keeps_merged_key");
+    expect(await rows()).toMatchObject([{ error: expect.stringContaining("1.3.0"), due_ms: expect.any(String) }]);
   });
 
   test("logs the age of the oldest row in an outage, and tries the other nodes", async () => {
