@@ -110,7 +110,7 @@ test("an app hashes long keys, except a workflow's unique key", async () => {
   const hash = (text: string) => createHash("sha256").update(text).digest("hex");
   const [fits, path] = ["é".repeat(64), "é".repeat(65)];
   const moved = app.task("moved", { prefix: false });
-  for (const [given, key] of [[fits, fits], [path, hash(path)]]) {
+  for (const [given, key] of [[fits, fits], [path, hash(path)], ["Icon\r", hash("Icon\r")]]) {
     const options = { unique: given, idempotencyKey: given, fairKey: given };
     const spec = await specOf(moved.submit(undefined, options));
     expect(spec).toMatchObject({ unique: { key }, idempotency_key: key, fairness: { key } });
@@ -140,7 +140,10 @@ test("find gives the task that holds a function's key", async () => {
   await scan.submit(undefined, { unique: { key: "10", lasting: "always", for_ms: 1 } });
   await expect.poll(() => scan.find("10")).toBeUndefined();
   await expect(scan.find(7 as never)).rejects.toThrow("key: must be the string");
-  await expect(client.findTask(path)).rejects.toThrow("uniqueKey: must be a string of 1 to 128 bytes");
+  await expect(scan.submit(undefined, { unique: 7 as never })).rejects.toThrow('unique: must be a string; write "7"');
+  const long = await scan.submit(undefined, { unique: path });
+  expect((await client.findTask(`find.scan:${path}`))?.id).toBe(long.id);
+  await expect(client.findTask("")).rejects.toThrow("uniqueKey: must be a string of 1 to 128 bytes");
 });
 
 test("the compiler and the app refuse a wrong name, edition or option", () => {

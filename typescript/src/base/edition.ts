@@ -8,6 +8,7 @@ import { hasEdition, isWorkflow, type TaskRef } from "./target.js";
 
 const KEY_BYTES_MAX = 128;
 const LIMIT_KEY_BYTES_MAX = 256;
+const ASCII_CONTROL = /[^ -~\u0080-\uffff]/;
 /** With the node's default backoff, these take about 4 minutes. */
 const MAX_ATTEMPTS = 10;
 
@@ -17,10 +18,11 @@ export function checkUniqueKey(key: string, field: string): void {
   throw invalid(field, `must be a string of 1 to ${KEY_BYTES_MAX} bytes`);
 }
 
-/** Hashes a key that is too long for the node. The node must read a template, and refuses an invalid key. */
-function shortened(key: string, bytesMax = KEY_BYTES_MAX): string {
-  const stays = typeof key !== "string" || Buffer.byteLength(key) <= bytesMax || key.includes("${{");
-  return stays || !key.isWellFormed() ? key : createHash("sha256").update(key).digest("hex");
+/** Hashes a key that is too long for the node or has a control character, but no template, which the node must read. */
+export function shortened(key: string, bytesMax = KEY_BYTES_MAX): string {
+  if (typeof key !== "string" || !key.isWellFormed() || key.includes("${{")) return key;
+  const fits = Buffer.byteLength(key) <= bytesMax && !ASCII_CONTROL.test(key);
+  return fits ? key : createHash("sha256").update(key).digest("hex");
 }
 
 function withShortKey(limit: string | Api.LimitUse): string | Api.LimitUse {
@@ -37,6 +39,7 @@ export function uniqueKeyOf(task: TaskRef, key: string): string {
 
 /** Keeps a unique key from reaching a task of another type. A bare key gets the declared settings. */
 function ownUnique(task: TaskRef, given: TaskOptions["unique"]): TaskOptions["unique"] {
+  if (typeof given === "number") throw invalid("unique", "must be a string", `write "${given}"`);
   const declared = typeof task.options.unique === "object" ? task.options.unique : {};
   const unique = typeof given === "string" ? { ...declared, key: given } : given;
   if (typeof unique?.key !== "string" || !unique.key) return given; // that of keyed(), or an invalid one

@@ -15,7 +15,7 @@ import {
 } from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { checkUniqueKey, optionsFor } from "../base/edition.js";
+import { checkUniqueKey, optionsFor, shortened } from "../base/edition.js";
 import { HiveError, hasCode, invalid, isNewerField } from "../base/errors.js";
 import { isIdempotencyKey, isPart } from "../base/hazards.js";
 import { decodeText } from "../base/text.js";
@@ -225,8 +225,8 @@ export class Client {
    * Give the whole key, such as `shop.ship:42`, or use the `find` of the task function.
    */
   async findTask(uniqueKey: string): Promise<Api.Task | undefined> {
-    checkUniqueKey(uniqueKey, "uniqueKey");
-    const query = { unique_key: uniqueKey, with_payload: true, with_result: true };
+    const query = { unique_key: shortened(uniqueKey), with_payload: true, with_result: true };
+    checkUniqueKey(query.unique_key, "uniqueKey");
     return (await this.request<Api.ListTasksResponse>("GET", "/tasks", { query })).tasks[0];
   }
 
