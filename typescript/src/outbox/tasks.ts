@@ -19,6 +19,7 @@ import { checkKey, REQUEST_BYTES_MAX } from "./table.js";
 
 const KEY_LABEL = "hive.outbox";
 const LABELS_MAX = 32;
+const LABEL_BYTES_MAX = 256;
 const DELAY_DAYS_MAX = 3650;
 const DAY_MS = 86_400_000;
 // pg_notify() returns void, which some ORMs cannot read.
@@ -52,7 +53,7 @@ function startOf({ delay_ms, not_before_at }: Api.TaskSpec, nowMs: number): stri
   return new Date(Math.max(nowMs + delay_ms, not_before_at ? Date.parse(not_before_at) : 0)).toISOString();
 }
 
-function requestOf(spec: Api.TaskSpec, key: string, nowMs: number): string {
+function requestOf(task: TaskRef, spec: Api.TaskSpec, key: string, nowMs: number): string {
   const labels = { ...spec.labels, [KEY_LABEL]: key };
   const allLabels = Object.entries({ ...spec.context_labels, ...labels });
   if (allLabels.length > LABELS_MAX) {
@@ -62,6 +63,9 @@ function requestOf(spec: Api.TaskSpec, key: string, nowMs: number): string {
     // Objects are left to the node, because some become strings in JSON.
     if (value === null || ["number", "bigint", "boolean"].includes(typeof value)) {
       throw invalid(`labels.${name}`, `must be a string, got ${value}`);
+    }
+    if (hasEdition(task) && Buffer.byteLength(String(value)) > LABEL_BYTES_MAX) {
+      throw invalid(`labels.${name}`, `must be at most ${LABEL_BYTES_MAX} bytes`);
     }
   }
   const start = { delay_ms: undefined, not_before_at: startOf(spec, nowMs) };
@@ -120,7 +124,7 @@ export async function submit<Input = unknown>(
   const key = spec.idempotency_key || `outbox-${randomBytes(16).toString("hex")}`;
   checkKey(key, "idempotencyKey");
   const nowMs = Date.now();
-  const request = requestOf(spec, key, nowMs);
+  const request = requestOf(task, spec, key, nowMs);
   const row = [key, request, nowMs];
   // An await before the first query would let the caller's ROLLBACK overtake it.
   const verdict = config.input?.["~standard"].validate(roundTrip(input, "payload"));

@@ -122,6 +122,8 @@ describe("submit", () => {
 
   test("bad input names its field, and leaves the transaction usable", async () => {
     const labels = Object.fromEntries(Array.from({ length: 32 }, (_, index) => [`l${index}`, ""]));
+    const app = newApp();
+    app.onSubmit((submission) => Object.assign(submission.labels, { url: "é".repeat(129) }));
     await transaction(async (db) => {
       const calls: [string, () => Promise<unknown>][] = [
         ["connection", () => outbox.submit(pool, double, 1)],
@@ -130,6 +132,7 @@ describe("submit", () => {
         ["payload", () => outbox.submit(db, "any", "x".repeat(16 << 20))],
         ["labels", () => outbox.submit(db, double, 1, { labels })],
         ["labels.user", () => outbox.submit(db, double, 1, { labels: { user: 7 as never } })],
+        ["labels.url", () => outbox.submit(db, app.task("hooked"))],
         ["delay", () => outbox.submit(db, double, 1, { delay: "4000d" })],
         ["idempotencyKey", () => outbox.submit(db, double, 1, { idempotencyKey: "é".repeat(65) })],
         ["key", () => outbox.find(db, "a\0")],
