@@ -312,6 +312,15 @@ test("a schedule starts a task function", async () => {
   expect(await (await client.triggerSchedule("yearly"))[0]?.result()).toBe(25);
 });
 
+test("the statistics of a type count its failed attempts", async () => {
+  const flaky = task("counted", { backoff: 1 }, (_, ctx) => ctx.attempt > 1 || Promise.reject(new Error("down")));
+  await work([flaky]);
+  await flaky.run();
+  const types = [{ type: flaky.type, current: { attempts_ended: 2, attempts_failed: 1 } }];
+  await expect.poll(() => client.getTypeStats({ period: "1h", type: flaky.type })).toMatchObject({ types });
+  await expect(client.getTypeStats({ period: "1d" })).rejects.toMatchObject({ field: "period_ms" });
+});
+
 test("limits and paused queues hold tasks back", async () => {
   const keys = { acme: { maxRunning: 1 } };
   await client.setLimit("api", { maxRunning: 2, rate: { count: 100, per: "1s" }, keys, reserveAfter: "2s" });

@@ -261,6 +261,14 @@ export class Client {
     return (await this.request<Api.ListTasksResponse>("GET", "/tasks", { query })).error_groups;
   }
 
+  /**
+   * Each task type's attempts, failures, and wait and run times, beside the period before, as in `hivectl top`. `period`
+   * is 1 minute to 12 hours, and 15 minutes by default. With `type`, the response has only that type, and its series.
+   */
+  async getTypeStats({ period, type }: { period?: Duration; type?: string } = {}): Promise<Api.GetTypeStatsResponse> {
+    return this.request("GET", "/type-stats", { query: { period_ms: milliseconds(period, "period"), type } });
+  }
+
   // Versions of the workers' code
 
   /** The versions that have workers or unfinished runs, sorted by name. */
@@ -512,6 +520,7 @@ const PLAN_OPTIONS = optionsOf<PlanOptions>()(
   STRICT,
 );
 const DEFINE_OPTIONS = optionsOf<OptionsAt<Client["definePlan"], 1>>()(["name"]);
+const STATS_OPTIONS = optionsOf<OptionsAt<Client["getTypeStats"], 0>>()(["period", "type"], STRICT);
 const DRAIN_OPTIONS = optionsOf<OptionsAt<Client["drainWorkerVersion"], 1>>()(
   ["undrain"],
   { isStrict: true, hazards: [({ value }) => typeof value === "boolean"] },
@@ -548,6 +557,7 @@ checkMethods("client", Client, {
   listTasks: yields("filter"),
   listParked: yields("filter"),
   listFailureGroups: promises("filter"),
+  getTypeStats: promises(STATS_OPTIONS),
   listWorkerVersions: promises(),
   drainWorkerVersion: changes("version", DRAIN_OPTIONS),
   moveRuns: changes(MOVE_RUNS_OPTIONS),
