@@ -437,6 +437,17 @@ describe("flows and job schedulers", () => {
     await until(async () => !(await nextTime(pair.name)));
   });
 
+  compare("only hive refuses to remove an unknown schedule", ["queue.removeJobScheduler"], async (pair) => {
+    await pair.queue.upsertJobScheduler(pair.name, { pattern: "0 0 1 1 *" });
+    await client.setSchedule(pair.name, { cron: "0 0 1 1 *" }, { task: pair.task });
+    const [queued] = await client.triggerSchedule(pair.name);
+    equal(await pair.queue.removeJobScheduler(pair.name), true);
+    await client.deleteSchedule(pair.name);
+    equal(await stateOf(queued), "queued");
+    equal(await pair.queue.removeJobScheduler(pair.name), false);
+    await rejects(client.deleteSchedule(pair.name), { code: "not_found" });
+  });
+
   compare("only BullMQ lets runs overlap", ["queue.upsertJobScheduler"], async (pair) => {
     await pair.start({ concurrency: 2 });
     const skips = client.events({ names: ["schedule.skipped"], after: await client.lastCursor() });
