@@ -7,7 +7,7 @@ import { pipeline } from "node:stream";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { Client } from "hive-orchestration";
-import { expect, onTestFinished, type TestContext, test, vi } from "vitest";
+import { afterEach, expect, onTestFinished, type TestContext, test, vi } from "vitest";
 import { childEnv, collect, freePorts, newApp, pathOf, sharedNode } from "./scene.js";
 
 const { client, server } = await sharedNode();
@@ -154,17 +154,23 @@ test.each([502, 504, "a reset"] as const)("waits go on although every long poll 
   expect(Math.max(...waitsMs.values())).toBeLessThan(15_000);
 });
 
+/** Puts the clock of timeouts ahead until the end of the test. */
+function skipSeconds(seconds: number): void {
+  const now = performance.now.bind(performance);
+  vi.spyOn(performance, "now").mockImplementation(() => now() + 1000 * seconds);
+}
+
+afterEach(() => void vi.restoreAllMocks());
+
 test.each([
   [11, "canceled"],
   [30, "unavailable"],
 ])("a wait whose outage outlasts the client's timeout by %i s ends as %s", async (seconds, outcome) => {
   const handle = await client.submit("mail");
   await handle.cancel();
-  const now = performance.now.bind(performance);
-  onTestFinished(() => void vi.restoreAllMocks());
   const proxy = await startProxy((url, response) => {
     if (url.searchParams.get("wait") === "0ms") return false;
-    vi.spyOn(performance, "now").mockImplementation(() => now() + 1000 * (1 + seconds));
+    skipSeconds(1 + seconds);
     return Boolean(response.writeHead(503).end());
   });
   const wait = new Client({ url: proxy.url, token: "", logger, timeout: "1s" }).waitForTask(handle.id);
@@ -182,4 +188,19 @@ test("the event stream goes on after a proxy has cut it", async () => {
   }
   await events.return(undefined);
   expect(proxy.seen.length).toBeGreaterThan(1);
+});
+
+test("the event stream warns if a proxy has held it back until its timeout", async () => {
+  let requests = 0;
+  const proxy = await startProxy((_, response) => {
+    if (++requests > 1) return false;
+    skipSeconds(15);
+    return Boolean(response.writeHead(504).end());
+  });
+  await client.publish("tick", { subject: "1" });
+  const warn = vi.fn();
+  const events = new Client({ url: proxy.url, token: "", logger: { warn } }).events({ after: "e0" });
+  await events.next();
+  await events.return(undefined);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("a proxy must not buffer it")]]);
 });

@@ -3,8 +3,12 @@ import { errorOf, HiveError, hasCode, type Refusal } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { backoffMs, type Connection, pause } from "../http/connection.js";
 import { isRecord, parse } from "../base/json.js";
+import { warnOnce } from "../base/logger.js";
 
-const SILENCE_MS = 30_000; // the node sends something every 10 s
+/** The node sends something this often. */
+const HEARTBEAT_MS = 10_000;
+const SILENCE_MS = 3 * HEARTBEAT_MS;
+const SILENT_WARNING = "the event stream has received nothing, and keeps retrying; a proxy must not buffer it";
 
 /** An event of the log. The details are in one of `task`, `workflow`, `worker` and so on. */
 export interface HiveEvent extends Api.Event {
@@ -67,10 +71,12 @@ export async function* followEvents(connection: Connection, options: EventOption
   let cursor = after;
   for (let failures = 1; ; failures++) {
     const { url } = connection;
+    let silentAt = performance.now() + HEARTBEAT_MS;
     try {
       const request = { method: "GET", path: "/events", query: { ...filter, after: cursor }, signal };
       for await (const block of blocksOf(connection.stream(url, request, SILENCE_MS))) {
         signal?.throwIfAborted();
+        silentAt = Number.POSITIVE_INFINITY;
         const data = block.get("data");
         if (data && block.get("event") === "end") throw errorOf(parse(data) as Refusal);
         if (!block.has("id")) continue;
@@ -83,6 +89,7 @@ export async function* followEvents(connection: Connection, options: EventOption
     } catch (error) {
       signal?.throwIfAborted();
       if (!hasCode(error, "unavailable", "not_leader", "resource_exhausted", "deadline_exceeded")) throw error;
+      if (performance.now() > silentAt) warnOnce(connection.logger, SILENT_WARNING);
       const rounds = failures / connection.settings.urls.length;
       if (rounds === 7) connection.logger.warn(`${error.message}; the event stream keeps retrying`);
       connection.leave(url);
