@@ -28,16 +28,20 @@ struct key_term {
 
 /// Each key of table::last_holder is this letter, and what the comment says.
 enum class key_term_part : std::uint8_t {
+  merged = 'i',    // task | an idempotency key of another request that leads to it -> nothing
   by_key = 'k',    // unique key | 0 | order -> task | stream offset | previous order
+  moved = 'm',     // an unfinished run of a schedule -> the event number at which it was last given a queue
   newest = 'n',    // unique key -> the last task that was created with `replace` or `restart`
   replaced = 'r',  // task -> nothing
   by_task = 't',   // task | order -> stream offset
 };
 
 std::string key_term_row(std::string_view unique_key, std::uint64_t order);
-inline key task_terms_prefix(std::uint64_t task) {
-  return key{}.u8(static_cast<std::uint8_t>(key_term_part::by_task)).u64(task);
+/// A task's row in a part whose keys begin with a task, or the prefix of its rows.
+inline key row_of_task(key_term_part part, std::uint64_t task) {
+  return key{}.u8(static_cast<std::uint8_t>(part)).u64(task);
 }
+inline key task_terms_prefix(std::uint64_t task) { return row_of_task(key_term_part::by_task, task); }
 /// Reads a row of the part `by_key`.
 key_term key_term_of(std::string_view at, std::string_view row);
 

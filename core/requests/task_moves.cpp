@@ -11,6 +11,7 @@
 #include "core/admission/wakings.hpp"
 #include "core/attempts/parking.hpp"
 #include "core/listing/scope_view.hpp"
+#include "core/records/key_holder_rows.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
@@ -170,6 +171,13 @@ void change_start(context& on, task_id id, v1::TaskStatus& status, std::int64_t 
   make_ready(on, id, status, v1::REASON_WAITS_FOR_WORKER);
 }
 
+/// The run of a schedule stays in the queue that a move names, until the schedule gets another queue or function.
+void note_moved_run(context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+  if (status.schedule_id() == 0 || command.queue().empty() || !on.has(feature::moved_runs)) return;
+  on.tables.put(table::last_holder, row_of_task(key_term_part::moved, command.task_id()),
+                key{}.u64(on.state.meta.next_event));
+}
+
 std::string describe(const context& on, const v1::MoveTask& command) {
   std::string text;
   const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
@@ -230,6 +238,7 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   }
   change_place(on, id, *status, spec, has_other_queue);
   change_spec(on, id, *status, spec);
+  note_moved_run(on, command, *status);
   if (has_version) change_version(on, id, *status, command.to_version());
   emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(on, command))});
   if (command.has_delay_ms()) {

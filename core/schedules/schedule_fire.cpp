@@ -1,4 +1,3 @@
-#include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "core/journal/journal_rows.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/queries/scoped_files.hpp"
+#include "core/records/key_holder_rows.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/records/schedule_runs.hpp"
@@ -286,11 +286,13 @@ bool is_same_function(const v1::TaskSpec& one, const v1::TaskSpec& other) {
          (one.type_module().empty() || other.type_module().empty() || one.type_module() == other.type_module());
 }
 
-/// Whether the task is an unfinished run from before the schedule's last change, which the schedule may move.
+/// Whether the task is an unfinished run that was created, and last moved, before its schedule got another queue or
+/// function.
 bool follows_schedule(const context& on, const v1::Schedule& schedule, task_id id, const v1::TaskStatus& status) {
   if (!on.has(feature::moved_runs) || !schedule.spec().has_task()) return false;
   if (is_final(status.state()) || status.is_plan_parent() || status.has_rerun()) return false;
-  if (status.created_seq() >= std::strtoull(schedule.revision().c_str(), nullptr, 10)) return false;
+  const auto moved = on.tables.get(table::last_holder, row_of_task(key_term_part::moved, id.value));
+  if ((moved ? read_u64(*moved, 0) : status.created_seq()) >= schedule.status().routed_seq()) return false;
   const v1::TaskScope* const scope = scope_in(schedule.status());
   return scope == nullptr || scope_view{on.tables, *scope}.has_task(id.value, status);
 }
@@ -320,8 +322,12 @@ bool move_next_backfilled_run(context& on, v1::Schedule& schedule) {
 
 }  // namespace
 
+bool has_same_route(const v1::TaskSpec& one, const v1::TaskSpec& other) {
+  return is_same_function(one, other) && queue_row(one.queue()) == queue_row(other.queue());
+}
+
 void move_waiting_runs(context& on, v1::Schedule& schedule) {
-  if (!on.has(feature::moved_runs) || !schedule.spec().has_task()) return;
+  if (schedule.status().routed_seq() == 0 || !schedule.spec().has_task()) return;
   std::vector<task_id> runs;
   scan_runs(on.tables, schedule.id(), [&](task_id run, bool) {
     runs.push_back(run);
@@ -371,6 +377,8 @@ void note_run(context& on, task_id id, const v1::TaskStatus& status, v1::TaskSta
   if (is_open)
     return on.tables.put(table::schedule_run, row, status.reason() == v1::REASON_BACKFILL ? waiting_run_mark : "");
   on.tables.erase(table::schedule_run, row);
+  if (const key moved = row_of_task(key_term_part::moved, id.value); on.tables.get(table::last_holder, moved))
+    on.tables.erase(table::last_holder, moved);
   if (first_run(on, schedule_id).is_set()) return;
   const auto schedule = load_schedule(on, schedule_id);
   if ((schedule && !schedule->status().waiting().empty()) || first_waiting_run(on, schedule_id).is_set())

@@ -152,6 +152,8 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   }
   const std::uint64_t event = on.state.meta.next_event;  // of this change: no other one has it
   schedule.set_revision(std::to_string(event));
+  if (known && on.has(feature::moved_runs) && !has_same_route(known->spec().task(), schedule.spec().task()))
+    schedule.mutable_status()->set_routed_seq(event);
   if (!known) {
     // After a restore, event numbers can have more bits than an id's sequence.
     schedule.set_id(make_id(on.state.shard, event % (1ULL << id_sequence_bits)));

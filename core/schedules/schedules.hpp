@@ -15,7 +15,10 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command);
 /// keeps table::schedule_run. When the last one ends, what waits for that gets its timer.
 void note_run(context& on, task_id id, const v1::TaskStatus& status, v1::TaskState from);
 
-/// Gives the waiting runs from before the schedule's last change its present queue and function. Otherwise no worker
+/// Whether two tasks have the same queue and function.
+bool has_same_route(const v1::TaskSpec& one, const v1::TaskSpec& other);
+
+/// Gives the waiting runs from before the schedule's `routed_seq` its present queue and function. Otherwise no worker
 /// might ever take them, and later runs would wait for them. Does not store the schedule.
 void move_waiting_runs(context& on, v1::Schedule& schedule);
 
