@@ -118,6 +118,17 @@ void update_next(context& on, v1::Schedule& schedule, const v1::ScheduleSpec& be
   take_next(on, schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
 }
 
+std::optional<error> check_expected_pause(const context& on, const v1::PauseSchedule& command,
+                                          const v1::ScheduleStatus& status) {
+  if (!command.has_expected_pause_text() || !on.has(feature::conditional_pauses)) return std::nullopt;
+  const std::string& expected = command.expected_pause_text();
+  const bool expects_pause = !command.is_paused() || !expected.empty();
+  if (status.is_paused() == expects_pause && status.pause_text() == expected) return std::nullopt;
+  const std::string state =
+      status.is_paused() ? "paused with the message " + in_quotes(status.pause_text()) : "not paused";
+  return error{errc::failed_precondition, "the schedule is " + state + ": read it again", "expected_pause_text"};
+}
+
 }  // namespace
 
 v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
@@ -198,6 +209,7 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
   if (command.next_fire_unix_ms() < 0 || command.next_start_unix_ms() < command.next_fire_unix_ms())
     return refuse(invalid("next_start_unix_ms", "is before next_fire_unix_ms"));
   v1::ScheduleStatus& status = *schedule->mutable_status();
+  if (const auto unexpected = check_expected_pause(on, command, status)) return refuse(*unexpected);
   const std::string_view why = cut_text(command.message(), on.state.limits.reason_text_bytes_max);
   const bool has_new_message =
       command.is_paused() && !why.empty() && why != status.pause_text() && on.has(feature::pause_messages);
