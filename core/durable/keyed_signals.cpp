@@ -67,6 +67,7 @@ result<v1::TaskSpec> prepare_start(const context& on, const v1::SignalTaskReques
     unique.set_for_ms(start.unique().for_ms());
   }
   unique.set_on_conflict(v1::Unique::RETURN);
+  unique.set_keeps_signals(start.unique().keeps_signals() && on.has(feature::kept_signals));
   if (auto failure = check_task_form(on, spec, "start.")) return *std::move(failure);
   if (auto failure = check_task_needs(on, spec, "start.")) return *std::move(failure);
   return spec;
@@ -75,10 +76,10 @@ result<v1::TaskSpec> prepare_start(const context& on, const v1::SignalTaskReques
 /// The refusal of a guarded entity that waits for an operator.
 std::optional<error> check_not_interrupted(const context& on, task_id id, const v1::TaskStatus& status) {
   if (!is_interrupted_entity(on.tables, id, status)) return std::nullopt;
-  return error{errc::failed_precondition,
-               "the entity " + to_string(id) + " is " + to_string(status.state()) +
-                   ", and keeps its state and messages: " + continue_or_reset(id),
-               "unique_key"};
+  const std::string ended = to_string(id) + " is " + to_string(status.state());
+  const std::string why = has_entity_state(on.tables, id) ? "the entity " + ended + ", and keeps its state and messages"
+                                                          : ended + ", and keeps the messages that it has not taken";
+  return error{errc::failed_precondition, why + ": " + continue_or_reset(id), "unique_key"};
 }
 
 std::optional<error> check_holder_for_start(const context& on, task_id id, const v1::TaskStatus& status,

@@ -130,7 +130,8 @@ void explain_refused_starts(const table_reader& tables, task_id id, const v1::Ta
   answer.add_details(
       "Signals with a start to its unique key are refused, because a new task would lose its state. Retry it, or purge "
       "it to start afresh.");
-  if (status.run().is_guarded()) answer.add_details("You can " + continue_or_reset(id) + ".");
+  if (status.run().is_guarded() || is_interrupted_entity(tables, id, status))
+    answer.add_details("You can " + continue_or_reset(id) + ".");
   if (is_kept_for_key(tables, id, status)) answer.add_details("Until then, it is kept beyond its retention.");
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "base/json_scanner.hpp"
@@ -7,6 +8,7 @@
 #include "core/records/key_holder_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/stream_rows.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core {
 
@@ -22,6 +24,25 @@ inline bool is_guarded_entity(const table_reader& tables, task_id id, const v1::
   return status.run().is_guarded() && status.has_published() && has_entity_state(tables, id);
 }
 
+/// Whether the task may be an entity that has no state yet: signals with a start have reached it, it has taken none,
+/// and it is guarded or a sender has set `keeps_signals`. A key that lasts always needs no such protection.
+inline bool keeps_first_signals(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  if (!status.has_keyed() || status.keyed().has_taken_signal() || status.journal().untaken_signals() == 0) return false;
+  if (status.unique_while() != v1::Unique::ACTIVE || !has_feature(tables, feature::kept_signals)) return false;
+  if (tables.get(table::last_holder, row_of_task(key_term_part::replaced, id.value))) return false;
+  const auto asks = [](const std::optional<v1::TaskSpec>& spec) { return spec && spec->unique().keeps_signals(); };
+  return status.run().is_guarded() || asks(views::read_spec_without_payload(tables, id.value)) ||
+         asks(views::read_record<v1::TaskSpec>(tables, table::signal_start, key{}.u64(id.value)));
+}
+
+/// Whether such a task was canceled, or has failed without an exception of its function.
+inline bool is_interrupted_before_signals(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  const bool has_raised = status.reason() == v1::REASON_HANDLER_ERROR && status.has_error();
+  const bool is_interrupted =
+      status.state() == v1::TASK_STATE_CANCELED || (status.state() == v1::TASK_STATE_FAILED && !has_raised);
+  return is_interrupted && keeps_first_signals(tables, id, status);
+}
+
 /// The two ways out for an interrupted holder.
 inline std::string continue_or_reset(task_id id) {
   return "continue it with hivectl task retry " + to_string(id) + ", or reset it with hivectl task purge " +
@@ -29,8 +50,10 @@ inline std::string continue_or_reset(task_id id) {
 }
 
 /// Whether the task has published values, and has failed for a reason that its code did not choose. An entity chooses
-/// no failure but its total timeout. A guarded entity is also interrupted by that, and by a cancel.
+/// no failure but its total timeout. A guarded entity is also interrupted by that, and by a cancel. The first signals
+/// that a task keeps count as its state.
 inline bool is_interrupted_with_state(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  if (is_interrupted_before_signals(tables, id, status)) return true;
   if (is_guarded_entity(tables, id, status))
     return status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;
   if (status.state() != v1::TASK_STATE_FAILED || status.published().names() == 0) return false;
@@ -42,9 +65,10 @@ inline bool is_interrupted_with_state(const table_reader& tables, task_id id, co
          reason == v1::REASON_QUEUE_TIMEOUT || reason == v1::REASON_INTERNAL_ERROR;
 }
 
-/// Whether the task is a guarded entity that waits for an operator to continue or reset it.
+/// Whether the task is a guarded entity, or may become one, and waits for an operator to continue or reset it.
 inline bool is_interrupted_entity(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
-  return is_guarded_entity(tables, id, status) && is_interrupted_with_state(tables, id, status);
+  return is_guarded_entity(tables, id, status) ? is_interrupted_with_state(tables, id, status)
+                                               : is_interrupted_before_signals(tables, id, status);
 }
 
 /// The key's last holder, if it is such a task. A signal must not start another one, which would lose that state.

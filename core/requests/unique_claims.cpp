@@ -62,6 +62,26 @@ std::optional<v1::Outcome> keep_key_for_entity(const context& on, const std::str
                 "spec.unique.key");
 }
 
+/// The refusal for a new task that would follow `owner`, which is interrupted or being stopped. Only `replace`,
+/// `restart` and a rerun give up the first signals that it keeps.
+std::optional<v1::Outcome> follow_holder(context& on, const v1::Unique& unique, task_id owner, task_id rerun_of) {
+  if (!owner.is_set()) return std::nullopt;
+  if (auto kept = owner == rerun_of ? std::nullopt : keep_key_for_entity(on, unique.key(), owner)) return kept;
+  const v1::TaskStatus status = load_status(on, owner).value();
+  if (!keeps_first_signals(on.tables, owner, status)) return std::nullopt;
+  if (const auto foreign = check_key_holder(on.tables, on.scope, owner.value, unique.key(), "spec.unique.key"))
+    return refuse(*foreign);
+  if (owner == rerun_of || unique.on_conflict() == v1::Unique::REPLACE || unique.on_conflict() == v1::Unique::RESTART) {
+    mark_replaced(on, owner);
+    return std::nullopt;
+  }
+  return refuse(errc::already_exists,
+                "the unique key " + in_quotes(unique.key()) + " belongs to " + to_string(owner) +
+                    ", whose messages a new task would lose: " +
+                    (is_final(status.state()) ? "" : "once it is canceled, ") + continue_or_reset(owner),
+                "spec.unique.key");
+}
+
 }  // namespace
 
 bool is_being_stopped(const context& on, task_id id, const v1::TaskStatus& status) {
@@ -93,10 +113,7 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rer
   if (!on.has_level_19() || !spec.has_unique()) return {};
   const v1::Unique& unique = spec.unique();
   const auto holder = find_unique_holder(on, unique.key());
-  if (!holder) {
-    const task_id last = find_interrupted_holder(on.tables, unique.key());
-    return {last == rerun_of ? std::nullopt : keep_key_for_entity(on, unique.key(), last), {}};
-  }
+  if (!holder) return {follow_holder(on, unique, find_interrupted_holder(on.tables, unique.key()), rerun_of), {}};
   auto status = load_status(on, *holder);
   if (!status) throw broken_invariant{"a unique key points to no task"};
   if (const auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "spec.unique.key"))
@@ -104,7 +121,7 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rer
   const std::string clash = warn_of_holder(on, spec, *holder, *status);
   if (!clash.empty() && unique.is_type_checked()) return {refuse(errc::already_exists, clash, "spec.unique.key"), {}};
   if (unique.on_conflict() != v1::Unique::RESTART && starts_behind(on, unique, *holder, *status)) {
-    return {keep_key_for_entity(on, unique.key(), *holder), *holder, clash};
+    return {follow_holder(on, unique, *holder, rerun_of), *holder, clash};
   }
   if (unique.on_conflict() == v1::Unique::RETURN) {
     v1::Outcome outcome = accept(*holder, *status);

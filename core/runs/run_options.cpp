@@ -83,7 +83,8 @@ void end_unrecorded_attempt(context& on, v1::TaskStatus& status, const v1::TaskR
     return;
   }
   const bool keeps_kind = report == nullptr || report->has_journal() || report->has_parked() ||
-                          status.run().has_lost_attempt() || status.journal().is_active();
+                          status.run().has_lost_attempt() || status.journal().is_active() ||
+                          (status.run().is_guarded() && status.has_keyed() && status.cancel_requested());
   if (!keeps_kind) return drop_run(on, status);
   run_of_lease(status).set_has_lost_attempt(true);
 }

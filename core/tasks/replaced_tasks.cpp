@@ -3,11 +3,12 @@
 #include <string>
 
 #include "core/records/key_holder_rows.hpp"
+#include "core/tasks/asked_tasks.hpp"
 
 namespace hive::core {
 namespace {
 
-key replaced_task_row(task_id id) { return key{}.u8(static_cast<std::uint8_t>(key_term_part::replaced)).u64(id.value); }
+key replaced_task_row(task_id id) { return row_of_task(key_term_part::replaced, id.value); }
 
 std::string newest_task_row(const v1::Unique& unique) {
   return static_cast<char>(key_term_part::newest) + unique.key();
@@ -20,7 +21,9 @@ task_id find_newest_task(const context& on, const v1::Unique& unique) {
 }  // namespace
 
 void mark_replaced(context& on, task_id id) {
-  if (on.has(feature::replaced_tasks)) on.tables.put(table::last_holder, replaced_task_row(id), {});
+  if (!on.has(feature::replaced_tasks)) return;
+  on.tables.put(table::last_holder, replaced_task_row(id), {});
+  check_asks_later(on, id);  // it no longer keeps its first signals
 }
 
 void replace_previous_task(context& on, task_id id, const v1::Unique& unique) {
