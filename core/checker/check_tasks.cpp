@@ -7,6 +7,7 @@
 #include "core/checker/check_run.hpp"
 #include "core/checker/check_sub_plans.hpp"
 #include "core/records/journal_use.hpp"
+#include "core/records/key_holder_rows.hpp"
 #include "core/records/log_row.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/records/step_limits.hpp"
@@ -373,6 +374,8 @@ void check_task_rows(check_run& run) {
     const auto spec = is_task ? read_spec_without_payload(run.tables, id) : std::nullopt;
     const bool holds =
         is_task ? spec && spec->idempotency_key() == at.substr(1) : run.has(table::plan_status, key{}.u64(id));
+    if (!holds && run.has(table::last_holder, std::string{row_of_task(key_term_part::merged, id).view()}.append(at)))
+      return;
     run.expect(holds, "idempotency key '" + std::string{at.substr(at.empty() ? 0 : 1)} + "'",
                "does not point to the task or plan that it created");
   });

@@ -28,7 +28,7 @@ struct key_term {
 
 /// Each key of table::last_holder is this letter, and what the comment says.
 enum class key_term_part : std::uint8_t {
-  merged = 'i',    // task | an idempotency key of another request that leads to it -> nothing
+  merged = 'i',    // task | the row in table::idempotency of another request that leads to it -> nothing
   by_key = 'k',    // unique key | 0 | order -> task | stream offset | previous order
   moved = 'm',     // an unfinished run of a schedule -> the event number at which it was last given a queue
   newest = 'n',    // unique key -> the last task that was created with `replace` or `restart`

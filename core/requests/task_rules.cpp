@@ -265,6 +265,7 @@ v1::Outcome create_task_or_rerun(context& on, const v1::CreateTask& command, tas
   }
   if (const auto full = check_queue_room(on, spec, "spec."); full && !needs_no_place(on, spec)) return refuse(*full);
   unique_claim claim = claim_unique_key(on, spec, rerun_of);
+  if (claim.answer && claim.answer->is_replay()) keep_merged_key(on, command, task_id{claim.answer->id()});
   if (claim.answer) return *std::move(claim.answer);
   const task_id id = take_task_ids(on);
   const v1::TaskStatus status =

@@ -34,6 +34,7 @@
 #include "core/tasks/asked_tasks.hpp"
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/child_links.hpp"
+#include "core/tasks/idempotency.hpp"
 #include "core/tasks/journal_purge.hpp"
 #include "core/tasks/key_terms.hpp"
 #include "core/tasks/label_index.hpp"
@@ -531,6 +532,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
     purge_journal(on, id);
     check_asks_later(on, id);
   }
+  if (status.has_merged_keys()) purge_merged_keys(on, id, purge_rows_at_once);
   if (status.has_lost_work()) on.tables.erase(table::lost_work, row);
   if (status.has_delayed_message()) on.tables.erase(table::signal_start, row);
   if (has_readers(status)) purge_messages(on, id, status);
