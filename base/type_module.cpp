@@ -4,6 +4,7 @@
 
 #include <google/protobuf/descriptor.h>
 
+#include "base/spec_hints.hpp"
 #include "hive/v1/task.pb.h"
 
 namespace hive {
@@ -19,7 +20,7 @@ std::vector<const google::protobuf::FieldDescriptor*> message_fields_of(const go
 
 }  // namespace
 
-// NOLINTBEGIN(misc-no-recursion): the parsers bound the depth of a message
+// NOLINTNEXTLINE(misc-no-recursion): the parsers bound the depth of a message
 bool has_type_modules(const google::protobuf::Message& message) {
   if (const auto* const spec = dynamic_cast<const v1::TaskSpec*>(&message))
     return !spec->type_module().empty() || !spec->cache().source_hash().empty();
@@ -34,17 +35,10 @@ bool has_type_modules(const google::protobuf::Message& message) {
 }
 
 void clear_type_modules(google::protobuf::Message& message) {
-  if (auto* const spec = dynamic_cast<v1::TaskSpec*>(&message)) {
-    if (spec->has_cache()) spec->mutable_cache()->clear_source_hash();
-    return spec->clear_type_module();
-  }
-  const auto& reflection = *message.GetReflection();
-  for (const auto* const field : message_fields_of(message)) {
-    if (!field->is_repeated()) clear_type_modules(*reflection.MutableMessage(&message, field));
-    for (int i = 0; field->is_repeated() && i < reflection.FieldSize(message, field); ++i)
-      clear_type_modules(*reflection.MutableRepeatedMessage(&message, field, i));
-  }
+  for_each_task_spec(message, [](v1::TaskSpec& spec) {
+    if (spec.has_cache()) spec.mutable_cache()->clear_source_hash();
+    spec.clear_type_module();
+  });
 }
-// NOLINTEND(misc-no-recursion)
 
 }  // namespace hive

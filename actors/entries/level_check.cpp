@@ -5,6 +5,7 @@
 #include "base/journal_fields.hpp"
 #include "base/level_20_fields.hpp"
 #include "base/level_21_fields.hpp"
+#include "base/spec_hints.hpp"
 #include "base/type_module.hpp"
 #include "core/machine/commands.hpp"
 #include "core/state/rules_level.hpp"
@@ -55,6 +56,7 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
   if (!has_feature(level, core::feature::conditional_pauses) && command.pause_schedule().has_expected_pause_text())
     return error{errc::failed_precondition, std::string{"expected_pause_text: "} + too_old, rules_level_field};
   if (!has_feature(level, core::feature::type_modules)) clear_type_modules(command);
+  if (!has_feature(level, core::feature::fallback_attempts)) for_each_task_spec(command, clear_attempts_mark);
   // No command needs more than the highest level, and level_of() reads all of it.
   if (level >= core::rules_level_max || core::level_of(command) <= level) return std::nullopt;
   // A worker can do without these, and register again.

@@ -1,6 +1,8 @@
 #include "actors/plans/plan_intake.hpp"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
 
 #include <caf/send.hpp>
 
@@ -204,6 +206,14 @@ void create_whole(intake_pointer self) {
   submit(self, std::move(command), [self](const v1::Outcome& outcome) { finish(self, outcome); });
 }
 
+/// The labels of a plan's document win over context labels, although those of its parent task win over both.
+void leave_out_labels(google::protobuf::RepeatedPtrField<v1::Label>& labels, const v1::PlanDocument& document) {
+  std::set<std::string_view> keys;
+  for (const v1::Label& label : document.labels()) keys.insert(label.key());
+  const auto is_in_document = [&keys](const v1::Label& label) { return keys.contains(label.key()); };
+  labels.erase(std::remove_if(labels.begin(), labels.end(), is_in_document), labels.end());
+}
+
 /// Sets what the request says beside its document.
 result<void> begin_commands(v1::CreatePlanRequest& request, const core::core_limits& limits, v1::BeginPlan& begin) {
   begin.set_parent_task_id(request.parent_task_id());
@@ -215,6 +225,8 @@ result<void> begin_commands(v1::CreatePlanRequest& request, const core::core_lim
     if (parent.title().empty()) parent.set_title(name.empty() ? "plan" : "plan " + name);
     if (parent.type().empty()) parent.set_type("plan");
     if (auto checked = core::normalize_spec(parent, limits, "parent_spec."); !checked) return checked.failure();
+    leave_out_labels(*parent.mutable_context_labels(), request.document());
+    if (auto checked = core::take_context_labels(parent, limits, "parent_spec."); !checked) return checked.failure();
   }
   return {};
 }

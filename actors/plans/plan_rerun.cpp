@@ -10,6 +10,7 @@
 #include "actors/plans/plan_intake.hpp"
 #include "actors/plans/prepare_then.hpp"
 #include "base/argument_limits.hpp"
+#include "base/spec_hints.hpp"
 #include "base/syntax_scope.hpp"
 #include "base/task_scope.hpp"
 #include "base/type_module.hpp"
@@ -48,6 +49,7 @@ std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
   request.clear_caller();
   request.clear_call_identity();
   clear_type_modules(request);
+  for_each_task_spec(request, clear_spec_hints);
   core::content_hash hash;
   hash.add(request.SerializeAsString());
   return hash.value();

@@ -55,7 +55,9 @@ result<void> normalize_work(v1::ScheduleSpec& spec, v1::CreatePlan& plan, const 
     begin_trace(context, *spec.mutable_task());
     const v1::RetryPolicy asked = spec.task().retry();
     core::take_queue_defaults(tables, asked, *spec.mutable_task());
-    return core::normalize_spec(*spec.mutable_task(), limits, "task.");
+    core::take_fallback_attempts(*spec.mutable_task()->mutable_retry(), limits);
+    if (auto normal = core::normalize_spec(*spec.mutable_task(), limits, "task."); !normal) return normal;
+    return core::take_context_labels(*spec.mutable_task(), limits, "task.");
   }
   if (spec.has_definition()) begin_trace(context, *plan.mutable_begin()->mutable_parent_spec());
   if (!spec.has_plan()) return {};

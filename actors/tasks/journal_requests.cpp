@@ -8,7 +8,7 @@
 #include "actors/tasks/task_manager.hpp"
 #include "core/queries/journal_queries.hpp"
 #include "core/queries/queries.hpp"
-#include "core/validation/spec_rules.hpp"
+#include "core/queries/task_intake.hpp"
 #include "core/validation/text_rules.hpp"
 #include "wire/messages/request_key.hpp"
 
@@ -28,11 +28,10 @@ void copy_request(const Request& request, Request& command) {
 
 /// Gives a signal's start what a created task gets.
 result<void> prepare_start(const service_context& context, v1::TaskSpec& spec) {
-  const v1::RetryPolicy asked = spec.retry();
   begin_trace(context, spec);
-  if (auto normal = core::normalize_spec(spec, context.limits, "start."); !normal) return normal;
-  if (context.has_queue_defaults) core::take_queue_defaults(*context.store->read(), asked, spec);
-  return {};
+  const auto snapshot = context.has_queue_defaults ? context.store->read() : nullptr;
+  const auto prepared = core::prepare_task(spec, context.limits, snapshot.get(), "start.");
+  return prepared ? result<void>{} : prepared.failure();
 }
 
 }  // namespace

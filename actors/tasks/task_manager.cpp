@@ -10,9 +10,8 @@
 #include "core/queries/demand.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/scoped_reads.hpp"
+#include "core/queries/task_intake.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/tables/content_hash.hpp"
-#include "core/validation/spec_rules.hpp"
 #include "core/views/step_columns.hpp"
 
 namespace hive {
@@ -112,15 +111,14 @@ caf::result<v1::CreateTasksResponse> task_manager_state::serve(v1::CreateTasksRe
   const auto snapshot = context->has_queue_defaults ? context->store->read() : nullptr;
   for (int i = 0; i < request.specs_size(); ++i) {
     auto& spec = *request.mutable_specs(i);
-    const v1::RetryPolicy asked = spec.retry();
     begin_trace(*context, spec);
-    if (auto normal = core::normalize_spec(spec, context->limits, "spec."); !normal) {
-      batch.refuse_item(i, normal.failure());
+    const auto hash = core::prepare_task(spec, context->limits, snapshot.get(), "spec.");
+    if (!hash) {
+      batch.refuse_item(i, hash.failure());
       continue;
     }
     auto& create = *batch.add_command(i).mutable_create_task();
-    if (!spec.idempotency_key().empty()) create.set_content_hash(core::content_hash_of(spec, asked));
-    if (snapshot != nullptr) core::take_queue_defaults(*snapshot, asked, spec);
+    create.set_content_hash(*hash);
     create.mutable_spec()->Swap(&spec);
   }
   return batch.submit<v1::CreateTasksResponse>(self, *context, writer, bytes);

@@ -7,9 +7,8 @@
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/syntax_scope.hpp"
-#include "core/queries/queries.hpp"
+#include "core/queries/task_intake.hpp"
 #include "core/state/rules_level.hpp"
-#include "core/validation/spec_rules.hpp"
 
 namespace hive {
 namespace {
@@ -18,10 +17,9 @@ namespace {
 constexpr int called_steps_max = 1'000;
 
 result<void> prepare_child_task(const service_context& context, v1::TaskSpec& spec, const char* path) {
-  const v1::RetryPolicy asked = spec.retry();
-  if (auto normal = core::normalize_spec(spec, context.limits, path); !normal) return normal;
-  if (context.has_queue_defaults) core::take_queue_defaults(*context.store->read(), asked, spec);
-  return {};
+  const auto snapshot = context.has_queue_defaults ? context.store->read() : nullptr;
+  const auto prepared = core::prepare_task(spec, context.limits, snapshot.get(), path);
+  return prepared ? result<void>{} : prepared.failure();
 }
 
 result<void> prepare_child_plan(const service_context& context, v1::JournalRecord::Call& call, v1::CreatePlan& create) {

@@ -101,7 +101,8 @@ inline bool has_only_utf8(const v1::TaskSpec& one) {
          has_only_utf8(one.resource_variants()) &&
          has_only_utf8(one.prefer()) &&
          has_only_utf8(one.type_module()) &&
-         has_only_utf8(one.worker_features());
+         has_only_utf8(one.worker_features()) &&
+         has_only_utf8(one.context_labels());
 }
 
 template <class Item>

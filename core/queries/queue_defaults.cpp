@@ -10,7 +10,10 @@ void take_queue_defaults(const table_reader& tables, const v1::RetryPolicy& aske
   if (!queue || !(queue->has_retry() || queue->has_timeouts())) return;
   const v1::RetryPolicy& retry = queue->retry();
   v1::RetryPolicy& own = *spec.mutable_retry();
-  if (asked.max_attempts() == 0 && retry.max_attempts() != 0) own.set_max_attempts(retry.max_attempts());
+  if (asked.max_attempts() == 0 && retry.max_attempts() != 0) {
+    own.set_max_attempts(retry.max_attempts());
+    own.clear_has_default_attempts();
+  }
   if (asked.backoff_initial_ms() == 0 && retry.backoff_initial_ms() != 0)
     own.set_backoff_initial_ms(retry.backoff_initial_ms());
   if (asked.backoff_multiplier_permille() == 0 && retry.backoff_multiplier_permille() != 0)

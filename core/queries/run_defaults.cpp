@@ -2,6 +2,7 @@
 
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/tables/features.hpp"
 #include "core/tables/keys.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "hive/v1/command.pb.h"
@@ -11,6 +12,7 @@ namespace hive::core {
 void take_run_defaults(const table_reader& tables, const core_limits& limits, v1::TaskSpec& task) {
   const v1::RetryPolicy asked = task.retry();
   take_queue_defaults(tables, asked, task);
+  if (has_feature(tables, feature::fallback_attempts)) take_fallback_attempts(*task.mutable_retry(), limits);
   v1::TaskSpec policies;  // the other fields are in their stored form already
   policies.set_type("task");
   *policies.mutable_retry() = task.retry();
@@ -19,6 +21,7 @@ void take_run_defaults(const table_reader& tables, const core_limits& limits, v1
 
 void set_run_policies(const v1::TaskSpec& run, v1::Schedule& schedule) {
   *schedule.mutable_status()->mutable_run_retry() = run.retry();
+  schedule.mutable_status()->mutable_run_retry()->clear_has_default_attempts();
   if (run.timeouts().ByteSizeLong() != 0) *schedule.mutable_status()->mutable_run_timeouts() = run.timeouts();
 }
 

@@ -95,6 +95,7 @@ void keep_work_of_task(v1::TaskSpec& task) {
   task.clear_resource_variants();
   task.clear_prefer();
   task.clear_type_module();
+  task.clear_keeps_merged_key();
   task.clear_worker_features();
   task.mutable_fan_out()->clear_max_parallel();
   task.mutable_cache()->clear_ttl_ms();
@@ -214,6 +215,7 @@ std::size_t step_changes::document_id(version& plan, std::uint32_t number) {
     step.set_sub_plan(static_cast<std::uint32_t>(document_id(plan, step.sub_plan())));
     step.clear_zone_offsets();
     planned.mutable_task()->clear_type_module();
+    planned.mutable_task()->mutable_retry()->clear_fallback_attempts();
     planned.mutable_task()->clear_worker_features();
     if (!compares_sub_plan_sources_) planned.mutable_task()->mutable_cache()->clear_source_hash();
   }

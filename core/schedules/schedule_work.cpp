@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/edition.hpp"
+#include "base/spec_hints.hpp"
 #include "base/type_module.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/definitions/step_defaults.hpp"
@@ -57,6 +58,10 @@ std::pair<std::string, std::string> comparable(const context& on, schedule_conte
     hide_trace(*plan.mutable_begin()->mutable_parent_spec());
     plan.mutable_begin()->clear_documents();  // they follow from the plan, and level 19 did not store them
     for (v1::PlannedStep& step : *plan.mutable_steps()) hide_trace(*step.mutable_task());
+  }
+  if (on.has(feature::fallback_attempts)) {
+    for_each_task_spec(content.spec, clear_attempts_mark);
+    for_each_task_spec(content.work, clear_attempts_mark);
   }
   return {content.spec.SerializeAsString(), content.work.SerializeAsString()};
 }

@@ -12,6 +12,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include "base/spec_hints.hpp"
 #include "base/type_module.hpp"
 
 namespace hive::core {
@@ -40,11 +41,13 @@ void add_message(content_hash& hash, const google::protobuf::MessageLite& messag
   hash.add(scratch);
 }
 
-/// A plan is the same whichever modules its steps name.
+/// A plan is the same whichever modules and hints its steps have.
 void add_step(content_hash& hash, const v1::PlanStepSpec& step, std::string& scratch) {
-  if (!has_type_modules(step.task()) && !step.sub_plan().has_document()) return add_message(hash, step, scratch);
+  if (!has_type_modules(step.task()) && !has_spec_hints(step.task()) && !step.sub_plan().has_document())
+    return add_message(hash, step, scratch);
   v1::PlanStepSpec plain = step;
   clear_type_modules(plain);
+  for_each_task_spec(plain, clear_spec_hints);
   add_message(hash, plain, scratch);
 }
 
@@ -103,13 +106,17 @@ std::uint64_t row_hash_of(std::string_view bytes) {
 
 std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& asked) {
   std::string scratch = spec.SerializeAsString();
-  // Who asks again does so with another trace, and maybe from another module.
+  // Who asks again does so with another trace, and maybe from another module or with other hints.
   erase_fields(scratch, {v1::TaskSpec::kIdempotencyKeyFieldNumber, v1::TaskSpec::kRetryFieldNumber,
                          v1::TaskSpec::kTraceParentFieldNumber, v1::TaskSpec::kTraceStateFieldNumber,
-                         v1::TaskSpec::kTypeModuleFieldNumber});
+                         v1::TaskSpec::kTypeModuleFieldNumber, v1::TaskSpec::kContextLabelsFieldNumber,
+                         v1::TaskSpec::kKeepsMergedKeyFieldNumber});
   content_hash hash;
   hash.add(scratch);
-  add_message(hash, asked, scratch);
+  v1::RetryPolicy retry = asked;
+  retry.clear_fallback_attempts();
+  retry.clear_has_default_attempts();
+  add_message(hash, retry, scratch);
   return hash.value();
 }
 
@@ -128,6 +135,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t 
   parent.clear_trace_parent();
   parent.clear_trace_state();
   parent.clear_type_module();
+  clear_spec_hints(parent);
   add_message(hash, parent, scratch);
   const v1::PlanDocument& document = request.document();
   hash.add(document.name());
@@ -149,6 +157,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t 
   *rest.mutable_sub_plans() = document.sub_plans();
   *rest.mutable_outputs() = document.outputs();
   clear_type_modules(rest);
+  for_each_task_spec(rest, clear_spec_hints);
   if (rest.ByteSizeLong() > 0) add_message(hash, rest, scratch);  // plans without these keep the hash that they had
   return hash.value();
 }

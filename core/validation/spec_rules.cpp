@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "base/resources.hpp"
+#include "base/spec_hints.hpp"
 #include "base/trace_context.hpp"
 #include "base/wording.hpp"
 #include "base/worker_features.hpp"
@@ -71,6 +72,9 @@ result<void> normalize_labels(label_list& labels, std::uint32_t count_max, const
 }
 
 result<void> normalize_retry(v1::RetryPolicy& retry, const core_limits& limits, const field_path& path) {
+  if (retry.fallback_attempts() > limits.attempts_max) {
+    return out_of_range(path + "fallback_attempts", retry.fallback_attempts(), 1, limits.attempts_max);
+  }
   if (retry.max_attempts() > limits.attempts_max) {
     return out_of_range(path + "max_attempts", retry.max_attempts(), 1, limits.attempts_max);
   }
@@ -190,6 +194,21 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
   const v1::Timeouts& timeouts = spec.timeouts();
   if (timeouts.queue_ms() == 0 && timeouts.run_ms() == 0 && timeouts.total_ms() == 0) spec.clear_timeouts();
   return {};
+}
+
+void take_fallback_attempts(v1::RetryPolicy& retry, const core_limits& limits) {
+  if (retry.max_attempts() == 0) retry.set_max_attempts(retry.fallback_attempts());
+  // A client may submit a copy of a stored spec.
+  const bool is_copied_default = retry.has_default_attempts() && retry.max_attempts() == limits.retry_attempts;
+  retry.set_has_default_attempts(retry.max_attempts() == 0 || is_copied_default);
+}
+
+result<void> take_context_labels(v1::TaskSpec& spec, const core_limits& limits, const field_path& path) {
+  if (spec.context_labels().empty()) return {};
+  auto checked = normalize_labels(*spec.mutable_context_labels(), limits.labels_max, limits, path + "context_labels");
+  if (!checked) return checked;
+  merge_context_labels(spec);
+  return normalize_labels(*spec.mutable_labels(), limits.labels_max, limits, path + "labels");
 }
 
 result<void> check_defaults(const v1::RetryPolicy& retry, const v1::Timeouts& timeouts, const core_limits& limits,

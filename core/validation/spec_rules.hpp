@@ -12,7 +12,14 @@ namespace hive::core {
 /// selector sorted by key, defaults written out. `path` is the prefix of the error's field ("spec.").
 result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const field_path& path);
 
-/// The same for a worker.
+/// Before normalize_spec(): a policy without `max_attempts` takes its fallback, or else is marked as having the
+/// default. A rule may call this only with feature::fallback_attempts.
+void take_fallback_attempts(v1::RetryPolicy& retry, const core_limits& limits);
+
+/// After normalize_spec(), and never in a rule: checks the context labels, and makes labels of them.
+result<void> take_context_labels(v1::TaskSpec& spec, const core_limits& limits, const field_path& path);
+
+/// Like normalize_spec(), for a worker.
 result<void> normalize_worker(v1::WorkerSpec& spec, const core_limits& limits);
 
 /// Checks what a queue says of its tasks' retries and time-outs.

@@ -43,7 +43,7 @@ const std::vector<declared_fields>& key_declarations() {
       {"TaskSpec", outside, "priority not_before_unix_ms delay_ms retry timeouts limits queue fairness unique"},
       // Ids, resources, and the choice among workers of one kind.
       {"TaskSpec", outside, "idempotency_key plan_id step_index required_worker_id preferred_worker_id"},
-      {"TaskSpec", outside, "resources resource_variants prefer worker_features"},
+      {"TaskSpec", outside, "resources resource_variants prefer worker_features context_labels keeps_merged_key"},
       {"Label", inside, "key value"},
       {"FileInput", inside, "path"},
       {"FileInput", by_field, "file"},  // also a plan's local files
