@@ -243,23 +243,26 @@ result<v1::AddTreeResponse> file_operations::serve(v1::AddTreeRequest& request) 
 
 result<v1::GetTreeResponse> file_operations::serve(v1::GetTreeRequest& request) {
   return read_current(request, [&](const core::table_reader& tables) {
-    return core::get_tree(tables, request.tree(), request.accepts_parts());
+    return core::get_tree(tables, request.tree(), request.accepts_parts(), request.caller());
   });
 }
 
 result<v1::GetTreeResponse> file_operations::serve(v1::GetTaskTreeRequest& request) {
   return read_current(request, [&](const core::table_reader& tables) {
     const auto allowed = core::check_task_may_read(tables, request.task_id(), request.attempt(), request.tree());
-    return allowed ? core::get_tree(tables, request.tree(), request.accepts_parts()) : allowed.failure();
+    return allowed ? core::get_tree(tables, request.tree(), request.accepts_parts(), request.caller())
+                   : allowed.failure();
   });
 }
 
 result<v1::GetPieceResponse> file_operations::read_piece(const std::string& tree, const std::string& hash,
-                                                         const result<v1::PieceRecord>& piece) {
+                                                         const result<v1::PieceRecord>& piece,
+                                                         const v1::Caller& caller) {
   if (!piece) return piece.failure();
   if (!store_) return no_file_store();
   auto bytes = keeper_->read(hash, *piece);
-  if (!bytes && bytes.failure().code == errc::data_loss) return core::lost_piece(*context_->store->read(), tree, hash);
+  if (!bytes && bytes.failure().code == errc::data_loss)
+    return core::lost_piece(*context_->store->read(), tree, hash, caller);
   if (!bytes) return bytes.failure();
   v1::GetPieceResponse response;
   response.set_data(*std::move(bytes));
@@ -270,7 +273,7 @@ result<v1::GetPieceResponse> file_operations::serve(v1::GetPieceRequest& request
   const auto piece = read_current(request, [&](const core::table_reader& tables) {
     return core::find_piece(tables, request.tree(), request.hash());
   });
-  return read_piece(request.tree(), request.hash(), piece);
+  return read_piece(request.tree(), request.hash(), piece, request.caller());
 }
 
 result<v1::GetPieceResponse> file_operations::serve(v1::GetTaskPieceRequest& request) {
@@ -278,7 +281,7 @@ result<v1::GetPieceResponse> file_operations::serve(v1::GetTaskPieceRequest& req
     const auto allowed = core::check_task_may_read(tables, request.task_id(), request.attempt(), request.tree());
     return allowed ? core::find_piece(tables, request.tree(), request.hash()) : allowed.failure();
   });
-  return read_piece(request.tree(), request.hash(), piece);
+  return read_piece(request.tree(), request.hash(), piece, request.caller());
 }
 
 result<v1::CheckFilesResponse> file_operations::serve(v1::CheckFilesRequest& request) {

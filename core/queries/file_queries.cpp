@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/file_tree.hpp"
+#include "base/ids.hpp"
+#include "core/listing/scope_view.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/validation/text_rules.hpp"
@@ -19,11 +21,23 @@ bool has_piece(const v1::TreeEntry& entry, const std::string& hash) {
   return std::find(entry.pieces().begin(), entry.pieces().end(), hash) != entry.pieces().end();
 }
 
+/// `made_by` is a task's id, or a step's name with its id in parentheses. The scope of a purged task is not known.
+bool may_see_maker(const table_reader& tables, const v1::Caller& caller, std::string_view made_by) {
+  if (!caller.has_scope()) return true;
+  if (made_by.ends_with(')')) {
+    made_by.remove_suffix(1);
+    made_by.remove_prefix(made_by.rfind('(') + 1);
+  }
+  const auto id = parse_task_id(made_by);
+  return id && scope_view{tables, caller.scope()}.has_task(id->value);
+}
+
 }  // namespace
 
 error no_such_tree(const std::string& tree) { return {errc::not_found, "there is no file " + in_quotes(tree), "tree"}; }
 
-result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree, bool accepts_parts) {
+result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree, bool accepts_parts,
+                                     const v1::Caller& caller) {
   const auto record = read_tree(tables, tree);
   if (!record) return no_such_tree(tree);
   if (record->has_parts() && !accepts_parts) {
@@ -38,7 +52,7 @@ result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::stri
   response.mutable_entries()->Swap(listing.mutable_entries());
   response.mutable_parts()->Swap(listing.mutable_parts());
   response.set_bytes(record->bytes());
-  response.set_made_by(record->made_by());
+  if (may_see_maker(tables, caller, record->made_by())) response.set_made_by(record->made_by());
   return response;
 }
 
@@ -98,16 +112,19 @@ std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const
   return keys;
 }
 
-error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash) {
+error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash,
+                 const v1::Caller& caller) {
   const auto found = get_tree(tables, tree);
   if (!found) return found.failure();
   const auto entry = std::find_if(found->entries().begin(), found->entries().end(),
                                   [&](const v1::TreeEntry& one) { return has_piece(one, hash); });
   const bool has_path = entry != found->entries().end() && !entry->path().empty();
+  const std::string maker =
+      may_see_maker(tables, caller, found->made_by()) ? found->made_by() + ", which made it" : "the task that made it";
   return {errc::data_loss,
           "a piece of " + (has_path ? in_quotes(entry->path()) + " in " : std::string{"file "}) + tree +
               " is missing or damaged in the file store: put it back from a copy of the store, or " +
-              (found->made_by().empty() ? "upload it again" : "rerun " + found->made_by() + ", which made it"),
+              (found->made_by().empty() ? "upload it again" : "rerun " + maker),
           {}};
 }
 

@@ -15,8 +15,9 @@
 namespace hive::core {
 
 error no_such_tree(const std::string& tree);
-/// not_found if there is no such tree.
-result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree, bool accepts_parts = false);
+/// not_found if there is no such tree. Leaves out a `made_by` that lies outside the caller's scope.
+result<v1::GetTreeResponse> get_tree(const table_reader& tables, const std::string& tree, bool accepts_parts = false,
+                                     const v1::Caller& caller = {});
 /// A piece of a tree. not_found if the tree lacks the piece.
 result<v1::PieceRecord> find_piece(const table_reader& tables, const std::string& tree, const std::string& hash);
 /// A piece that is stored or that a tree uses; nothing for one that has only been announced.
@@ -27,8 +28,9 @@ std::vector<std::string> list_pieces(const table_reader& tables, const std::stri
 result<std::uint64_t> check_wanted(const table_reader& tables, const v1::WantPiecesRequest& wanted, int count_max);
 /// The keys of the cache entries whose files have this piece.
 std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const std::string& hash);
-/// data_loss that names the file with this piece, and the step that made it.
-error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash);
+/// data_loss that names the file with this piece, and the step that made it, if that is in the caller's scope.
+error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash,
+                 const v1::Caller& caller);
 /// Whether the plan, one of its steps or one of their results names the tree, which need not be stored.
 bool is_known_to_plan(const table_reader& tables, std::uint64_t plan, const v1::PlanSpec& spec,
                       const std::string& tree);
