@@ -7,20 +7,41 @@
 #include <google/protobuf/descriptor.h>
 
 namespace hive {
+namespace {
 
-// NOLINTNEXTLINE(misc-no-recursion): the parsers bound the depth of a message
+/// The fields that are set, and that hold messages.
+std::vector<const google::protobuf::FieldDescriptor*> message_fields_of(const google::protobuf::Message& message) {
+  std::vector<const google::protobuf::FieldDescriptor*> fields;
+  message.GetReflection()->ListFields(message, &fields);
+  std::erase_if(fields, [](const auto* field) { return field->message_type() == nullptr; });
+  return fields;
+}
+
+}  // namespace
+
+// NOLINTBEGIN(misc-no-recursion): the parsers bound the depth of a message
 void for_each_task_spec(google::protobuf::Message& message, const std::function<void(v1::TaskSpec&)>& visit) {
   if (auto* const spec = dynamic_cast<v1::TaskSpec*>(&message)) return visit(*spec);
   const auto& reflection = *message.GetReflection();
-  std::vector<const google::protobuf::FieldDescriptor*> fields;
-  reflection.ListFields(message, &fields);
-  for (const auto* const field : fields) {
-    if (field->message_type() == nullptr) continue;
+  for (const auto* const field : message_fields_of(message)) {
     if (!field->is_repeated()) for_each_task_spec(*reflection.MutableMessage(&message, field), visit);
     for (int i = 0; field->is_repeated() && i < reflection.FieldSize(message, field); ++i)
       for_each_task_spec(*reflection.MutableRepeatedMessage(&message, field, i), visit);
   }
 }
+
+bool any_task_spec(const google::protobuf::Message& message, const std::function<bool(const v1::TaskSpec&)>& fits) {
+  if (const auto* const spec = dynamic_cast<const v1::TaskSpec*>(&message)) return fits(*spec);
+  const auto& reflection = *message.GetReflection();
+  for (const auto* const field : message_fields_of(message)) {
+    if (!field->is_repeated() && any_task_spec(reflection.GetMessage(message, field), fits)) return true;
+    for (int i = 0; field->is_repeated() && i < reflection.FieldSize(message, field); ++i) {
+      if (any_task_spec(reflection.GetRepeatedMessage(message, field, i), fits)) return true;
+    }
+  }
+  return false;
+}
+// NOLINTEND(misc-no-recursion)
 
 bool has_spec_hints(const v1::TaskSpec& spec) {
   return !spec.context_labels().empty() || spec.keeps_merged_key() || spec.retry().fallback_attempts() != 0;

@@ -10,6 +10,8 @@ namespace hive {
 
 /// Visits every TaskSpec in the message, at any depth.
 void for_each_task_spec(google::protobuf::Message& message, const std::function<void(v1::TaskSpec&)>& visit);
+/// Whether one of them fits.
+bool any_task_spec(const google::protobuf::Message& message, const std::function<bool(const v1::TaskSpec&)>& fits);
 
 bool has_spec_hints(const v1::TaskSpec& spec);
 void clear_spec_hints(v1::TaskSpec& spec);

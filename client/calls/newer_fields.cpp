@@ -9,6 +9,7 @@
 #include "base/label_search.hpp"
 #include "base/level_20_fields.hpp"
 #include "base/level_21_fields.hpp"
+#include "base/spec_hints.hpp"
 #include "base/type_module.hpp"
 #include "client/calls/request_caller.hpp"
 #include "hive/v1/bulk.pb.h"
@@ -16,6 +17,7 @@
 #include "hive/v1/limit.pb.h"
 #include "hive/v1/messages.pb.h"
 #include "hive/v1/plan.pb.h"
+#include "hive/v1/schedule.pb.h"
 #include "hive/v1/token.pb.h"
 #include "wire/messages/any_message.hpp"
 
@@ -106,6 +108,24 @@ result<void> adapt_caller(caf::message& request) {
   return {};
 }
 
+/// A node of release 1.2.0 would pause without the condition, or answer that no worker declares the schedule.
+bool depends_on_declarations(const Message* message) {
+  if (const auto* one = dynamic_cast<const v1::GetScheduleRequest*>(message)) return one->with_declarations();
+  if (const auto* one = dynamic_cast<const v1::PauseScheduleRequest*>(message)) return one->has_expected_pause_text();
+  const auto* const resume = dynamic_cast<const v1::ResumeScheduleRequest*>(message);
+  return resume != nullptr && resume->has_expected_pause_text();
+}
+
+/// Such a node would not heed the hints, but count them as the content of an idempotency key.
+void adapt_spec_hints(caf::message& request) {
+  const Message* const message = view_message(request);
+  if (message == nullptr || !any_task_spec(*message, has_spec_hints)) return;
+  for_each_task_spec(edit_message(request), [](v1::TaskSpec& spec) {
+    merge_context_labels(spec);
+    clear_spec_hints(spec);
+  });
+}
+
 }  // namespace
 
 result<void> adapt_to_release_1_1(caf::message& request) {
@@ -135,7 +155,10 @@ result<void> adapt_to_release_1_1(caf::message& request) {
 }
 
 result<void> adapt_to_release_1_2(caf::message& request) {
+  adapt_spec_hints(request);
   const Message* const message = view_message(request);
+  if (depends_on_declarations(message))
+    return error{node_is_too_old().code, node_is_too_old().message, rules_level_field};
   if (dynamic_cast<const v1::GetTypeStatsRequest*>(message) != nullptr) return node_is_too_old();
   return {};
 }

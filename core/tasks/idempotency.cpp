@@ -5,7 +5,6 @@
 #include "base/wording.hpp"
 #include "core/records/key_holder_rows.hpp"
 #include "core/tables/scans.hpp"
-#include "core/tasks/task_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -47,6 +46,7 @@ void keep_merged_key(context& on, const v1::CreateTask& request, task_id holder)
   if (status.has_merged_keys()) return;
   status.set_has_merged_keys(true);
   store_status(on, holder, status);
+  on.state.meta.applied_time = on.now;  // the status has this time, and a replay would not advance it
 }
 
 void purge_merged_keys(context& on, task_id id, std::size_t count_max) {
