@@ -308,6 +308,13 @@ void move_run(context& on, v1::Schedule& schedule, task_id id, const v1::TaskSta
   apply_move_task(on, move);  // refuses a run that a worker has
 }
 
+/// A run that a worker had when its schedule moved follows as soon as it waits again.
+void follow_schedule_later(context& on, task_id id, const v1::TaskStatus& status) {
+  const auto schedule = load_schedule(on, status.schedule_id());
+  if (schedule && follows_schedule(on, *schedule, id, status))
+    arm_timer(on, on.now, timer_kind::schedule_start, schedule->id());
+}
+
 /// [stores] A backfill can have more runs than an update moves, so each also follows when its turn comes. Returns
 /// whether the run has been replaced, which puts another one first.
 bool move_next_backfilled_run(context& on, v1::Schedule& schedule) {
@@ -355,7 +362,7 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   }
   if (command.next_fire_unix_ms() != 0)
     set_next(on, *schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
-  move_waiting_runs(on, *schedule);  // a worker may have had one when the schedule changed
+  move_waiting_runs(on, *schedule);  // an update moves only the oldest ones
   if (command.fire_unix_ms() != 0) fire_by_policy(on, *schedule, firing);
   if (command.fire_unix_ms() == 0 && command.missed() == 0)
     emit_schedule(on, "schedule.changed", *schedule,
@@ -371,8 +378,9 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
 void note_run(context& on, task_id id, const v1::TaskStatus& status, v1::TaskState from) {
   const bool was_open = from != v1::TASK_STATE_UNSPECIFIED && !is_final(from);
   const bool is_open = !is_final(status.state());
-  if (was_open == is_open) return;
   const std::uint64_t schedule_id = status.schedule_id();
+  if (is_open && is_held(from) && !is_held(status.state())) follow_schedule_later(on, id, status);
+  if (was_open == is_open) return;
   const key row = run_key(schedule_id, id);
   if (is_open)
     return on.tables.put(table::schedule_run, row, status.reason() == v1::REASON_BACKFILL ? waiting_run_mark : "");
@@ -387,6 +395,10 @@ void note_run(context& on, task_id id, const v1::TaskStatus& status, v1::TaskSta
 
 void on_schedule_start(context& on, std::uint64_t id) {
   auto schedule = load_schedule(on, id);
+  if (schedule && schedule->status().routed_seq() != 0 && first_run(on, id).is_set()) {
+    move_waiting_runs(on, *schedule);
+    store_schedule(on, *schedule);
+  }
   if (schedule && move_next_backfilled_run(on, *schedule)) return arm_timer(on, on.now, timer_kind::schedule_start, id);
   if (start_backfilled_run(on, id, schedule)) return;
   if (!schedule || schedule->status().waiting().empty() || first_run(on, id).is_set()) return;

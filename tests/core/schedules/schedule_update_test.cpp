@@ -199,7 +199,7 @@ TEST_CASE("a schedule that starts another function replaces its waiting run") {
   hive.check_tables();
 }
 
-TEST_CASE("a run that loses its worker after its schedule has moved follows at the next time") {
+TEST_CASE("a run that loses its worker after its schedule has moved follows at once") {
   schedule_fixture hive;
   v1::ScheduleSpec spec = hive.task_schedule("s");
   const auto schedule = hive.made(spec, hive.now);
@@ -212,8 +212,7 @@ TEST_CASE("a run that loses its worker after its schedule has moved follows at t
   CHECK(hive.status(run).state() == v1::TASK_STATE_LEASED);
   CHECK_FALSE(hive.status(run).cancel_requested());
   REQUIRE(is_ok(hive.end_worker(worker, /*is_lost=*/true).status()));
-  hive.now += 1'000;
-  REQUIRE(is_ok(hive.fire(schedule, hive.now, hive.now + 1'000).status()));
+  REQUIRE(is_ok(hive.tick().status()));
   REQUIRE(hive.runs().size() == 1);
   CHECK(get_task(hive.tables, task_id{hive.runs().front()}, false, false)->spec().queue() == "night");
   hive.check_tables();
