@@ -269,3 +269,28 @@ TEST_CASE("a request with a field that release 1.0.0 would ignore is not sent to
   CHECK(made->at(1).failure().code == hive::errc::failed_precondition);
   CHECK(made->at(2).has_value());
 }
+
+TEST_CASE("a node of release 1.2.0 gets context labels as labels, and no other hints") {
+  hive::v1::CreateTasksRequest create;
+  hive::v1::TaskSpec& task = *create.add_specs();
+  task.add_context_labels()->set_key("request");
+  task.mutable_retry()->set_fallback_attempts(10);
+  task.set_keeps_merged_key(true);
+  caf::message request = hive::pack_message(create);
+  REQUIRE(hive::adapt_to_release_1_2(request));
+  CHECK(hive::view_message(request)->ShortDebugString() == R"(specs { labels { key: "request" } })");
+}
+
+TEST_CASE("a node of release 1.2.0 gets no conditional pause, and is not asked for declarations") {
+  hive::v1::GetScheduleRequest get;
+  get.set_with_declarations(true);
+  hive::v1::PauseScheduleRequest pause;
+  pause.set_expected_pause_text("");
+  hive::v1::ResumeScheduleRequest resume;
+  resume.set_expected_pause_text("removed");
+  for (caf::message request : {hive::pack_message(get), hive::pack_message(pause), hive::pack_message(resume)}) {
+    const auto adapted = hive::adapt_to_release_1_2(request);
+    REQUIRE_FALSE(adapted);
+    CHECK(adapted.failure().field == "rules_level");
+  }
+}

@@ -83,8 +83,9 @@ TEST_CASE("a text of a task that is not UTF-8 is named by its field") {
 TEST_CASE("a field of a task that an earlier release would ignore needs a rules level") {
   constexpr int last_number_of_release_1_0 = 31;
   constexpr int last_number_of_release_1_1 = 44;
-  // A node drops type_module below its level, instead of refusing the task.
-  const std::set<std::string> harmless{"trace_state", "required_worker_id", "preferred_worker_id", "type_module"};
+  // A node does without type_module and the hints below their levels, instead of refusing the task.
+  const std::set<std::string> harmless{"trace_state", "required_worker_id", "preferred_worker_id",
+                                       "type_module", "context_labels",     "keeps_merged_key"};
   const auto& type = *v1::TaskSpec::descriptor();
   const auto& reflection = *v1::TaskSpec::GetReflection();
   for (int i = 0; i < type.field_count(); ++i) {

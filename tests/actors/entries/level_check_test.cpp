@@ -131,3 +131,16 @@ TEST_CASE("below rules level 22 its run option and its records are refused by na
     CHECK_FALSE(fit_to_level(one.first, core::level_22).has_value());
   }
 }
+
+TEST_CASE("below rules level 22 a plain task enters the log as before, and a conditional pause is refused") {
+  v1::Command command;
+  v1::RetryPolicy& retry = *command.mutable_create_task()->mutable_spec()->mutable_retry();
+  retry.set_has_default_attempts(true);
+  for (const std::uint32_t level : {22U, 21U}) {
+    CHECK_FALSE(fit_to_level(command, level).has_value());
+    CHECK(retry.has_default_attempts() == (level == 22));
+  }
+  command.mutable_pause_schedule()->set_expected_pause_text("");
+  CHECK_FALSE(fit_to_level(command, 22).has_value());
+  CHECK(fit_to_level(command, 21).value().field == "rules_level");
+}

@@ -44,6 +44,7 @@ expectation task_model::signal_task(const v1::SignalTaskRequest& command) {
   const auto id = command.unique_key().empty() ? command.task_id() : holder_of(command.unique_key());
   if (command.name().empty()) return refuse(errc::invalid_argument);
   auto* task = visible_task(id);
+  if (keeper_of(command.unique_key()) != 0) return refuse(errc::failed_precondition);
   if (task == nullptr) return refuse(errc::not_found);
   model_journal& journal = task->journal;
   // Below level 21, an idempotency key outlives one restart. From then on it lasts a day, which no sequence does.
@@ -286,7 +287,11 @@ expectation task_model::rerun_task(const v1::RerunTaskRequest& command) {
   spec.clear_idempotency_key();
   spec.clear_not_before_unix_ms();
   spec.clear_delay_ms();
+  bool& has_been_rerun = tasks_.at(command.task_id()).messages.has_been_rerun;
+  const bool is_keeper = keeper_of(spec.unique().key()) == command.task_id();
+  if (is_keeper) has_been_rerun = true;
   expectation created = create_task(create);
+  if (is_keeper) has_been_rerun = created.code == errc::none;
   if (created.code != errc::none) return created;
   tasks_.at(created.id).messages.is_rerun = true;
   model_journal& journal = tasks_.at(created.id).journal;

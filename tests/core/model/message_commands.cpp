@@ -123,6 +123,9 @@ void command_generator::fill_message(v1::SignalTaskRequest& signal) {
   if (!random_.is_one_in(8)) start.clear_idempotency_key();
   if (random_.is_one_in(5)) start.mutable_timeouts()->set_run_ms(1 + up_to(random_, 100));
   start.set_payload(std::to_string(serial_));
+  if (serial_ % 4 != 0) return;
+  start.mutable_unique()->set_key(signal.unique_key());
+  start.mutable_unique()->set_keeps_signals(true);
 }
 
 void command_generator::fill_message_report(v1::Command& command, std::uint64_t id) {

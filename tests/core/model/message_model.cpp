@@ -12,8 +12,18 @@ bool is_being_stopped(const model_task& task) {
   return task.is_cancel_requested || task.journal.stop || is_out_of_time;
 }
 
+bool has_stranded_signals(const model_task& task) {
+  const model_messages& messages = task.messages;
+  if (!messages.start || messages.has_taken_signal || messages.has_been_rerun) return false;
+  if (!task.spec.unique().keeps_signals() && !messages.start->unique().keeps_signals()) return false;
+  if (std::ranges::none_of(task.journal.entries, [](const auto& one) { return one.second.is_untaken; })) return false;
+  const bool has_raised = task.reason == v1::REASON_HANDLER_ERROR && task.has_exception;
+  return task.state == v1::TASK_STATE_CANCELED || (task.state == v1::TASK_STATE_FAILED && !has_raised);
+}
+
 /// Whether a new task would lose state, although the function has not chosen to end.
 bool has_stranded_state(const model_task& task) {
+  if (has_stranded_signals(task)) return true;
   const bool is_accident = task.reason == v1::REASON_POISON || task.reason == v1::REASON_RETURNED_TOO_OFTEN ||
                            task.reason == v1::REASON_RUN_TIMEOUT || task.reason == v1::REASON_QUEUE_TIMEOUT ||
                            (task.reason == v1::REASON_HANDLER_ERROR && !task.has_exception);
@@ -47,6 +57,11 @@ std::uint64_t task_model::task_read_by(const std::string& unique_key) const {
   if (const std::uint64_t holder = holder_of(unique_key); holder != 0) return holder;
   const auto last = last_holders_.find(unique_key);
   return last != last_holders_.end() && tasks_.contains(last->second) ? last->second : 0;
+}
+
+std::uint64_t task_model::keeper_of(const std::string& unique_key) const {
+  const std::uint64_t last = task_read_by(unique_key);
+  return last != 0 && has_stranded_signals(tasks_.at(last)) ? last : 0;
 }
 
 bool task_model::is_kept_for_key(std::uint64_t id) const {
@@ -101,6 +116,7 @@ expectation task_model::send_message(const v1::SignalTaskRequest& command) {
   if (origin.is_initial && last != nullptr && has_stranded_state(*last)) return refuse(errc::failed_precondition);
   if (origin.is_initial) id = start_by_signal(start);
   model_task* const task = visible_task(id);
+  if (keeper_of(command.unique_key()) != 0) return refuse(errc::failed_precondition);
   if (task == nullptr) return refuse(errc::not_found);
   if (is_final(task->state)) return refuse(errc::failed_precondition);
   if (command.has_start() && task->spec.type() != start.type()) return refuse(errc::failed_precondition);

@@ -49,6 +49,7 @@ struct model_messages {
   std::optional<v1::TaskSpec> start;  // the newest
   bool is_started_by_signal = false;
   bool is_rerun = false;
+  bool has_been_rerun = false;  // while it kept its first signals
   bool has_taken_signal = false;
   std::uint64_t successor = 0;
   bool has_published = false;

@@ -163,7 +163,7 @@ expectation task_model::create_task(const v1::CreateTask& command) {
   if (spec.type().empty() || spec.plan_id() != 0) return refuse(errc::invalid_argument);
   if (auto known = known_key(task_keys_, spec.idempotency_key(), command.content_hash())) return *known;
   if (!limits_and_queues_.can_ever_fit(spec)) return refuse(errc::invalid_argument);
-  if (holder_of(spec.unique().key()) != 0) return refuse(errc::already_exists);
+  if (holder_of(spec.unique().key()) != 0 || keeper_of(spec.unique().key()) != 0) return refuse(errc::already_exists);
   const auto id = add_task(spec);
   if (!spec.idempotency_key().empty()) task_keys_[spec.idempotency_key()] = {id, command.content_hash()};
   make_ready(id, v1::REASON_WAITS_FOR_WORKER);

@@ -252,6 +252,8 @@ class task_model {
   // Messages.
   /// 0 if the key is free. The model knows only keys that last while their task is active.
   [[nodiscard]] std::uint64_t holder_of(const std::string& unique_key) const;
+  /// The key's last holder, if it was interrupted before it took a signal and keeps them; otherwise 0.
+  [[nodiscard]] std::uint64_t keeper_of(const std::string& unique_key) const;
   /// A request, or a signal with a start.
   expectation send_message(const v1::SignalTaskRequest& command);
   std::uint64_t start_by_signal(const v1::TaskSpec& start);

@@ -8,6 +8,8 @@ using namespace hive::core;
 namespace {
 
 struct update_fixture : schedule_fixture {
+  using schedule_fixture::schedule_fixture;
+
   /// The command of a node whose queue "default" allows `queue_attempts` attempts, for a client that named none.
   [[nodiscard]] v1::Command setting(bool is_plan, std::uint32_t queue_attempts, const std::string& trace = {}) const {
     v1::Command command;
@@ -216,4 +218,67 @@ TEST_CASE("a run that loses its worker after its schedule has moved follows at o
   REQUIRE(hive.runs().size() == 1);
   CHECK(get_task(hive.tables, task_id{hive.runs().front()}, false, false)->spec().queue() == "night");
   hive.check_tables();
+}
+
+TEST_CASE("a run stays where an operator has moved it, until its schedule gets another queue") {
+  schedule_fixture hive;
+  v1::ScheduleSpec spec = hive.task_schedule("s");
+  const auto schedule = hive.made(spec, hive.now);
+  const auto run = hive.fire(schedule, hive.now, hive.now + 1'000).id();
+  const auto queue_after_update = [&] {
+    REQUIRE(is_ok(hive.set(spec, hive.now + 1'000).status()));
+    hive.now += 1'000;
+    REQUIRE(is_ok(hive.fire(schedule, hive.now, hive.now + 1'000).status()));
+    hive.check_tables();
+    return get_task(hive.tables, task_id{run}, false, false)->spec().queue();
+  };
+  v1::Command move;
+  move.mutable_move_task()->set_task_id(run);
+  move.mutable_move_task()->set_queue("urgent");
+  for (const char* const queue : {"night", "day"}) {
+    REQUIRE(is_ok(hive.apply(move).status()));
+    spec.mutable_task()->set_title(queue);
+    CHECK(queue_after_update() == "urgent");
+    spec.mutable_task()->set_queue(queue);
+    CHECK(queue_after_update() == queue);
+  }
+  REQUIRE(is_ok(hive.cancel(run).status()));
+  CHECK(hive.tables.size(table::last_holder) == 0);
+}
+
+TEST_CASE("a conditional pause or resume leaves another pause alone") {
+  schedule_fixture hive;
+  hive.made(hive.task_schedule("s"), 2'000'000);
+  const auto succeeds = [&hive](bool is_paused, const char* expected) {
+    v1::Command command;
+    v1::PauseSchedule& pause = *command.mutable_pause_schedule();
+    pause.set_name("s");
+    pause.set_is_paused(is_paused);
+    pause.set_message("removed");
+    pause.set_expected_pause_text(expected);
+    const v1::Outcome outcome = hive.apply(command);
+    if (!is_ok(outcome.status())) CHECK(outcome.status().field() == "expected_pause_text");
+    return is_ok(outcome.status());
+  };
+  CHECK_FALSE(succeeds(false, ""));
+  CHECK_FALSE(succeeds(true, "removed"));
+  CHECK(succeeds(true, ""));
+  REQUIRE(is_ok(hive.pause("s", true).status()));
+  CHECK_FALSE(succeeds(true, ""));
+  CHECK_FALSE(succeeds(false, "removed"));
+  CHECK(succeeds(true, "why not"));
+  CHECK(succeeds(false, "removed"));
+  CHECK_FALSE(hive.get().status().is_paused());
+}
+
+TEST_CASE("a schedule's runs get its fallback attempts from level 22 on") {
+  const std::uint32_t level = GENERATE(21U, 22U);
+  const std::uint32_t fallback = GENERATE(0U, 10U);
+  update_fixture on{{}, level};
+  v1::Command command = on.setting(false, 3);
+  command.mutable_set_schedule()->mutable_asked()->mutable_retry()->set_fallback_attempts(fallback);
+  REQUIRE(is_ok(on.apply(command).status()));
+  const v1::RetryPolicy retry = on.fired_spec(false).retry();
+  CHECK(retry.max_attempts() == (level == 22 && fallback != 0 ? 10 : 3));
+  CHECK(retry.has_default_attempts() == (level == 22 && fallback == 0));
 }

@@ -83,7 +83,7 @@ TEST_CASE("the hash of a plan's content covers its head, its parent and its step
   CHECK(content_hash_of(plan) != hash);
 }
 
-TEST_CASE("the modules of a plan's tasks make no difference to the hash of its content") {
+TEST_CASE("the modules and hints of a plan's tasks make no difference to the hash of its content") {
   v1::CreatePlanRequest plan;
   v1::PlanDocument& document = *plan.mutable_document();
   const std::vector<v1::TaskSpec*> specs{
@@ -92,6 +92,9 @@ TEST_CASE("the modules of a plan's tasks make no difference to the hash of its c
       document.add_sub_plans()->mutable_document()->add_steps()->mutable_task()};
   const auto hash = content_hash_of(plan);
   for (v1::TaskSpec* const spec : specs) {
+    spec->mutable_retry()->set_fallback_attempts(10);
+    spec->add_context_labels()->set_key("request");
+    CHECK(content_hash_of(plan) == hash);
     spec->set_type_module("billing");
     CHECK(content_hash_of(plan) == hash);
   }

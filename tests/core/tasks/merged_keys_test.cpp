@@ -1,0 +1,65 @@
+// Idempotency keys that lead to the task that a unique key has returned.
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "core/checker/check.hpp"
+#include "tests/core/machine/machine_fixture.hpp"
+
+namespace hive::core {
+namespace {
+
+struct merged_keys_fixture : machine_fixture {
+  v1::Outcome submit(const std::string& idempotency_key, bool keeps_key = true, std::uint64_t content_hash = 1) {
+    v1::Command command;
+    command.mutable_create_task()->set_content_hash(content_hash);
+    v1::TaskSpec& made = *command.mutable_create_task()->mutable_spec() = spec();
+    made.set_idempotency_key(idempotency_key);
+    made.set_keeps_merged_key(keeps_key);
+    made.mutable_unique()->set_key("index");
+    made.mutable_unique()->set_lasting(v1::Unique::ACTIVE);
+    made.mutable_unique()->set_on_conflict(v1::Unique::RETURN);
+    return apply(command);
+  }
+  int violations() {
+    rules.flush(tables);
+    return check(tables).violations_size();
+  }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(merged_keys_fixture, "a merged request that is repeated after its holder's end creates nothing") {
+  const std::uint32_t level = GENERATE(21U, 22U);
+  const bool keeps_key = GENERATE(false, true);
+  REQUIRE(is_ok(raise_rules(level).status()));
+  const auto holder = submit("first").id();
+  now += 5;
+  CHECK(submit("second", keeps_key).id() == holder);
+  CHECK(violations() == 0);
+  REQUIRE(is_ok(cancel(holder).status()));
+  CHECK((submit("second", keeps_key).id() == holder) == (level == 22 && keeps_key));
+  CHECK(submit("second", keeps_key, 2).status().code() == v1::ERROR_CODE_ALREADY_EXISTS);
+}
+
+TEST_CASE_METHOD(merged_keys_fixture, "a purge frees all merged keys at once, and erases them in ticks") {
+  REQUIRE(is_ok(raise_rules().status()));
+  const auto holder = submit("first").id();
+  for (int row = 100; row < 800; ++row) submit(std::to_string(row));
+  REQUIRE(is_ok(cancel(holder).status()));
+  REQUIRE(is_ok(purge(holder).status()));
+  CHECK(tables.size(table::idempotency) > 600);
+  const v1::Outcome next = submit("799", true, 2);
+  REQUIRE(is_ok(next.status()));
+  CHECK_FALSE(next.is_replay());
+  CHECK(submit("798").id() == next.id());
+  for (int i = 0; i < 3; ++i) {
+    CHECK(violations() == 0);
+    REQUIRE(is_ok(tick().status()));
+  }
+  CHECK(tables.size(table::idempotency) == 2);
+  CHECK(tables.size(table::last_holder) == 1);
+  tables.erase(table::idempotency, task_idempotency_key("798"));
+  CHECK(violations() == 1);
+}
+
+}  // namespace hive::core
