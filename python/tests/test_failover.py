@@ -1,4 +1,4 @@
-"""Annotations, typed values and retries of single items survive the loss of the leader."""
+"""Annotations, typed values, retries of single items and moved schedules survive the loss of the leader."""
 
 from contextlib import closing
 from decimal import Decimal
@@ -58,3 +58,26 @@ def test_a_new_leader_retries_only_the_failed_item_of_a_completed_array(cluster)
         client.retry_task(array.task_id)
         assert client.get_task(array.task_id, wait=SECONDS).item_counts["completed"] == 3
     assert sorted(runs) == [1, 2, 2, 3]
+
+
+def test_a_new_leader_knows_which_runs_follow_a_moved_schedule(cluster):
+    nodes, client = cluster
+
+    @task
+    def report() -> str:
+        return "sent"
+
+    def queues_after_update(queue, every):
+        client.set_schedule("reports", report.with_options(queue=queue), every=every)
+        return [client.get_task(run).queue for run in runs]
+
+    runs = []
+    queues_after_update("old", "3000d")
+    runs += [*client.trigger_schedule("reports"), *client.trigger_schedule("reports")]
+    assert queues_after_update("new", "3000d") == ["new", "new"]
+    client.move_task(runs[0], queue="urgent")
+    nodes.kill_leader()
+    assert queues_after_update("new", "3001d") == ["urgent", "new"]
+    assert queues_after_update("newest", "3001d") == ["newest", "newest"]
+    with Worker(tasks=[report], queues=["newest"]):
+        assert [report.handle(run).result(SECONDS) for run in runs] == ["sent", "sent"]

@@ -311,7 +311,7 @@ def test_an_explanation_hides_the_task_for_which_units_are_reserved(team: Team, 
     assert large in team.admin.ask("ExplainTask", task_id=task)["summary"]
 
 
-def test_an_explanation_hides_the_task_that_made_a_lost_file(team: Team, outside: Team) -> None:
+def test_the_task_that_made_a_file_is_hidden_from_other_scopes(team: Team, outside: Team) -> None:
     content = new_name("content").encode()
     maker = outside.begin(outputs=[{"name": "out", "path": "out"}])
     maker.report(completed={"files": [{"name": "out", "file": file_ref(outside.worker.upload(content))}]})
@@ -326,3 +326,7 @@ def test_an_explanation_hides_the_task_that_made_a_lost_file(team: Team, outside
     why = team.reader.ask("ExplainTask", task_id=task)
     assert "The input 'in' has lost a piece. Rerun the task that made it." in why["details"]
     outside.assert_hidden_in(why, made_by)
+    outside.assert_hidden_in(team.reader.ask("GetTree", tree=file["tree"]), made_by)
+    lost = refused(team.reader.send("GetPiece", tree=file["tree"], hash=sha256(content)), "data_loss")
+    assert lost.endswith("rerun the task that made it")
+    assert outside.reader.ask("GetTree", tree=file["tree"])["made_by"] == made_by
