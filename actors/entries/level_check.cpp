@@ -4,7 +4,7 @@
 
 #include "base/journal_fields.hpp"
 #include "base/level_20_fields.hpp"
-#include "base/level_21_fields.hpp"
+#include "base/level_fields.hpp"
 #include "base/spec_hints.hpp"
 #include "base/type_module.hpp"
 #include "core/machine/commands.hpp"
@@ -59,6 +59,8 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
   if (!has_feature(level, core::feature::fallback_attempts)) for_each_task_spec(command, clear_attempts_mark);
   // No command needs more than the highest level, and level_of() reads all of it.
   if (level >= core::rules_level_max || core::level_of(command) <= level) return std::nullopt;
+  if (const std::string field = find_level_22_field(command); !field.empty())
+    return error{command.has_report() ? errc::invalid_argument : errc::failed_precondition, too_old, field};
   // A worker can do without these, and register again.
   const v1::WorkerSpec& worker = command.register_worker().spec();
   if (!worker.workflows().empty()) return error{errc::failed_precondition, too_old, "spec.workflows"};

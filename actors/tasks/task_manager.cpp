@@ -7,6 +7,7 @@
 #include "core/explain/explain.hpp"
 #include "core/explain/hung_attempts.hpp"
 #include "core/listing/list_filter.hpp"
+#include "core/listing/task_filter.hpp"
 #include "core/queries/demand.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/scoped_reads.hpp"
@@ -34,6 +35,8 @@ bool is_settable(v1::TaskState state) {
 
 /// Whether most of what it looks at may be left out, so that a short answer takes long.
 bool is_search(const v1::ListTasksRequest& request, std::int64_t now_unix_ms) {
+  if (core::views::selects_by_key(request)) return false;
+  if (core::views::selects_by_attempts(request) || !request.reasons().empty() || request.slowest_first()) return true;
   return !request.type().empty() || !request.queue().empty() || request.labels_size() > 0 ||
          !request.title_contains().empty() || core::views::life_range(request, now_unix_ms).is_bounded() ||
          (request.with_counts() && request.worker_id() != 0) || request.with_error_groups() ||

@@ -8,7 +8,7 @@
 
 #include "base/label_search.hpp"
 #include "base/level_20_fields.hpp"
-#include "base/level_21_fields.hpp"
+#include "base/level_fields.hpp"
 #include "base/spec_hints.hpp"
 #include "base/type_module.hpp"
 #include "client/calls/request_caller.hpp"

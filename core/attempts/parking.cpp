@@ -5,6 +5,7 @@
 
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
+#include "core/listing/error_groups.hpp"
 #include "core/records/journal_use.hpp"
 #include "core/state/attempt_end.hpp"
 #include "core/tasks/parked_index.hpp"
@@ -33,6 +34,7 @@ bool is_between_attempts(const v1::TaskStatus& status) {
 
 void pause_for_bug(context& on, task_id id, v1::TaskStatus& status, const std::string& message) {
   transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_PARKED, user_text(message));
+  views::error_grouping{on.tables}.mark_past_attempt(status);
   v1::JournalStatus::Parking& parking = begin_parking(on, id, status, parking_status::CAUSE_UNSPECIFIED);
   parking.set_count(parking.count() + 1);
   parking.set_message(status.reason_text());

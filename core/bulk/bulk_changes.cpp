@@ -52,13 +52,25 @@ std::vector<v1::TaskState> default_states(v1::BulkChange::Action action) {
   }
 }
 
-/// Whether it says which tasks; a state alone does not, since the action implies it.
-bool is_narrow(const v1::ListTasksRequest& filter) {
+/// Whether it says which tasks; a state alone does not, since the action implies it. A reason is nearly as broad,
+/// so it suffices only for a move, which neither ends nor repeats work.
+bool is_narrow(const v1::BulkChange& change) {
+  const v1::ListTasksRequest& filter = change.filter();
+  if (change.action() == v1::BulkChange::ACTION_MOVE && !filter.reasons().empty()) return true;
   return !filter.type().empty() || !filter.queue().empty() || !filter.labels().empty() || filter.plan_id() != 0 ||
          filter.worker_id() != 0 || !filter.title_contains().empty() || filter.created_after_unix_ms() != 0 ||
          filter.created_before_unix_ms() != 0 || filter.finished_after_unix_ms() != 0 ||
          filter.finished_before_unix_ms() != 0 || !filter.error_group().empty() || !filter.stage().empty() ||
-         !filter.annotations().empty() || filter.is_parked() || !filter.version().empty();
+         !filter.annotations().empty() || filter.is_parked() || !filter.version().empty() ||
+         views::selects_by_attempts(filter);
+}
+
+std::optional<error> check_no_list_options(const v1::ListTasksRequest& filter) {
+  constexpr const char* advice = "applies only to lists; list the tasks, and change them by their ids";
+  if (filter.slowest_first()) return invalid("change.filter.slowest_first", advice);
+  if (!filter.unique_key().empty()) return invalid("change.filter.unique_key", advice);
+  if (!filter.idempotency_key().empty()) return invalid("change.filter.idempotency_key", advice);
+  return std::nullopt;
 }
 
 bool changes_version(const context& on, const v1::BulkChange& change) {
@@ -83,7 +95,8 @@ std::optional<error> check_change(const context& on, const v1::BulkChange& chang
   if (change.filter().array_id() != 0)
     return invalid("change.filter.array_id", "items cannot be changed in bulk; change their array instead");
   if (auto checked = views::check_filter(change.filter()); !checked) return within("change.filter.", checked.failure());
-  if (!is_narrow(change.filter()))
+  if (auto failure = check_no_list_options(change.filter())) return failure;
+  if (!is_narrow(change))
     return invalid("change.filter",
                    "must select tasks by type, queue, label, plan, worker, title, time or error group");
   if (change.rate() > rate_max) return out_of_range("change.rate", change.rate(), 0, rate_max);

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/hex_text.hpp"
+#include "base/text.hpp"
 #include "core/listing/error_origin.hpp"
 #include "core/listing/list_filter.hpp"
 #include "core/records/record_reader.hpp"
@@ -94,18 +95,45 @@ class pattern_writer {
   std::string_view before_;  // the word before this one
 };
 
+bool has_attempt_failed(const v1::PastAttempt& past) {
+  const v1::Reason reason = past.reason();
+  if (reason == v1::REASON_WORKER_LOST) return past.started_unix_ms() != 0;
+  return reason == v1::REASON_HANDLER_ERROR || reason == v1::REASON_RUN_TIMEOUT || reason == v1::REASON_PARKED ||
+         reason == v1::REASON_POISON || reason == v1::REASON_SUB_PLAN_FAILED;
+}
+
+std::optional<listed_failure> retried_failure_of(const v1::TaskStatus& status) {
+  if (is_final_state(status.state()) && status.state() != v1::TASK_STATE_COMPLETED) return std::nullopt;
+  const auto& attempts = status.past_attempts();
+  const auto last = std::find_if(attempts.rbegin(), attempts.rend(), has_attempt_failed);
+  if (last == attempts.rend() || last->attempt() <= status.rerun().after_attempt()) return std::nullopt;
+  return listed_failure{last->reason(), core::text_of(*last), last->ended_unix_ms(), &*last};
+}
+
 }  // namespace
 
 std::string error_pattern(std::string_view message) { return pattern_writer{message}.write(); }
 
-std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status) {
+std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status, bool with_retried) {
   const v1::LostWork& lost = status.lost_work();
   // A failed undo matters more than the error that it was to make up for.
   const bool has_failed_undo = lost.reason() == v1::REASON_CLEANUP_FAILED && status.journal().undo_entries() != 0;
   if (status.state() == v1::TASK_STATE_FAILED && !has_failed_undo)
     return listed_failure{status.reason(), reason_text_of(status), status.finished_unix_ms()};
-  if (!status.has_lost_work()) return std::nullopt;
+  if (!status.has_lost_work()) return with_retried ? retried_failure_of(status) : std::nullopt;
   return listed_failure{lost.reason(), message_of(lost), lost.time_unix_ms()};
+}
+
+bool has_error_text(const v1::TaskStatus& status, std::string_view part) {
+  const auto has_part = [wanted = to_lower(part)](const stored_text& text) {
+    return to_lower(text.user_part()).find(wanted) != std::string::npos;
+  };
+  if (status.state() == v1::TASK_STATE_FAILED && has_part(reason_text_of(status))) return true;
+  if (contains_text(status.error().type(), part) || has_part(failure_text_of(status))) return true;
+  if (has_part(message_of(status.lost_work())) || has_part(message_of(status.journal().parking()))) return true;
+  return std::ranges::any_of(status.past_attempts(), [&](const v1::PastAttempt& past) {
+    return has_attempt_failed(past) && has_part(core::text_of(past));
+  });
 }
 
 const std::string& error_grouping::type_of(const v1::TaskStatus& status) {
@@ -115,17 +143,27 @@ const std::string& error_grouping::type_of(const v1::TaskStatus& status) {
   return types_[status.signature_id()] = signature ? signature->type() : std::string{};
 }
 
-std::string error_grouping::group_of(const v1::TaskStatus& status) {
-  const auto failure = listed_failure_of(status);
+std::string error_grouping::group_of(const v1::TaskStatus& status, bool with_retried) {
+  const auto failure = listed_failure_of(status, with_retried);
   if (!failure) return {};
+  if (failure->retried != nullptr && !failure->retried->error_group().empty()) return failure->retried->error_group();
+  return hash_failure(status, failure->reason, failure->text, failure->reason == status.reason());
+}
+
+void error_grouping::mark_past_attempt(v1::TaskStatus& status) {
+  if (status.past_attempts().empty() || !has_feature(tables_, feature::attempt_filters)) return;
+  v1::PastAttempt& past = *status.mutable_past_attempts()->rbegin();
+  past.set_error_group(hash_failure(status, past.reason(), reason_text_of(status), /*is_raised=*/true));
+}
+
+std::string error_grouping::hash_failure(const v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
+                                         bool is_raised) {
   content_hash hash;
   hash.add(type_of(status));
-  hash.add(std::to_string(failure->reason));
-  const stored_text& text = failure->text;
+  hash.add(std::to_string(reason));
   hash.add(error_pattern(text.user_part()));
   if (text.code()) hash.add(error_pattern(*text.code()));
-  const bool is_raised = failure->reason == status.reason() && status.error().attempt() == status.attempt();
-  if (is_raised && has_feature(tables_, feature::error_origins)) {
+  if (is_raised && status.error().attempt() == status.attempt() && has_feature(tables_, feature::error_origins)) {
     if (const std::string origin = error_origin(status.error().traceback()); !origin.empty()) hash.add(origin);
   }
   return to_hex(hash.value(), id_digits);

@@ -21,10 +21,16 @@ struct listed_failure {
   v1::Reason reason = v1::REASON_UNSPECIFIED;
   stored_text text;
   std::int64_t unix_ms = 0;
+  const v1::PastAttempt* retried = nullptr;  // in the status; set if only this attempt has failed
 };
 
-/// The task's own failure or its lost work. Nothing if it has neither.
-std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status);
+/// The task's own failure or its lost work. If it has neither and is not canceled, `with_retried` gives its last failed
+/// attempt, unless a client has retried the task since.
+std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status, bool with_retried);
+
+/// Whether the exception's type, or a message of the task's recent failures, contains `part`, ignoring ASCII case.
+/// Bulk changes use this, so it leaves out hive's wording, which differs between versions.
+bool has_error_text(const v1::TaskStatus& status, std::string_view part);
 
 /// Which tasks failed alike: by type, reason, pattern of the message and, from level 22, origin of the exception. Where
 /// hive worded the message, its code counts instead of its wording. Bulk changes select by group, so a group depends
@@ -34,10 +40,15 @@ class error_grouping {
   explicit error_grouping(const table_reader& tables) : tables_(tables) {}
 
   /// 16 hexadecimal digits; empty for a task without a listed failure.
-  std::string group_of(const v1::TaskStatus& status);
+  std::string group_of(const v1::TaskStatus& status, bool with_retried = false);
+  /// Call when a failed attempt has just become the task's last past attempt. That has no traceback and only the start
+  /// of the message, so from level 22 it records its group.
+  void mark_past_attempt(v1::TaskStatus& status);
   const std::string& type_of(const v1::TaskStatus& status);
 
  private:
+  std::string hash_failure(const v1::TaskStatus& status, v1::Reason reason, const stored_text& text, bool is_raised);
+
   const table_reader& tables_;
   std::map<std::uint32_t, std::string> types_;  // by signature
 };

@@ -14,6 +14,8 @@ namespace hive::core::views {
 namespace {
 
 constexpr int filter_labels_max = 32;
+constexpr int filter_reasons_max = 16;
+constexpr std::size_t filter_key_bytes_max = 128;
 
 bool has_all_labels(const google::protobuf::RepeatedPtrField<v1::Label>& labels,
                     const google::protobuf::RepeatedPtrField<v1::Label>& wanted) {
@@ -23,6 +25,41 @@ bool has_all_labels(const google::protobuf::RepeatedPtrField<v1::Label>& labels,
       return label.key() == one.key() && label.value() == one.value();
     });
   });
+}
+
+result<void> check_attempt_filters(const v1::ListTasksRequest& request) {
+  if (request.reasons_size() > filter_reasons_max) {
+    return invalid("reasons", "at most " + std::to_string(filter_reasons_max) + " entries, got " +
+                                  std::to_string(request.reasons_size()));
+  }
+  for (int i = 0; i < request.reasons_size(); ++i) {
+    if (v1::Reason_IsValid(request.reasons(i)) && request.reasons(i) != v1::REASON_UNSPECIFIED) continue;
+    return invalid_field("reasons" + index_path(i), std::to_string(request.reasons(i)) + " is not a reason");
+  }
+  if (auto checked = check_version(request.ran_on_version(), "ran_on_version"); !checked) return checked;
+  return check_wanted_text(request.error_contains(), "error_contains");
+}
+
+bool has_run_on(const v1::TaskStatus& status, const std::string& version) {
+  return status.worker_version() == version ||
+         std::ranges::any_of(status.past_attempts(),
+                             [&](const v1::PastAttempt& past) { return past.worker_version() == version; });
+}
+
+bool passes_attempt_filters(const v1::ListTasksRequest& request, const v1::TaskStatus& status) {
+  const auto& reasons = request.reasons();
+  if (!reasons.empty() && std::find(reasons.begin(), reasons.end(), status.reason()) == reasons.end()) return false;
+  if (status.failures() < request.min_failures()) return false;
+  if (!request.ran_on_version().empty() && !has_run_on(status, request.ran_on_version())) return false;
+  return request.error_contains().empty() || has_error_text(status, request.error_contains());
+}
+
+/// Among the failures, a task that goes on after a loss or a failed attempt counts as finished at that time.
+std::int64_t filtered_finish_time(const v1::ListTasksRequest& request, const v1::TaskStatus& status) {
+  const bool is_of_failures = !request.error_group().empty() || request.with_error_groups();
+  const auto failure = is_of_failures ? listed_failure_of(status, request.with_retried()) : std::nullopt;
+  const bool went_on = failure && (failure->retried != nullptr || status.finished_unix_ms() == 0);
+  return went_on ? failure->unix_ms : status.finished_unix_ms();
 }
 
 }  // namespace
@@ -50,6 +87,10 @@ result<void> check_filter(const v1::ListTasksRequest& request, bool allows_label
     return error{errc::invalid_argument, "is not the id of an error group: '" + request.error_group() + "'",
                  "error_group"};
   if (auto checked = check_version(request.version(), "version"); !checked) return checked;
+  if (auto checked = check_attempt_filters(request); !checked) return checked;
+  if (auto checked = check_text(request.unique_key(), filter_key_bytes_max, "unique_key"); !checked) return checked;
+  if (auto checked = check_text(request.idempotency_key(), filter_key_bytes_max, "idempotency_key"); !checked)
+    return checked;
   if (auto checked = check_text(request.stage(), stage_bytes_max, "stage"); !checked) return checked;
   if (auto checked = check_annotations(request.annotations(), "annotations"); !checked) return checked;
   return check_wanted_text(request.title_contains(), "title_contains");
@@ -86,17 +127,15 @@ bool task_filter::passes_in_any_state(std::uint64_t id, const v1::TaskStatus& st
   if (!request_.version().empty() && status.run().version() != request_.version()) return false;
   if (request_.is_parked() && !status.journal().has_parking()) return false;
   if (request_.has_journal() && !has_used_journal(tables_, id, status)) return false;
-  // Among the failures, a task that goes on after a loss counts as finished at that time.
-  const bool is_of_failures = !request_.error_group().empty() || request_.with_error_groups();
-  const bool is_lost = is_of_failures && status.finished_unix_ms() == 0;
-  const std::int64_t finished_unix_ms = is_lost ? status.lost_work().time_unix_ms() : status.finished_unix_ms();
+  const std::int64_t finished_unix_ms = filtered_finish_time(request_, status);
   if (!life_.created.has(status.created_unix_ms()) || !life_.finished.has(finished_unix_ms)) return false;
   if (!request_.stage().empty() && status.stage() != request_.stage()) return false;
   if (!has_all_labels(status.annotations(), request_.annotations())) return false;
   if (!is_wanted_signature(status.signature_id())) return false;
   if (scope_ && !scope_->has_task(id, status)) return false;
-  if (!request_.error_group().empty() && errors_.group_of(status) != request_.error_group()) return false;
-  return is_visible(id, status);
+  if (!request_.error_group().empty() && errors_.group_of(status, request_.with_retried()) != request_.error_group())
+    return false;
+  return passes_attempt_filters(request_, status) && is_visible(id, status);
 }
 
 bool task_filter::passes(const v1::TaskSpec& spec) const {

@@ -19,8 +19,18 @@ namespace hive::core::views {
 /// whose value contains its text, ignoring ASCII case.
 result<void> check_filter(const v1::ListTasksRequest& request, bool allows_label_search = false);
 
+/// Whether the request selects tasks by how their attempts went.
+inline bool selects_by_attempts(const v1::ListTasksRequest& request) {
+  return !request.error_contains().empty() || !request.ran_on_version().empty() || request.min_failures() != 0;
+}
+
+/// Whether the request looks up at most one task by a key.
+inline bool selects_by_key(const v1::ListTasksRequest& request) {
+  return !request.unique_key().empty() || !request.idempotency_key().empty();
+}
+
 /// The filter of one call, with what it has looked up so far. The request must live as long. Which plan or array a task
-/// belongs to is not its business: that is a range of ids.
+/// belongs to, and which key it has, is not its business: that is a range of ids.
 class task_filter {
  public:
   /// `began_unix_ms`: what relative times are counted from.

@@ -297,8 +297,9 @@ std::unique_ptr<task_source> tasks_in_states(const table_reader& tables, const s
 }
 
 std::unique_ptr<task_source> tasks_with_failures(const table_reader& tables, std::uint64_t first, std::uint64_t last,
-                                                 bool newest_first) {
+                                                 bool newest_first, bool with_scheduled) {
   std::vector<std::unique_ptr<task_source>> parts;
+  if (with_scheduled) parts.push_back(tasks_in_states(tables, {v1::TASK_STATE_SCHEDULED}, first, last, newest_first));
   parts.push_back(tasks_in_states(tables, {v1::TASK_STATE_FAILED}, first, last, newest_first));
   parts.push_back(std::make_unique<id_range>(tables, table::lost_work, std::string{}, first, last, newest_first));
   return std::make_unique<merged>(std::move(parts), newest_first);

@@ -53,8 +53,9 @@ std::unique_ptr<task_source> queued_tasks(const table_reader& tables, const std:
 std::unique_ptr<task_source> tasks_in_states(const table_reader& tables, const std::vector<v1::TaskState>& states,
                                              std::uint64_t first, std::uint64_t last, bool newest_first);
 
-/// Tasks with ids in [first, last] that have failed or have lost work, by id.
+/// Tasks with ids in [first, last] that have failed or have lost work, by id. `with_scheduled` adds the scheduled
+/// tasks.
 std::unique_ptr<task_source> tasks_with_failures(const table_reader& tables, std::uint64_t first, std::uint64_t last,
-                                                 bool newest_first);
+                                                 bool newest_first, bool with_scheduled = false);
 
 }  // namespace hive::core::views

@@ -1,7 +1,7 @@
 // Every kind of command, in one table: the rule that applies it, the level that knows it, whether it needs room, and
 // what it is about.
 #include "core/machine/commands.hpp"
-#include "base/level_21_fields.hpp"
+#include "base/level_fields.hpp"
 
 #include <algorithm>
 #include <array>
@@ -288,6 +288,7 @@ bool needs_room(const v1::Command& command) {
 }
 
 std::uint32_t level_of(const v1::Command& command) {
+  if (!find_level_22_field(command).empty()) return first_level_of(feature::attempt_filters);
   if (!find_level_21_field(command).empty()) return first_level_of(feature::worker_features);
   const auto* kind = find_kind(command);
   const std::uint32_t level = kind == nullptr ? rules_level_min : kind->level(command);

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -14,6 +15,8 @@
 #include "core/listing/task_view.hpp"
 #include "core/queries/page_size.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/interrupted_holder.hpp"
+#include "core/records/key_holder_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/views/array_views.hpp"
 
@@ -58,22 +61,40 @@ result<id_span> find_span(const table_reader& tables, const v1::ListTasksRequest
   return id_span{plan->first_step_task_id(), plan->first_step_task_id() + plan->step_count() - 1};
 }
 
+// 0 if the key is free. An interrupted entity keeps its key, although it has ended.
+std::uint64_t find_present_holder(const table_reader& tables, const std::string& unique_key, std::int64_t now_unix_ms) {
+  if (const auto holder = read_unique_holder(tables, unique_key, now_unix_ms)) return holder->value;
+  const task_id last = find_interrupted_holder(tables, unique_key);
+  return last.is_set() && is_interrupted_entity(tables, last, read_status(tables, last.value).value()) ? last.value : 0;
+}
+
+// No task has the id 0, so an unknown key leaves none.
+void narrow_by_keys(const table_reader& tables, const v1::ListTasksRequest& request, std::int64_t now_unix_ms,
+                    id_span& ids) {
+  const auto narrow_to = [&ids](std::uint64_t id) { ids = {std::max(ids.first, id), std::min(ids.last, id)}; };
+  if (!request.unique_key().empty()) narrow_to(find_present_holder(tables, request.unique_key(), now_unix_ms));
+  if (request.idempotency_key().empty()) return;
+  const auto row = tables.get(table::idempotency, task_idempotency_key(request.idempotency_key()));
+  narrow_to(row ? read_u64(*row, 0) : 0);
+}
+
 bool is_queue_order(const v1::ListTasksRequest& request, const task_filter& filter) {
   const auto states = filter.states();
   return states.size() == 1 && states.front() == v1::TASK_STATE_QUEUED && !request.newest_first() &&
-         request.plan_id() == 0 && request.worker_id() == 0 && request.array_id() == 0;
+         request.plan_id() == 0 && request.worker_id() == 0 && request.array_id() == 0 && !selects_by_key(request);
 }
 
 std::unique_ptr<task_source> choose_source_by_id(const table_reader& tables, const v1::ListTasksRequest& request,
                                                  const task_filter& filter, const id_span& ids) {
   const auto [first, last] = ids;
   if (request.is_parked()) return parked_tasks(tables, first, last, request.newest_first());
-  if (!request.error_group().empty()) return tasks_with_failures(tables, first, last, request.newest_first());
+  if (!request.error_group().empty() && !request.with_retried())
+    return tasks_with_failures(tables, first, last, request.newest_first());
   if (request.array_id() != 0) return tasks_in_range(tables, first, last, request.newest_first());
   if (request.worker_id() != 0 && request.plan_id() == 0) {
     return tasks_of_worker(tables, request.worker_id(), first, last, request.newest_first());
   }
-  if (request.states().empty() || request.plan_id() != 0) {
+  if (request.states().empty() || request.plan_id() != 0 || selects_by_key(request)) {
     return tasks_in_range(tables, first, last, request.newest_first());
   }
   auto source = tasks_in_states(tables, filter.states(), first, last, request.newest_first());
@@ -142,6 +163,40 @@ std::optional<page_position> fill_page(const table_reader& tables, const v1::Lis
   return std::nullopt;
 }
 
+// Visits the tasks that pass the filter. If there are too many candidates, returns the first that it has left out.
+std::optional<std::uint64_t> visit_matches(const table_reader& tables, task_source& source, task_filter& filter,
+                                           const std::function<void(std::uint64_t, const v1::TaskStatus&)>& visit) {
+  std::uint64_t looked_at = source.entries_read();
+  while (const auto candidate = source.next()) {
+    if (looked_at++ >= entries_looked_at_max) return candidate->task;
+    const auto status = read_status(tables, candidate->task);
+    if (!status || !filter.passes(candidate->task, *status)) continue;
+    if (filter.needs_spec()) {
+      const auto spec = read_spec_without_payload(tables, candidate->task);
+      if (!spec || !filter.passes(candidate->task, *status, *spec)) continue;
+    }
+    visit(candidate->task, *status);
+  }
+  return std::nullopt;
+}
+
+void fill_with_slowest(const table_reader& tables, const v1::ListTasksRequest& request, task_source& source,
+                       task_filter& filter, std::uint32_t limit, v1::ListTasksResponse& response) {
+  std::set<std::pair<std::int64_t, std::uint64_t>> slowest;  // run time and id
+  visit_matches(tables, source, filter, [&](std::uint64_t id, const v1::TaskStatus& status) {
+    if (status.has_ran_ms()) slowest.emplace(status.ran_ms(), id);
+    if (slowest.size() > limit) slowest.erase(slowest.begin());
+  });
+  std::size_t bytes_read = 0;
+  std::size_t bytes = 0;
+  for (auto one = slowest.rbegin(); one != slowest.rend() && bytes < page_bytes_max; ++one) {
+    if (auto task = list_one(tables, request, one->second, filter, bytes_read)) {
+      bytes += task->ByteSizeLong();
+      *response.add_tasks() = *std::move(task);
+    }
+  }
+}
+
 // True if the state machine's own counters say how many tasks pass: by type, or by plan.
 bool is_counted(const v1::ListTasksRequest& request, const task_filter& filter) {
   if (filter.needs_spec() || filter.has_times() || filter.has_annotations() || request.worker_id() != 0 ||
@@ -149,6 +204,7 @@ bool is_counted(const v1::ListTasksRequest& request, const task_filter& filter) 
     return false;
   if (request.waits_for_approval() || request.parent_task_id() != 0 || filter.is_limited()) return false;
   if (request.is_parked() || request.has_journal() || !request.version().empty()) return false;
+  if (!request.reasons().empty() || selects_by_attempts(request) || selects_by_key(request)) return false;
   return request.plan_id() == 0 || request.type().empty();
 }
 
@@ -230,6 +286,26 @@ void add_failed_plan(const table_reader& tables, const v1::TaskStatus& step_stat
     failed.set_step_name(step->name());
 }
 
+// The first task of a group describes it.
+void add_to_error_group(std::uint64_t task, const v1::TaskStatus& status, const listed_failure& failure,
+                        v1::ErrorGroup& group) {
+  if (group.count() == 0) {
+    group.set_reason(failure.reason);
+    group.set_message(std::string{cut_utf8(failure.text.whole(), error_text_bytes_max)});
+    group.set_task_id(task);
+    group.set_first_unix_ms(failure.unix_ms);
+  }
+  group.set_count(group.count() + 1);
+  group.set_first_unix_ms(std::min(group.first_unix_ms(), failure.unix_ms));
+  group.set_last_unix_ms(std::max(group.last_unix_ms(), failure.unix_ms));
+  if (failure.retried == nullptr) return;
+  if (status.state() == v1::TASK_STATE_COMPLETED) {
+    group.set_recovered(group.recovered() + 1);
+  } else {
+    group.set_retrying(group.retrying() + 1);
+  }
+}
+
 // The newest of the failed tasks that pass, by what they failed with.
 void group_errors(const table_reader& tables, const v1::ListTasksRequest& request, std::int64_t began_unix_ms,
                   const id_span& ids, v1::ListTasksResponse& response) {
@@ -240,41 +316,30 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
   error_grouping errors{tables};
   std::map<std::string, v1::ErrorGroup> groups;
   std::set<std::pair<std::string, std::uint64_t>> plans_of_groups;
-  const auto source = narrow_by_labels(tables, tasks_with_failures(tables, ids.first, ids.last, /*newest_first=*/true),
-                                       request.labels(), /*newest_first=*/true);
-  std::uint64_t looked_at = source->entries_read();
-  while (const auto candidate = source->next()) {
-    if (looked_at++ >= entries_looked_at_max) {
-      response.set_are_error_groups_partial(true);
-      break;
-    }
-    const auto status = read_status(tables, candidate->task);
-    if (!status || !filter.passes(candidate->task, *status)) continue;
-    if (filter.needs_spec()) {
-      const auto spec = read_spec_without_payload(tables, candidate->task);
-      if (!spec || !filter.passes(candidate->task, *status, *spec)) continue;
-    }
+  const bool with_retried = request.with_retried();
+  const auto add = [&](std::uint64_t task, const v1::TaskStatus& status) {
+    const auto failure = listed_failure_of(status, with_retried);
     // What is wrong with a plan whose step has failed is told by the step.
-    const listed_failure failure = listed_failure_of(*status).value();
-    if (failure.reason == v1::REASON_PLAN_FAILED && request.type().empty()) continue;
-    const std::string id = errors.group_of(*status);
+    if (!failure || (failure->reason == v1::REASON_PLAN_FAILED && request.type().empty())) return;
+    const std::string id = errors.group_of(status, with_retried);
     v1::ErrorGroup& group = groups[id];
-    const std::int64_t at = failure.unix_ms;
-    if (group.count() == 0) {
-      group.set_id(id);
-      group.set_type(errors.type_of(*status));
-      group.set_reason(failure.reason);
-      group.set_message(std::string{cut_utf8(failure.text.whole(), error_text_bytes_max)});
-      group.set_task_id(candidate->task);
-      group.set_first_unix_ms(at);
-    }
-    group.set_count(group.count() + 1);
-    group.set_first_unix_ms(std::min(group.first_unix_ms(), at));
-    group.set_last_unix_ms(std::max(group.last_unix_ms(), at));
-    if (status->plan_id() != 0 && filter.may_show_plan(status->plan_id()) &&
-        plans_of_groups.emplace(id, status->plan_id()).second)
-      add_failed_plan(tables, *status, group);
-  }
+    group.set_id(id);
+    group.set_type(errors.type_of(status));
+    add_to_error_group(task, status, *failure, group);
+    if (status.plan_id() != 0 && filter.may_show_plan(status.plan_id()) &&
+        plans_of_groups.emplace(id, status.plan_id()).second)
+      add_failed_plan(tables, status, group);
+  };
+  const auto add_all = [&](std::unique_ptr<task_source> candidates) {
+    const auto source = narrow_by_labels(tables, std::move(candidates), request.labels(), /*newest_first=*/true);
+    const auto left_out = visit_matches(tables, *source, filter, add);
+    if (left_out) response.set_are_error_groups_partial(true);
+    return left_out;
+  };
+  // Retried tasks have no index. Where their search ends, the indexes still lead to those that have failed or wait.
+  std::optional<std::uint64_t> last = ids.last;
+  if (with_retried) last = add_all(tasks_in_range(tables, ids.first, ids.last, /*newest_first=*/true));
+  if (last) add_all(tasks_with_failures(tables, ids.first, *last, /*newest_first=*/true, with_retried));
   std::vector<v1::ErrorGroup> sorted;
   for (auto& [id, group] : groups) sorted.push_back(std::move(group));
   std::stable_sort(sorted.begin(), sorted.end(), [](const v1::ErrorGroup& left, const v1::ErrorGroup& right) {
@@ -293,10 +358,16 @@ result<v1::ListTasksResponse> list_tasks(const table_reader& tables, const v1::L
   const auto limit = checked_limit(request.limit(), 100, 1000);
   if (!limit) return limit.failure();
   if (auto checked = check_filter(request, /*allows_label_search=*/true); !checked) return checked.failure();
+  if (request.slowest_first()) {
+    if (!request.page_token().empty())
+      return error{errc::invalid_argument, "slowest_first lists only one page; raise the limit instead", "page_token"};
+    request.set_newest_first(true);  // so that it examines the recent tasks
+  }
   const auto token = decode_page_token(request);
   if (!token) return token.failure();
   auto ids = find_span(tables, request);
   if (!ids) return ids.failure();
+  narrow_by_keys(tables, request, now_unix_ms, *ids);
 
   v1::ListTasksResponse response;
   const std::int64_t began_unix_ms = *token ? (*token)->began_unix_ms : now_unix_ms;
@@ -316,7 +387,9 @@ result<v1::ListTasksResponse> list_tasks(const table_reader& tables, const v1::L
     }
   }
   const auto source = choose_source(tables, request, filter, *ids, behind);
-  if (const auto end = fill_page(tables, request, *source, filter, *limit, response))
+  if (request.slowest_first())
+    fill_with_slowest(tables, request, *source, filter, *limit, response);
+  else if (const auto end = fill_page(tables, request, *source, filter, *limit, response))
     response.set_next_page_token(encode_page_token(request, {*end, began_unix_ms}));
   return response;
 }

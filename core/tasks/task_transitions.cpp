@@ -23,6 +23,7 @@
 #include "core/files/file_rules.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/files/outcomes.hpp"
+#include "core/listing/error_groups.hpp"
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_use.hpp"
 #include "core/runs/run_options.hpp"
@@ -462,6 +463,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
       const bool was_on_worker = is_on_worker(status);
       transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_RETRY_BACKOFF, how.text);
       if (!status.past_attempts().empty()) status.mutable_past_attempts()->rbegin()->set_reason(how.reason);
+      views::error_grouping{on.tables}.mark_past_attempt(status);
       status.set_failure_reason(how.reason);
       set_failure_text(status, reason_text_of(status));
       status.set_workers_lost(0);

@@ -6,7 +6,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include "base/level_20_fields.hpp"
-#include "base/level_21_fields.hpp"
+#include "base/level_fields.hpp"
 #include "client/calls/text_rules.hpp"
 #include "tests/generated_file.hpp"
 

@@ -35,6 +35,10 @@ std::string filter_text(const v1::ListTasksRequest& filter) {
   for (const auto& label : filter.labels()) add("label", label.key() + "=" + label.value());
   add("plan", filter.plan_id() == 0 ? "" : to_string(task_id{filter.plan_id()}));
   add("title-contains", filter.title_contains());
+  for (int i = 0; i < filter.reasons_size(); ++i) add("reason", name_of(filter.reasons(i)));
+  add("ran-on-version", filter.ran_on_version());
+  add("error-contains", filter.error_contains());
+  add("min-failures", filter.min_failures() == 0 ? "" : std::to_string(filter.min_failures()));
   add("created-after", time(filter.created_after_unix_ms()));
   add("created-before", time(filter.created_before_unix_ms()));
   add("finished-after", time(filter.finished_after_unix_ms()));

@@ -14,7 +14,6 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
-#include "base/normal_word.hpp"
 #include "base/text.hpp"
 #include "core/plan_validation/result_warnings.hpp"
 
@@ -133,15 +132,16 @@ void print_task(const session& context, const v1::Task& task) {
   });
 }
 
-table task_table(const google::protobuf::RepeatedPtrField<v1::Task>& tasks) {
-  table rows{{"ID", "STATE", "TYPE", "TITLE", "TRY", "PRIORITY", "AGE", "REASON"}, {}};
+table task_table(const google::protobuf::RepeatedPtrField<v1::Task>& tasks, bool shows_run_time) {
+  table rows{{"ID", "STATE", "TYPE", "TITLE", "TRY", "PRIORITY", shows_run_time ? "RAN" : "AGE", "REASON"}, {}};
   for (const v1::Task& task : tasks) {
     std::string title = task.step_name().empty() ? task.spec().title() : task.step_name();
     if (task.array_task_id() > 0 && task.item_name().empty()) title += " " + one_line(task.item());
     if (task.step_name().empty() && !task.item_name().empty()) title += " " + one_line(task.item_name());
     rows.rows.push_back({to_string(task_id{task.id()}), name_of(task.status().state()), task.spec().type(), title,
                          std::to_string(task.status().attempt()), std::to_string(task.spec().priority()),
-                         elapsed(task.status().created_unix_ms()), name_of(task.status().reason())});
+                         shows_run_time ? run_time(task.status()) : elapsed(task.status().created_unix_ms()),
+                         name_of(task.status().reason())});
   }
   return rows;
 }
@@ -182,33 +182,9 @@ result<void> add_pairs(const std::vector<std::string>& texts, const std::string&
 }
 
 result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options) {
-  v1::ListTasksRequest request;
-  for (const std::string& given : options.states) {
-    const std::string name = to_upper(normal_word(given));
-    if (name == "PENDING") {
-      for (const auto state : {v1::TASK_STATE_SCHEDULED, v1::TASK_STATE_BLOCKED, v1::TASK_STATE_QUEUED})
-        request.add_states(state);
-      continue;
-    }
-    v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
-    if (!v1::TaskState_Parse("TASK_STATE_" + name, &state) || state == v1::TASK_STATE_UNSPECIFIED) {
-      return error{errc::invalid_argument,
-                   "there is no state '" + given +
-                       "'; the states are pending, scheduled, blocked, queued, leased, running, completed, failed, "
-                       "canceled, skipped",
-                   "--state"};
-    }
-    request.add_states(state);
-  }
-  if (const auto added = add_pairs(options.labels, "--label", *request.mutable_labels()); !added)
-    return added.failure();
-  if (const auto added = add_pairs(options.annotations, "--annotation", *request.mutable_annotations()); !added)
-    return added.failure();
-  if (!options.plan.empty()) {
-    const auto id = read_plan_id(options.plan, "--plan");
-    if (!id) return id.failure();
-    request.set_plan_id(id->value);
-  }
+  auto filter = make_filter(options.filter);
+  if (!filter) return filter;
+  v1::ListTasksRequest request = *std::move(filter);
   if (!options.array.empty()) {
     const auto id = read_task_id(options.array, "--array");
     if (!id) return id.failure();
@@ -220,14 +196,12 @@ result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options
     request.set_parent_task_id(id->value);
   }
   request.set_waits_for_approval(options.needs_approval);
-  request.set_is_parked(options.is_parked);
-  request.set_version(options.version);
-  if (const auto life = set_life(options.life, request); !life) return life.failure();
-  request.set_type(options.type);
-  request.set_queue(options.queue);
-  request.set_title_contains(options.title_contains);
   request.set_label_contains(options.label_contains);
-  request.set_stage(options.stage);
+  request.set_error_group(options.error_group);
+  request.set_with_retried(options.with_retried);
+  request.set_unique_key(options.unique_key);
+  request.set_idempotency_key(options.idempotency_key);
+  request.set_slowest_first(options.is_slowest_first);
   request.set_with_payload(options.with_payload);
   request.set_with_result(options.with_result);
   request.set_newest_first(options.is_newest_first);
@@ -285,6 +259,8 @@ int list_tasks(session& context, const list_tasks_options& options) {
   }
   if (options.is_counting) return print_counts(context, *connection, std::move(*request));
   constexpr std::uint32_t page_max = 1000;
+  if (options.is_slowest_first && options.limit > page_max)
+    return fail_usage("--slowest lists at most 1000 tasks: lower --limit", {});
   v1::ListTasksResponse all;
   while (static_cast<std::uint32_t>(all.tasks_size()) < options.limit) {
     request->set_limit(std::min(page_max, options.limit - static_cast<std::uint32_t>(all.tasks_size())));
@@ -296,7 +272,8 @@ int list_tasks(session& context, const list_tasks_options& options) {
     request->set_page_token(page->next_page_token());
   }
   if (!context.out.is_table()) return print_data(context, all);
-  context.out.print(options.is_parked ? parked_table(all.tasks()) : task_table(all.tasks()));
+  context.out.print(options.filter.is_parked ? parked_table(all.tasks())
+                                             : task_table(all.tasks(), options.is_slowest_first));
   if (!all.next_page_token().empty())
     std::cerr << "more tasks exist: raise --limit (now " << options.limit << "), or see the latest with --newest\n";
   return 0;

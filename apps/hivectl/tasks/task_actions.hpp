@@ -24,33 +24,10 @@ struct create_task_options {
   bool is_watching = false;
 };
 
-/// Options of `task list`.
-struct list_tasks_options {
-  std::vector<std::string> states;
-  std::string type;
-  std::vector<std::string> labels;
-  std::string queue;
-  std::string plan;
-  std::string array;
-  std::string parent;
-  bool needs_approval = false;
-  bool is_parked = false;
-  std::string version;
-  std::string worker;
-  std::string title_contains;
-  std::string label_contains;
-  std::string stage;
-  std::vector<std::string> annotations;
-  life_options life;
-  std::uint32_t limit = 100;
-  bool is_newest_first = false;
-  bool is_counting = false;
-  bool with_payload = false;
-  bool with_result = false;
-};
-
-/// Which tasks: options as of `task list`.
+/// The options that select tasks, for lists and bulk changes.
 struct task_filter_options {
+  std::vector<std::string> states;
+  std::vector<std::string> reasons;
   std::string type;
   std::vector<std::string> labels;
   std::string queue;
@@ -61,11 +38,36 @@ struct task_filter_options {
   life_options life;
   bool is_parked = false;
   std::string version;
+  std::string error_contains;
+  std::string ran_on_version;
+  std::uint32_t min_failures = 0;
 
   [[nodiscard]] bool is_empty() const;
 };
 void add_filter_options(CLI::App& command, task_filter_options& options);
-void add_version_filter(CLI::App& command, std::string& version);
+/// invalid_argument names the option.
+result<v1::ListTasksRequest> make_filter(const task_filter_options& options);
+
+/// Options of `task list`.
+struct list_tasks_options {
+  task_filter_options filter;
+  std::string array;
+  std::string parent;
+  bool needs_approval = false;
+  std::string worker;
+  std::string label_contains;
+  std::string error_group;
+  std::string unique_key;
+  std::string idempotency_key;
+  std::uint32_t limit = 100;
+  bool is_newest_first = false;
+  bool is_slowest_first = false;
+  bool is_counting = false;
+  bool with_retried = false;
+  bool with_payload = false;
+  bool with_result = false;
+};
+
 /// For CLI::Option::check(). An unset shell variable must not select every run, or remove a pin.
 std::string refuse_empty_version(const std::string& version);
 
@@ -152,7 +154,7 @@ result<void> set_matrix(const create_task_options& options, v1::TaskSpec& spec);
 result<void> add_pairs(const std::vector<std::string>& texts, const std::string& option,
                        google::protobuf::RepeatedPtrField<v1::Label>& to);
 
-/// What a list or a filter asks for, but whose worker.
+/// What a list asks for, but whose worker.
 result<v1::ListTasksRequest> make_list_request(const list_tasks_options& options);
 
 /// The spec that `task create` describes.

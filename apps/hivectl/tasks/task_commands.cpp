@@ -6,6 +6,7 @@ namespace hive::hivectl {
 namespace {
 
 constexpr const char* raw_help = "Do not filter escape sequences when writing to a terminal";
+constexpr const char* with_retried_help = "Include tasks that are being retried, or completed after a failed attempt";
 
 void add_create(CLI::App& tasks, session& context) {
   auto* command = tasks.add_subcommand("create", "Create a task and print its id.");
@@ -20,34 +21,23 @@ void add_create(CLI::App& tasks, session& context) {
 void add_list(CLI::App& tasks, session& context) {
   auto* command = tasks.add_subcommand("list", "List tasks, oldest first.");
   auto options = std::make_shared<list_tasks_options>();
-  command
-      ->add_option("--state", options->states,
-                   "Only these states, comma-separated: pending (scheduled, blocked or queued), leased, running, "
-                   "completed, failed, canceled, skipped")
-      ->delimiter(',')
-      ->allow_extra_args(false);
-  command->add_option("--type", options->type, "Only tasks of this type");
-  command->add_option("--label", options->labels, "Only tasks with this label, as KEY=VALUE; repeat to require several")
-      ->allow_extra_args(false);
-  command->add_option("--queue", options->queue, "Only tasks in this queue");
-  command->add_option("--plan", options->plan, "Only steps of this plan");
+  add_filter_options(*command, options->filter);
   command->add_option("--array", options->array, "Only the started items of this array");
   command->add_option("--parent", options->parent, "Only the children of this durable function");
   command->add_flag("--needs-approval", options->needs_approval, "Only functions and steps that wait for an approval");
-  command->add_flag("--parked", options->is_parked, "Only durable functions that are parked, with their errors");
-  add_version_filter(*command, options->version);
   command->add_option("--worker", options->worker, "Only tasks currently assigned to this worker (id or name)");
-  command->add_option("--title-contains", options->title_contains, "Only tasks whose title contains this text");
   command->add_option("--label-contains", options->label_contains, "Only tasks with this text in a label's value");
-  command->add_option("--stage", options->stage, "Only tasks with this stage");
-  command->add_option("--annotation", options->annotations, "Only tasks with this annotation, as KEY=VALUE; repeatable")
-      ->allow_extra_args(false);
+  auto* group = command->add_option("--error-group", options->error_group, "Only tasks in this group of task failures");
+  command->add_flag("--with-retried", options->with_retried, with_retried_help)->needs(group);
+  command->add_option("--unique", options->unique_key, "Only the task that holds this unique key now");
+  command->add_option("--key", options->idempotency_key, "Only the task that this idempotency key leads to");
   command->add_flag("--with-payload", options->with_payload, "Include payloads in JSON and YAML output");
   command->add_flag("--with-result", options->with_result, "Include results in JSON and YAML output");
-  add_life_options(*command, options->life);
   auto* limit = command->add_option("--limit", options->limit, "Maximum number of tasks to list (default 100)");
   limit->check(CLI::Range(1, 1'000'000));
-  command->add_flag("--newest", options->is_newest_first, "Newest first");
+  auto* newest = command->add_flag("--newest", options->is_newest_first, "Newest first");
+  command->add_flag("--slowest", options->is_slowest_first, "Recent tasks with the longest run time first")
+      ->excludes(newest);
   command->add_flag("--count", options->is_counting, "Print only the number of tasks in each state")->excludes(limit);
   on_chosen(*command, context, list_tasks, options);
 }
@@ -134,7 +124,10 @@ void add_failures(CLI::App& tasks, session& context) {
   auto options = std::make_shared<failures_options>();
   add_filter_options(*command, options->filter);
   command->remove_option(command->get_option("--parked"));
-  command->add_option("--retry", options->retried_group, "Retry all tasks of this group (from the GROUP column)");
+  command->remove_option(command->get_option("--state"));
+  auto* retry =
+      command->add_option("--retry", options->retried_group, "Retry all tasks of this group (from the GROUP column)");
+  command->add_flag("--with-retried", options->with_retried, with_retried_help)->excludes(retry);
   on_chosen(*command, context, show_failures, options);
 }
 

@@ -3,7 +3,11 @@
 #include <iostream>
 #include <vector>
 
+#include "apps/hivectl/arguments/id_arguments.hpp"
+#include "apps/hivectl/arguments/word_argument.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "base/normal_word.hpp"
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 
 namespace hive::hivectl {
@@ -11,21 +15,39 @@ namespace {
 
 constexpr std::size_t error_bytes_shown = 160;
 
-result<v1::ListTasksRequest> make_filter(const task_filter_options& filter) {
-  list_tasks_options listed;
-  listed.type = filter.type;
-  listed.labels = filter.labels;
-  listed.queue = filter.queue;
-  listed.plan = filter.plan;
-  listed.title_contains = filter.title_contains;
-  listed.stage = filter.stage;
-  listed.annotations = filter.annotations;
-  listed.life = filter.life;
-  listed.is_parked = filter.is_parked;
-  listed.version = filter.version;
-  auto request = make_list_request(listed);
-  if (request) request->clear_limit();
-  return request;
+result<void> add_wanted_states(const task_filter_options& options, v1::ListTasksRequest& request) {
+  for (const std::string& given : options.states) {
+    const std::string name = to_upper(normal_word(given));
+    if (name == "PENDING") {
+      for (const auto state : {v1::TASK_STATE_SCHEDULED, v1::TASK_STATE_BLOCKED, v1::TASK_STATE_QUEUED})
+        request.add_states(state);
+      continue;
+    }
+    v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
+    if (!v1::TaskState_Parse("TASK_STATE_" + name, &state) || state == v1::TASK_STATE_UNSPECIFIED) {
+      return error{errc::invalid_argument,
+                   "there is no state '" + given +
+                       "'; the states are pending, scheduled, blocked, queued, leased, running, completed, failed, "
+                       "canceled, skipped",
+                   "--state"};
+    }
+    request.add_states(state);
+  }
+  return {};
+}
+
+result<void> add_wanted_reasons(const task_filter_options& options, v1::ListTasksRequest& request) {
+  const auto& known = *v1::Reason_descriptor();
+  for (const std::string& given : options.reasons) {
+    const auto reason = parse_word<v1::Reason>(normal_word(given), known);
+    if (reason == v1::REASON_UNSPECIFIED) {
+      return error{errc::invalid_argument,
+                   "there is no reason '" + given + "'; use one that task list shows, such as retry_backoff",
+                   "--reason"};
+    }
+    request.add_reasons(reason);
+  }
+  return {};
 }
 
 result<v1::ListTasksResponse> read_groups(client& connection, const v1::ListTasksRequest& filter) {
@@ -51,6 +73,14 @@ int retry_group(session& context, client& connection, const v1::ListTasksRequest
   return started ? follow_change(context, connection, *started) : fail(context, started.failure());
 }
 
+/// "12", or "12 (3 retrying, 8 recovered)".
+std::string group_count_text(const v1::ErrorGroup& group) {
+  std::string count = std::to_string(group.count());
+  if (group.retrying() + group.recovered() == 0) return count;
+  return count + " (" + std::to_string(group.retrying()) + " retrying, " + std::to_string(group.recovered()) +
+         " recovered)";
+}
+
 std::string error_text(const v1::ErrorGroup& group) {
   if (group.message().empty()) return name_of(group.reason());
   const bool is_lost_work = group.reason() == v1::REASON_CLEANUP_FAILED || group.reason() == v1::REASON_MESSAGE_DROPPED;
@@ -62,17 +92,50 @@ std::string error_text(const v1::ErrorGroup& group) {
 bool task_filter_options::is_empty() const {
   return type.empty() && labels.empty() && queue.empty() && plan.empty() && title_contains.empty() && stage.empty() &&
          annotations.empty() && life.created_after.empty() && life.created_before.empty() &&
-         life.finished_after.empty() && life.finished_before.empty() && !is_parked && version.empty();
+         life.finished_after.empty() && life.finished_before.empty() && !is_parked && version.empty() &&
+         states.empty() && reasons.empty() && error_contains.empty() && ran_on_version.empty() && min_failures == 0;
 }
 
 std::string refuse_empty_version(const std::string& version) { return version.empty() ? "must not be empty" : ""; }
 
-void add_version_filter(CLI::App& command, std::string& version) {
-  command.add_option("--version", version, "Only durable functions that are pinned to this worker version")
-      ->check(refuse_empty_version);
+result<v1::ListTasksRequest> make_filter(const task_filter_options& options) {
+  v1::ListTasksRequest request;
+  if (const auto added = add_wanted_states(options, request); !added) return added.failure();
+  if (const auto added = add_wanted_reasons(options, request); !added) return added.failure();
+  if (const auto added = add_pairs(options.labels, "--label", *request.mutable_labels()); !added)
+    return added.failure();
+  if (const auto added = add_pairs(options.annotations, "--annotation", *request.mutable_annotations()); !added)
+    return added.failure();
+  if (!options.plan.empty()) {
+    const auto id = read_plan_id(options.plan, "--plan");
+    if (!id) return id.failure();
+    request.set_plan_id(id->value);
+  }
+  if (const auto life = set_life(options.life, request); !life) return life.failure();
+  request.set_type(options.type);
+  request.set_queue(options.queue);
+  request.set_title_contains(options.title_contains);
+  request.set_stage(options.stage);
+  request.set_is_parked(options.is_parked);
+  request.set_version(options.version);
+  request.set_error_contains(options.error_contains);
+  request.set_ran_on_version(options.ran_on_version);
+  request.set_min_failures(options.min_failures);
+  return request;
 }
 
 void add_filter_options(CLI::App& command, task_filter_options& options) {
+  command
+      .add_option("--state", options.states,
+                  "Only these states, comma-separated: pending (scheduled, blocked or queued), leased, running, "
+                  "completed, failed, canceled, skipped")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  command
+      .add_option("--reason", options.reasons,
+                  "Only tasks that are in their state for these reasons, such as retry_backoff")
+      ->delimiter(',')
+      ->allow_extra_args(false);
   command.add_option("--type", options.type, "Only tasks of this type");
   command.add_option("--label", options.labels, "Only tasks with this label, as KEY=VALUE; repeat to require several")
       ->allow_extra_args(false);
@@ -83,7 +146,13 @@ void add_filter_options(CLI::App& command, task_filter_options& options) {
   command.add_option("--annotation", options.annotations, "Only tasks with this annotation, as KEY=VALUE; repeatable")
       ->allow_extra_args(false);
   command.add_flag("--parked", options.is_parked, "Only durable functions that are parked");
-  add_version_filter(command, options.version);
+  command.add_option("--version", options.version, "Only durable functions that are pinned to this worker version")
+      ->check(refuse_empty_version);
+  command.add_option("--ran-on-version", options.ran_on_version,
+                     "Only tasks with a recent attempt on this worker version");
+  command.add_option("--error-contains", options.error_contains, "Only tasks with this text in a recent error");
+  command.add_option("--min-failures", options.min_failures, "Only tasks with at least this many failed attempts")
+      ->check(CLI::Range(1, 1'000));
   add_life_options(command, options.life);
 }
 
@@ -113,6 +182,7 @@ int show_failures(session& context, const failures_options& options) {
     filter->set_error_group(options.retried_group);
     return retry_group(context, *connection, *filter);
   }
+  filter->set_with_retried(options.with_retried);
   const auto found = read_groups(*connection, *filter);
   if (!found) return fail(context, found.failure());
   if (!context.out.is_table()) {
@@ -123,10 +193,12 @@ int show_failures(session& context, const failures_options& options) {
   }
   table rows{{"GROUP", "COUNT", "TYPE", "FIRST", "LAST", "NEWEST", "ERROR"}, {}};
   for (const v1::ErrorGroup& group : found->error_groups())
-    rows.rows.push_back({group.id(), std::to_string(group.count()), group.type(), short_time(group.first_unix_ms()),
+    rows.rows.push_back({group.id(), group_count_text(group), group.type(), short_time(group.first_unix_ms()),
                          short_time(group.last_unix_ms()), to_string(task_id{group.task_id()}), error_text(group)});
   context.out.print(rows);
-  if (found->are_error_groups_partial()) std::cerr << "only the newest 100,000 failed tasks are counted\n";
+  if (found->are_error_groups_partial())
+    std::cerr << (options.with_retried ? "only the newest 100,000 tasks are counted in full\n"
+                                       : "only the newest 100,000 failed tasks are counted\n");
   return 0;
 }
 

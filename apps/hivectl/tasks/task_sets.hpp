@@ -18,6 +18,7 @@ result<v1::BulkChange> watch_bulk_change(client& connection, const v1::BulkChang
 struct failures_options {
   task_filter_options filter;
   std::string retried_group;
+  bool with_retried = false;
 };
 int show_failures(session& context, const failures_options& options);
 

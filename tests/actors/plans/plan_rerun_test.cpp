@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "base/level_21_fields.hpp"
+#include "base/level_fields.hpp"
 #include "core/state/rules_level.hpp"
 #include "tests/actors/fixture.hpp"
 

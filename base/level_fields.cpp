@@ -1,4 +1,4 @@
-#include "base/level_21_fields.hpp"
+#include "base/level_fields.hpp"
 
 #include <set>
 #include <string_view>
@@ -51,24 +51,51 @@ bool needs_level_21(const google::protobuf::FieldDescriptor& field) {
   return names->contains(field.full_name());
 }
 
-}  // namespace
+bool needs_level_22(const google::protobuf::FieldDescriptor& field) {
+  static const auto* const names = new std::set<std::string_view>{
+      // clang-format off
+      "hive.v1.ListTasksRequest.error_contains",
+      "hive.v1.ListTasksRequest.idempotency_key",
+      "hive.v1.ListTasksRequest.min_failures",
+      "hive.v1.ListTasksRequest.ran_on_version",
+      "hive.v1.ListTasksRequest.reasons",
+      "hive.v1.ListTasksRequest.slowest_first",
+      "hive.v1.ListTasksRequest.unique_key",
+      "hive.v1.ListTasksRequest.with_retried",
+      "hive.v1.Queue.retention",
+      "hive.v1.TaskSpec.retention",
+      // clang-format on
+  };
+  return names->contains(field.full_name());
+}
 
 // NOLINTNEXTLINE(misc-no-recursion): the parsers bound the depth of a message
-std::string find_level_21_field(const google::protobuf::Message& message) {
+std::string find_set_field(const google::protobuf::Message& message,
+                           bool (*is_wanted)(const google::protobuf::FieldDescriptor&)) {
   const auto& reflection = *message.GetReflection();
   std::vector<const google::protobuf::FieldDescriptor*> fields;
   reflection.ListFields(message, &fields);
   for (const auto* const field : fields) {
-    if (needs_level_21(*field)) return field->name();
+    if (is_wanted(*field)) return field->name();
     if (field->message_type() == nullptr) continue;
     const int count = field->is_repeated() ? reflection.FieldSize(message, field) : 1;
     for (int i = 0; i < count; ++i) {
-      std::string found = find_level_21_field(field->is_repeated() ? reflection.GetRepeatedMessage(message, field, i)
-                                                                   : reflection.GetMessage(message, field));
-      if (!found.empty()) return found;
+      const auto& inner = field->is_repeated() ? reflection.GetRepeatedMessage(message, field, i)
+                                               : reflection.GetMessage(message, field);
+      if (std::string found = find_set_field(inner, is_wanted); !found.empty()) return found;
     }
   }
   return {};
+}
+
+}  // namespace
+
+std::string find_level_21_field(const google::protobuf::Message& message) {
+  return find_set_field(message, needs_level_21);
+}
+
+std::string find_level_22_field(const google::protobuf::Message& message) {
+  return find_set_field(message, needs_level_22);
 }
 
 }  // namespace hive
