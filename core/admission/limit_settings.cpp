@@ -182,6 +182,9 @@ v1::Outcome apply_set_queue(context& on, const v1::SetQueue& command) {
   if (command.queue().has_rate()) *queue.mutable_rate() = command.queue().rate();
   queue.clear_retry();
   if (command.queue().retry().ByteSizeLong() != 0) *queue.mutable_retry() = command.queue().retry();
+  queue.clear_retention();
+  if (on.has(feature::outcome_retention) && command.queue().retention().ByteSizeLong() != 0)
+    *queue.mutable_retention() = command.queue().retention();
   queue.clear_timeouts();
   if (command.queue().timeouts().ByteSizeLong() != 0) *queue.mutable_timeouts() = command.queue().timeouts();
   queue.set_changed_unix_ms(on.now);

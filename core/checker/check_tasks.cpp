@@ -109,6 +109,7 @@ void check_spec(const task_subject& on) {
   on.expect(is_item(on.status) || on.spec.priority() == on.status.priority(), "priorities of spec and status differ");
   on.expect(on.spec.plan_id() == on.status.plan_id() && on.spec.step_index() == on.status.step_index(),
             "plan or step index of spec and status differ");
+  on.expect(!on.status.has_own_retention() || on.spec.has_retention(), "its spec lacks the retention that it claims");
   const key signature_counter = key{}.bytes("s").u32(on.status.signature_id());
   if (on.run.are_signatures_counted) ++on.run.counted[std::string{signature_counter.view()}];
   const auto signature = read_signature(on.run.tables, on.status.signature_id());

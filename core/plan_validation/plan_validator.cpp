@@ -327,6 +327,7 @@ result<void> check_step(v1::PlanStepSpec& step, const core_limits& limits) {
     return invalid("task.idempotency_key", "a step cannot have an idempotency key; set it on the plan");
   }
   if (task.has_unique()) return invalid("task.unique", "a step cannot have a unique key");
+  if (task.has_retention()) return invalid("task.retention", "a step is purged with its plan; set it on the plan");
   if (static_cast<std::uint64_t>(step.needs_size()) > limits.step_needs_max) {
     return invalid("needs", "at most " + std::to_string(limits.step_needs_max) + " needs, got " +
                                 std::to_string(step.needs_size()));

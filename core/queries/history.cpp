@@ -7,6 +7,7 @@
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/limit_table.hpp"
+#include "core/records/outcome_retention.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/retention_rows.hpp"
 #include "hive/v1/array.pb.h"
@@ -71,10 +72,9 @@ bool is_outdated(const table_reader& tables, std::string_view timer, std::uint64
          (find_retention_row(tables, grouped_retention_due(due), id) || find_retention_row(tables, due, id));
 }
 
-std::int64_t retention_ms_of(const table_reader& tables, const v1::TaskSpec& spec, std::int64_t node_retention_ms) {
+v1::Queue read_queue_of(const table_reader& tables, const v1::TaskSpec& spec) {
   const std::string_view name = spec.queue().empty() ? default_queue : std::string_view{spec.queue()};
-  const auto queue = views::read_record<v1::Queue>(tables, table::limit, queue_settings_row(name));
-  return queue && queue->retention_ms() != 0 ? queue->retention_ms() : node_retention_ms;
+  return views::read_record<v1::Queue>(tables, table::limit, queue_settings_row(name)).value_or(v1::Queue{});
 }
 
 /// hive's clients give every create a key, which they need only while they retry it: 20 hex digits, a dash and a
@@ -115,7 +115,8 @@ std::uint64_t add_if_purgeable(const table_reader& tables, std::string_view time
   const history_class kind = class_of(tables, id, *status, *spec, bounds.before_unix_ms);
   // A key may have expired since the search for a lower class passed its task.
   if (kind > bounds.wanted || (kind == history_class::failed && bounds.spares_failed)) return 0;
-  const std::int64_t retention_ms = retention_ms_of(tables, *spec, bounds.retention_ms);
+  const std::int64_t retention_ms =
+      task_retention_ms(tables, id, *status, read_queue_of(tables, *spec), bounds.retention_ms);
   if (is_outdated(tables, timer, id, *status, retention_ms) ||
       std::find(found.ids.begin(), found.ids.end(), id) != found.ids.end())
     return 0;

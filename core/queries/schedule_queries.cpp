@@ -27,6 +27,8 @@ void complete(const table_reader& tables, v1::Schedule& schedule) {
   schedule.mutable_status()->set_backfill_waiting(waiting);
   for (auto& firing : *schedule.mutable_status()->mutable_recent()) {
     const auto made = firing.task_id() == 0 ? std::nullopt : read_status(tables, firing.task_id());
+    // An older run that is kept longer, such as a failed one, must not pass for the last.
+    if (!made && firing.task_id() != 0) schedule.mutable_status()->clear_last_finished();
     if (!made) continue;
     firing.set_state(made->state());
     if (!is_final_state(made->state())) continue;

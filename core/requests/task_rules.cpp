@@ -401,7 +401,7 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
   if (const auto failure = check_task_purge(on, id, *status)) return refuse(*failure);
   // Or it would stay until the retention is over, and there may be many.
   if (on.has_level_19()) {
-    const std::int64_t due = due_after(status->finished_unix_ms(), retention_of(on, *status));
+    const std::int64_t due = due_after(status->finished_unix_ms(), retention_of(on, id, *status));
     disarm_retention(on, due, id);
     if (on.has(feature::grouped_purges)) disarm_retention(on, grouped_retention_due(due), id);
   }

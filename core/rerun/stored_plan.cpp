@@ -66,6 +66,7 @@ v1::BeginPlan read_begin(const table_reader& tables, plan_id id, const v1::PlanS
   new_parent.set_title(parent.title());
   new_parent.set_priority(parent.priority());
   *new_parent.mutable_labels() = parent.labels();
+  if (parent.has_retention()) *new_parent.mutable_retention() = parent.retention();
   if (parent.has_unique()) {
     *new_parent.mutable_unique() = parent.unique();
     // A rerun must never answer with another plan, and the earlier plan may keep its key until it is purged.

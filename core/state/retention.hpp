@@ -1,20 +1,17 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <string_view>
 
 #include "core/state/machine_state.hpp"
 
 namespace hive::core {
 
-/// How long a finished task is kept: the retention of its queue, or else the node's.
-inline std::int64_t retention_of(const context& on, const v1::TaskStatus& status) {
-  const std::string& name = on.state.signatures.at(status.signature_id()).record.queue();
-  const v1::Queue* const queue =
-      on.state.signatures.limits().queue(name.empty() ? default_queue : std::string_view{name});
-  return queue != nullptr && queue->retention_ms() != 0 ? queue->retention_ms() : on.state.limits.retention_ms;
-}
+/// How long a finished task is kept: see core/records/outcome_retention.hpp.
+std::int64_t retention_of(const context& on, task_id id, const v1::TaskStatus& status);
+
+/// Whether a child outlasts its retention by outcome: its call has not completed, and a retry of its parent must be
+/// able to see how far the child got.
+bool is_kept_for_retry(const context& on, task_id id, const v1::TaskStatus& status);
 
 /// What arm_timer() does for timer_kind::retention from level 20 on: see core/records/retention_rows.hpp.
 void arm_retention(context& on, std::int64_t due_unix_ms, task_id id);

@@ -8,11 +8,12 @@ namespace hive::core {
 void note_lost_work(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text) {
   constexpr std::size_t message_bytes_max = 1024;
   if (!on.has(feature::lost_work)) return;
-  if (!status.has_lost_work()) {
-    on.tables.put(table::lost_work, key{}.u64(id.value), {});
-    arm_timer(on, due_after(on.now, retention_of(on, status)), timer_kind::journal_purge, id.value);
-  }
+  const bool is_first = !status.has_lost_work();
   v1::LostWork& lost = *status.mutable_lost_work();
+  if (is_first) {
+    on.tables.put(table::lost_work, key{}.u64(id.value), {});
+    arm_timer(on, due_after(on.now, retention_of(on, id, status)), timer_kind::journal_purge, id.value);
+  }
   const stored_text message = text.cut(message_bytes_max);
   lost.set_count(lost.count() + 1);
   // A dropped signal must not hide a failed cleanup.
@@ -40,7 +41,7 @@ void forget_lost_work(context& on, task_id id, v1::TaskStatus& status, std::uint
 void expire_lost_work(context& on, task_id id) {
   if (!on.tables.get(table::lost_work, key{}.u64(id.value))) return;
   v1::TaskStatus status = load_status(on, id).value();
-  const std::int64_t due = purge_due(on, status.lost_work().time_unix_ms(), retention_of(on, status));
+  const std::int64_t due = purge_due(on, status.lost_work().time_unix_ms(), retention_of(on, id, status));
   if (due > on.now) return arm_timer(on, due, timer_kind::journal_purge, id.value);
   forget_lost_work(on, id, status, status.lost_work().count());
   store_status(on, id, status);

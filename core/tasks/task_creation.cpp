@@ -14,6 +14,7 @@
 #include "core/tasks/task_transitions.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/fan_out_rules.hpp"
+#include "core/validation/retention_check.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -107,6 +108,7 @@ std::optional<error> check_spec(const core_limits& limits, const v1::TaskSpec& s
   if (auto failure = check_labels(spec.labels(), limits, path + "labels")) return failure;
   if (auto failure = check_labels(spec.worker_selector(), limits, path + "worker_selector")) return failure;
   if (auto failure = check_retry(spec.retry(), limits, path + "retry.")) return failure;
+  if (auto checked = check_retention(spec.retention(), path); !checked) return checked.failure();
   return check_times(spec, path);
 }
 
@@ -178,6 +180,7 @@ v1::TaskStatus new_status(context& on, const v1::TaskSpec& spec) {
   const v1::Timeouts& timeouts = spec.timeouts();
   status.set_is_array(on.has_level_19() && spec.has_fan_out());
   status.set_has_limits(on.has_level_19() && (!spec.limits().empty() || spec.has_fairness()));
+  status.set_has_own_retention(on.has(feature::outcome_retention) && spec.has_retention());
   status.set_has_timeouts(timeouts.queue_ms() > 0 || timeouts.run_ms() > 0 || timeouts.total_ms() > 0);
   return status;
 }

@@ -318,7 +318,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
              .total_ms = on.now - status.created_unix_ms()});
   if (was_on_worker) mark_attempt_end(on, status);
   if (status.plan_id() == 0 && !is_item(status) && !status.is_sub_plan()) {
-    arm_timer(on, due_after(on.now, retention_of(on, status)), timer_kind::retention, id.value);
+    arm_timer(on, due_after(on.now, retention_of(on, id, status)), timer_kind::retention, id.value);
   }
   store_status(on, id, status);
   if (has_untaken && how.state == v1::TASK_STATE_COMPLETED && on.has(feature::signal_starts))

@@ -15,8 +15,11 @@ bool is_oldest_over(const context& on) {
   const core_limits& limits = on.state.limits;
   const time_gap& oldest = on.state.gaps.front();
   std::int64_t longest_ms = std::max(limits.retention_ms, limits.event_retention_ms);
-  on.state.signatures.limits().for_each_queue(
-      [&](const v1::Queue& queue) { longest_ms = std::max(longest_ms, queue.retention_ms()); });
+  on.state.signatures.limits().for_each_queue([&](const v1::Queue& queue) {
+    const v1::Retention& times = queue.retention();
+    longest_ms =
+        std::max({longest_ms, queue.retention_ms(), times.completed_ms(), times.failed_ms(), times.canceled_ms()});
+  });
   return purge_due(on, oldest.end_unix_ms - 1, longest_ms) <= on.now;
 }
 
@@ -33,7 +36,9 @@ void store_gaps(context& on) {
 v1::Outcome apply_note_gap(context& on, const v1::NoteGap& command) {
   if (command.gap_ms() < 1) return refuse(errc::invalid_argument, "must be at least 1", "gap_ms");
   auto& gaps = on.state.gaps;
-  while (!gaps.empty() && is_oldest_over(on)) gaps.erase(gaps.begin());
+  // A task's own retention can be longer than any other, so gaps stay while there is room for them.
+  const std::size_t kept_min = on.has(feature::outcome_retention) ? gaps_max - 1 : 0;
+  while (gaps.size() > kept_min && is_oldest_over(on)) gaps.erase(gaps.begin());
   if (gaps.size() == gaps_max) {
     gaps[1].ms = due_after(gaps[1].ms, gaps[0].ms);
     gaps.erase(gaps.begin());

@@ -101,12 +101,13 @@ void on_cancel_grace(context& on, task_id id, v1::TaskStatus& status) {
 
 void on_retention(context& on, task_id id, v1::TaskStatus& status) {
   if (!is_final(status.state()) || status.plan_id() != 0 || is_item(status)) return;
-  const std::int64_t due = purge_due(on, status.finished_unix_ms(), retention_of(on, status));
+  const std::int64_t due = purge_due(on, status.finished_unix_ms(), retention_of(on, id, status));
   // It ended anew, the retention has become longer, or there was a gap.
   if (due > on.now) return arm_timer(on, due, timer_kind::retention, id.value);
-  if (is_kept_for_parent(on.tables, status) || is_kept_for_key(on.tables, id, status)) {
+  if (is_kept_for_parent(on.tables, status) || is_kept_for_key(on.tables, id, status) ||
+      is_kept_for_retry(on, id, status)) {
     constexpr std::int64_t pause_ms_min = 60'000;
-    const std::int64_t pause_ms = std::max(retention_of(on, status), pause_ms_min);
+    const std::int64_t pause_ms = std::max(retention_of(on, id, status), pause_ms_min);
     return arm_timer(on, due_after(on.now, pause_ms), timer_kind::retention, id.value);
   }
   if (status.is_plan_parent()) {

@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "core/validation/apply_set_name.hpp"
+#include "core/validation/retention_check.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -17,8 +18,6 @@ constexpr int keys_max = 1'000;
 constexpr std::uint32_t units_max = 1'000'000;
 constexpr std::int64_t per_ms_max = 366LL * 24 * 3600 * 1000;
 constexpr std::int64_t aging_ms_min = 1'000;
-constexpr std::int64_t retention_ms_min = 1'000;
-constexpr std::int64_t retention_ms_max = 3'650LL * 24 * 3600 * 1000;
 
 auto names_of(const v1::LimitUse& use) { return std::tie(use.name(), use.key()); }
 
@@ -71,7 +70,8 @@ result<void> check_queue(const v1::Queue& queue, const core_limits& limits) {
   if (queue.weight() > weight_max) return out_of_range("queue.weight", queue.weight(), 0, weight_max);
   if (queue.aging_ms() != 0 && (queue.aging_ms() < aging_ms_min || queue.aging_ms() > per_ms_max))
     return out_of_range("queue.aging_ms", queue.aging_ms(), aging_ms_min, per_ms_max);
-  if (const std::int64_t kept = queue.retention_ms(); kept != 0 && (kept < retention_ms_min || kept > retention_ms_max))
+  if (auto checked = check_retention(queue.retention(), "queue."); !checked) return checked;
+  if (!is_valid_retention(queue.retention_ms()))
     return invalid("queue.retention_ms", "must be from 1 second to 3650 days, or 0 for the node's retention");
   if (queue.reserve_after_ms() < 0 || queue.reserve_after_ms() > per_ms_max)
     return out_of_range("queue.reserve_after_ms", queue.reserve_after_ms(), 0, per_ms_max);

@@ -11,6 +11,7 @@
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/file_fields.hpp"
 #include "core/validation/limit_checks.hpp"
+#include "core/validation/retention_check.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/validation/worker_versions.hpp"
@@ -165,6 +166,8 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
   if (spec.step_index() != 0) return invalid(path + "step_index", "is set by the node; leave it out");
   if (spec.has_made_for()) return invalid(path + "made_for", "is set by the node; leave it out");
   if (auto checked = check_timeouts(spec.timeouts(), path + "timeouts."); !checked) return checked;
+  if (auto checked = check_retention(spec.retention(), path); !checked) return checked;
+  if (spec.has_retention() && spec.retention().ByteSizeLong() == 0) spec.clear_retention();
   if (spec.has_fan_out()) {
     if (auto wrong = check_fan_out(spec.fan_out(), limits.payload_bytes_max, path + "fan_out.")) return *wrong;
     if (spec.timeouts().queue_ms() != 0) {

@@ -15,6 +15,7 @@
 #include "core/cron/calendar.hpp"
 #include "core/queries/queries.hpp"
 #include "core/validation/limit_checks.hpp"
+#include "core/validation/retention_check.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/webhooks/webhook_url.hpp"
@@ -77,20 +78,40 @@ void read_bounds(const map_reader& map, Settings& settings) {
   *settings.mutable_rate() = *parsed;
 }
 
-yaml_node text_node(const std::string& text) {
+std::int64_t read_retention_ms(const field& where) {
+  const std::int64_t ms = plan_files::read_duration_ms(where);
+  if (ms == 0 || !core::is_valid_retention(ms)) plan_files::refuse(where, "must be from 1 second to 3650 days");
+  return ms;
+}
+
+/// A mapping of outcomes to durations, for a task or a queue.
+template <class Settings>
+void read_outcome_retention(const field& where, Settings& settings) {
+  const map_reader map{where, {"completed", "failed", "canceled"}};
+  if (const auto time = map.find("completed")) settings.mutable_retention()->set_completed_ms(read_retention_ms(*time));
+  if (const auto time = map.find("failed")) settings.mutable_retention()->set_failed_ms(read_retention_ms(*time));
+  if (const auto time = map.find("canceled")) settings.mutable_retention()->set_canceled_ms(read_retention_ms(*time));
+}
+
+yaml_node text_node(const std::string& text, int line = 0) {
   auto content = std::make_shared<yaml_node::content>();
   content->type = yaml_node::kind::text;
   content->text = text;
+  content->line = line;
   return yaml_node{std::move(content)};
 }
 
-/// A task is written like a step of a plan that has no name and no rules.
+/// A task is written like a step of a plan that has no name and no rules, and can also have a retention.
 v1::TaskSpec read_scheduled_task(const field& where) {
-  const map_reader map{where, plan_files::single_task_keys()};
+  std::vector<std::string> keys = plan_files::single_task_keys();
+  keys.emplace_back("retention");
+  const map_reader map{where, keys};
   auto named = std::make_shared<yaml_node::content>();
   named->type = yaml_node::kind::mapping;
   named->line = where.node.line();
-  named->entries = where.node.entries();
+  for (const auto& [key, value] : plan_files::read_entries(where)) {
+    if (key != "retention") named->entries.emplace_back(text_node(key, value.key_line), value.node);
+  }
   named->entries.emplace_back(text_node("name"), text_node("task"));
   const v1::PlanStepSpec step =
       plan_files::read_step({where.file_name, where.path, yaml_node{std::move(named)}, where.key_line}, {});
@@ -100,7 +121,9 @@ v1::TaskSpec read_scheduled_task(const field& where) {
                        "and payload: start a definition instead");
   }
   if (step.task().type().empty()) plan_files::refuse(map.where(), "needs one of run, argv, script and type");
-  return step.task();
+  v1::TaskSpec task = step.task();
+  if (const auto retention = map.find("retention")) read_outcome_retention(*retention, task);
+  return task;
 }
 
 v1::DefinitionCall read_scheduled_call(const field& definition, const std::optional<field>& parameters) {
@@ -131,7 +154,11 @@ v1::Queue read_queue_entry(const std::string& name, const field& where) {
   queue.set_weight(count_of(map, "weight"));
   queue.set_aging_ms(duration_ms_of(map, "aging"));
   queue.set_reserve_after_ms(duration_ms_of(map, "reserve_after"));
-  queue.set_retention_ms(duration_ms_of(map, "retention"));
+  if (const auto retention = map.find("retention"); retention && retention->node.is_mapping()) {
+    read_outcome_retention(*retention, queue);
+  } else {
+    queue.set_retention_ms(duration_ms_of(map, "retention"));
+  }
   v1::RetryPolicy retry;
   retry.set_max_attempts(count_of(map, "max_attempts"));
   retry.set_backoff_initial_ms(duration_ms_of(map, "backoff"));

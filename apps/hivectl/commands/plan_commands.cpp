@@ -9,6 +9,7 @@
 #include "apps/hivectl/arguments/list_options.hpp"
 #include "apps/hivectl/arguments/own_trace.hpp"
 #include "apps/hivectl/arguments/plan_source.hpp"
+#include "apps/hivectl/arguments/retention_options.hpp"
 #include "apps/hivectl/commands/plan_answers.hpp"
 #include "apps/hivectl/commands/plan_explanation.hpp"
 #include "apps/hivectl/files/file_arguments.hpp"
@@ -40,6 +41,7 @@ struct submit_options {
   std::string key;
   std::string output_dir;
   unique_options unique;
+  retention_options retention;
   std::vector<std::string> limits;
   parameter_options parameters;
   std::vector<std::string> no_cache;
@@ -111,6 +113,7 @@ result<v1::CreatePlanResponse> send_plan(client& connection, packed_plan plan, t
   asked.parent_spec.set_trace_parent(own_trace());
   asked.parent_spec.set_trace_state(own_trace_state());
   if (const auto set = set_unique(options.unique, asked.parent_spec); !set) return set.failure();
+  if (const auto set = set_retention(options.retention, asked.parent_spec); !set) return set.failure();
   asked.idempotency_key = options.key;
   return connection.submit_plan(std::move(plan), std::move(asked));
 }
@@ -399,6 +402,7 @@ void add_submit(CLI::App& plans, session& context) {
   command->add_option("--limit", options->limits, "Hold a limit for the whole plan, as NAME[:KEY][=UNITS]; repeatable")
       ->excludes(parent)
       ->allow_extra_args(false);
+  add_retention_options(*command, options->retention, parent);
   auto* unique = command->add_option("--unique", options->unique.key,
                                      "Uniqueness key: only one plan with this key runs at a time");
   unique->excludes(parent);

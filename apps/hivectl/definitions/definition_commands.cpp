@@ -11,6 +11,7 @@
 #include "apps/hivectl/apply/apply_command.hpp"
 #include "apps/hivectl/arguments/own_trace.hpp"
 #include "apps/hivectl/arguments/plan_source.hpp"
+#include "apps/hivectl/arguments/retention_options.hpp"
 #include "apps/hivectl/definitions/definition_arguments.hpp"
 #include "apps/hivectl/definitions/text_diff.hpp"
 #include "apps/hivectl/files/file_arguments.hpp"
@@ -35,6 +36,7 @@ struct definition_options {
   std::vector<std::string> targets;
   std::vector<std::string> no_cache;
   std::string title;
+  retention_options retention;
   std::string key;
   std::string output_dir;
   std::uint32_t limit = 100;
@@ -131,6 +133,7 @@ result<int> start_definition(session& context, client& connection, const definit
   request.mutable_parent_spec()->set_title(options.title);
   request.mutable_parent_spec()->set_trace_parent(own_trace());
   request.mutable_parent_spec()->set_trace_state(own_trace_state());
+  if (const auto set = set_retention(options.retention, *request.mutable_parent_spec()); !set) return set.failure();
   request.set_idempotency_key(options.key);
   request.set_is_dry_run(options.is_dry_run);
   const auto started = connection.run_definition(std::move(request));
@@ -296,6 +299,7 @@ void add_run(CLI::App& plans, session& context) {
       ->allow_extra_args(false);
   add_no_cache_option(command, options.no_cache);
   command.add_option("--title", options.title, "Title of the plan's task");
+  add_retention_options(command, options.retention);
   command.add_option("--key", options.key, "Idempotency key: a repeat returns the original plan");
   auto* dry_run =
       command.add_flag("--dry-run", options.is_dry_run, "Only validate the parameters, and predict cache hits");

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "apps/hivectl/arguments/limit_arguments.hpp"
+#include "apps/hivectl/arguments/retention_options.hpp"
 #include "apps/hivectl/session.hpp"
 
 /// What the commands about limits, queues and holds have in common.
@@ -24,6 +25,7 @@ struct limit_settings {
   std::optional<std::uint32_t> weight;
   std::string aging;
   std::string retention;
+  retention_options outcome_retention;
   std::optional<std::uint32_t> attempts_max;
   std::string backoff;
   std::string queue_timeout;

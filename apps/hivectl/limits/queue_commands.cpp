@@ -42,7 +42,8 @@ result<void> set_defaults(const limit_settings& told, v1::Queue& queue) {
   if (told.attempts_max) queue.mutable_retry()->set_max_attempts(*told.attempts_max);
   v1::RetryPolicy& retry = *queue.mutable_retry();
   v1::Timeouts& timeouts = *queue.mutable_timeouts();
-  const std::array<result<void>, 7> set{
+  const std::array<result<void>, 8> set{
+      set_retention(told.outcome_retention, queue),
       set_time(told.reserve_after, "--reserve-after", [&](std::int64_t ms) { queue.set_reserve_after_ms(ms); }),
       set_time(told.retention, "--retention", [&](std::int64_t ms) { queue.set_retention_ms(ms); }),
       set_time(told.aging, "--aging", [&](std::int64_t ms) { queue.set_aging_ms(ms); }),
@@ -125,6 +126,7 @@ int show_queue(session& context, client& connection, const std::string& name) {
        {"aging", time_text(queue.aging_ms())},
        {"reserve after", time_text(queue.reserve_after_ms())},
        {"retention", time_text(queue.retention_ms())},
+       {"kept if", retention_text(queue.retention())},
        {"max attempts", queue.retry().max_attempts() == 0 ? "" : std::to_string(queue.retry().max_attempts())},
        {"backoff", time_text(queue.retry().backoff_initial_ms())},
        {"queue timeout", time_text(queue.timeouts().queue_ms())},
@@ -151,6 +153,7 @@ void add_set(CLI::App& queues, session& context, bool is_new) {
                   "How long smaller tasks may overtake one before a worker is reserved for it; none for 10s");
   set->add_option("--retention", told->retention,
                   "How long to keep finished tasks; none for the node's tasks.retention_ms");
+  add_retention_options(*set, told->outcome_retention);
   set->add_option("--max-attempts", told->attempts_max,
                   "Default maximum attempts for its tasks; 0 for the node's default")
       ->check(CLI::Range(0U, 1'000U));

@@ -212,6 +212,7 @@ void add_spec_options(CLI::App& to, create_task_options& options) {
                           [](TaskSpec& spec, const std::string& text) { return set_fairness(text, spec); });
   add_unique_options(to, options);
   add_retry_options(add);
+  add_retention_options(to, options.retention);
   add_array_options(to, options);
   // CLI11 takes a word like [1,2] for a list of several and cuts it up, unless an option takes no extra arguments.
   constexpr int every_word = CLI::detail::expected_max_vector_size;
@@ -239,6 +240,7 @@ result<TaskSpec> make_spec(const create_task_options& options) {
   }
   if (const auto set = set_work(options, spec); !set) return set.failure();
   if (const auto set = set_unique(options.unique, spec); !set) return set.failure();
+  if (const auto set = set_retention(options.retention, spec); !set) return set.failure();
   const auto items = options.axes.empty() ? set_items(options.items, spec) : set_matrix(options, spec);
   if (!items) return items.failure();
   return spec;

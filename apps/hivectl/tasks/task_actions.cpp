@@ -105,6 +105,7 @@ void print_task(const session& context, const v1::Task& task) {
       {"fair key", spec.fairness().key() +
                        (spec.fairness().weight() > 1 ? ", weight " + std::to_string(spec.fairness().weight()) : "")},
       {"unique", spec.unique().key()},
+      {"kept if", retention_text(spec.retention())},
       {"labels", labels_text(spec.labels())},
       {"annotations", labels_text(status.annotations())},
       {"created", short_time(status.created_unix_ms())},

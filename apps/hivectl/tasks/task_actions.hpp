@@ -6,6 +6,7 @@
 #include "apps/hivectl/arguments/item_arguments.hpp"
 #include "apps/hivectl/arguments/limit_arguments.hpp"
 #include "apps/hivectl/arguments/list_options.hpp"
+#include "apps/hivectl/arguments/retention_options.hpp"
 
 namespace hive::hivectl {
 
@@ -16,6 +17,7 @@ struct create_task_options {
   std::string payload;
   std::vector<std::string> command;
   unique_options unique;
+  retention_options retention;
   item_options items;
   std::vector<std::string> axes;
   std::string excluded;
