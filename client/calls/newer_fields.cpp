@@ -160,6 +160,8 @@ result<void> adapt_to_release_1_2(caf::message& request) {
   if (depends_on_declarations(message))
     return error{node_is_too_old().code, node_is_too_old().message, rules_level_field};
   if (dynamic_cast<const v1::GetTypeStatsRequest*>(message) != nullptr) return node_is_too_old();
+  if (const std::string field = message != nullptr ? find_level_22_field(*message) : ""; !field.empty())
+    return error{node_is_too_old().code, node_is_too_old().message, field};
   return {};
 }
 

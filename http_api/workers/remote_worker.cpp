@@ -8,6 +8,7 @@
 #include <spdlog/logger.h>
 
 #include "base/journal_fields.hpp"
+#include "base/level_fields.hpp"
 #include "base/trace_context.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/network/runtime.hpp"
@@ -44,13 +45,13 @@ bool is_for_worker(const error& refusal) {
   return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
 }
 
-/// A leader of release 1.1.0 would ignore the newer fields of a durable function's reports.
-result<void> check_for_release_1_1(const v1::ReportTasksRequest& request) {
+/// A leader of release 1.2.0 or older would ignore the newer fields of a durable function's reports.
+result<void> check_for_older_leader(const v1::ReportTasksRequest& request, const v1::HelloResponse& leader) {
   for (int i = 0; i < request.reports_size(); ++i) {
-    const std::string_view field = find_level_21_journal_field(request.reports(i));
+    std::string field{is_release_1_1_or_older(leader) ? find_level_21_journal_field(request.reports(i)) : ""};
+    if (field.empty()) field = find_level_22_field(request.reports(i));
     if (field.empty()) continue;
-    return error{errc::invalid_argument, node_is_too_old().message,
-                 "reports[" + std::to_string(i) + "]." + std::string{field}};
+    return error{errc::invalid_argument, node_is_too_old().message, "reports[" + std::to_string(i) + "]." + field};
   }
   return {};
 }
@@ -289,8 +290,8 @@ void remote_worker::on_push(caf::message& content) {
 void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done) {
   silence_->note_heard();
   if (stage_ != stage::registered) return done(no_leader, {});
-  if (is_release_1_1_or_older(link_->hello)) {
-    if (auto checked = check_for_release_1_1(request); !checked) return done(checked.failure(), {});
+  if (is_release_1_2_or_older(link_->hello)) {
+    if (auto checked = check_for_older_leader(request, link_->hello); !checked) return done(checked.failure(), {});
   }
   std::vector<std::pair<int, key>> ends;
   for (int i = 0; i < request.reports_size(); ++i) {

@@ -43,6 +43,7 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"task retry", "--type resize --finished-after 1h --rate 100"},
     {"task move", "task-0000000000001 --delay 1h"},
     {"task move", "--queue default --label team=web --to-queue night"},
+    {"task move", "--type invoice --reason retry_backoff --delay 0s"},
     {"task move", "--version v41 --to-version v42"},
     {"task reprioritize", "task-0000000000001 --priority 10"},
     {"task reprioritize", "--label customer=acme --priority 5"},
