@@ -206,6 +206,18 @@ TEST_CASE("a node of release 1.1.0 gets no type_module, because it would store t
   CHECK(hive::view_message(request)->SerializeAsString() == without);
 }
 
+TEST_CASE("a node of release 1.2.0 gets no bulk change with a filter that it would ignore") {
+  hive::v1::StartBulkChangeRequest bulk;
+  bulk.mutable_change()->mutable_filter()->set_type("mail");
+  caf::message request = hive::pack_message(bulk);
+  CHECK(hive::adapt_to_release_1_2(request));
+  bulk.mutable_change()->mutable_filter()->set_error_contains("refused");
+  request = hive::pack_message(bulk);
+  const auto adapted = hive::adapt_to_release_1_2(request);
+  REQUIRE_FALSE(adapted);
+  CHECK(adapted.failure().field == "error_contains");
+}
+
 TEST_CASE("a node of release 1.1.0 is not asked what a task asks for, because it would list all entries") {
   for (const bool only_asked : {false, true}) {
     hive::v1::GetJournalRequest journal;

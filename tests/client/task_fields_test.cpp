@@ -83,6 +83,7 @@ TEST_CASE("a text of a task that is not UTF-8 is named by its field") {
 TEST_CASE("a field of a task that an earlier release would ignore needs a rules level") {
   constexpr int last_number_of_release_1_0 = 31;
   constexpr int last_number_of_release_1_1 = 44;
+  constexpr int last_number_of_release_1_2 = 46;
   // A node does without type_module and the hints below their levels, instead of refusing the task.
   const std::set<std::string> harmless{"trace_state", "required_worker_id", "preferred_worker_id",
                                        "type_module", "context_labels",     "keeps_merged_key"};
@@ -105,7 +106,8 @@ TEST_CASE("a field of a task that an earlier release would ignore needs a rules 
     if (field->number() <= last_number_of_release_1_1) {
       CHECK(uses_level_20(spec));
     } else {
-      CHECK(find_level_21_field(spec) == field->name());
+      CHECK((field->number() <= last_number_of_release_1_2 ? find_level_21_field(spec) : find_level_22_field(spec)) ==
+            field->name());
     }
   }
 }

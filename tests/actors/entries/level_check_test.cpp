@@ -33,6 +33,26 @@ TEST_CASE("below rules level 20 a worker registers without the modules of its ty
   CHECK(command.register_worker().spec().type_modules().empty());
 }
 
+TEST_CASE("below rules level 22 a retention by outcome and the newer bulk filters are refused by name") {
+  const auto [text, field] = GENERATE(table<std::string, std::string>({
+      {"create_task { spec { retention { failed_ms: 1000 } } }", "retention"},
+      {"set_queue { queue { retention { failed_ms: 1000 } } }", "retention"},
+      {"set_schedule { spec { task { retention { failed_ms: 1000 } } } }", "retention"},
+      {"report { record { call { task { retention { failed_ms: 1000 } } } } }", "retention"},
+      {"start_bulk_change { change { filter { reasons: REASON_RETRY_BACKOFF } } }", "reasons"},
+      {"start_bulk_change { change { filter { error_contains: 'x' } } }", "error_contains"},
+      {"start_bulk_change { change { filter { ran_on_version: 'v1' } } }", "ran_on_version"},
+      {"start_bulk_change { change { filter { min_failures: 1 } } }", "min_failures"},
+      {"start_bulk_change { change { filter { with_retried: true } } }", "with_retried"},
+  }));
+  v1::Command command;
+  REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &command));
+  const error refusal = fit_to_level(command, 21).value_or(error{});
+  CHECK(refusal.field == field);
+  CHECK(refusal.code == (command.has_report() ? errc::invalid_argument : errc::failed_precondition));
+  CHECK_FALSE(fit_to_level(command, 22).has_value());
+}
+
 TEST_CASE("below rules level 21 requests, starts, published values and streams are refused by name") {
   const auto [text, field] = GENERATE(table<std::string, std::string>({
       {"signal_task { is_request: true }", "is_request"},

@@ -44,6 +44,7 @@ const std::vector<declared_fields>& key_declarations() {
       // Ids, resources, and the choice among workers of one kind.
       {"TaskSpec", outside, "idempotency_key plan_id step_index required_worker_id preferred_worker_id"},
       {"TaskSpec", outside, "resources resource_variants prefer worker_features context_labels keeps_merged_key"},
+      {"TaskSpec", outside, "retention"},
       {"Label", inside, "key value"},
       {"FileInput", inside, "path"},
       {"FileInput", by_field, "file"},  // also a plan's local files

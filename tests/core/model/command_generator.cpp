@@ -156,6 +156,13 @@ void command_generator::fill_create(v1::CreateTask& command) {
     spec.set_idempotency_key("key" + std::to_string(random_.below(3)));
     command.set_content_hash(random_.below(3));
   }
+  // The model does not know lost work, which changes the outcome that a function is kept by.
+  if (model_.has_outcome_retention() && !has_journals_ && random_.is_one_in(4)) {
+    const auto some_ms = [this] { return 1'500 * static_cast<std::int64_t>(random_.below(4)); };
+    spec.mutable_retention()->set_completed_ms(some_ms());
+    spec.mutable_retention()->set_failed_ms(some_ms());
+    spec.mutable_retention()->set_canceled_ms(some_ms());
+  }
   if (random_.is_one_in(40)) spec.clear_type();
   if (random_.is_one_in(60)) spec.set_plan_id(7);
 }

@@ -73,7 +73,8 @@ class command_generator {
   bool has_limits_;
   bool is_about_one_plan_;
   std::optional<bool> has_resources_;  // decided at level 20, so that the commands of earlier levels stay the same
-  bool has_versions_ = false;          // workers differ in their journal level and version
+  bool has_journals_ = false;
+  bool has_versions_ = false;  // workers differ in their journal level and version
   int queues_set_ = 0;
   std::uint64_t serial_ = 0;  // gives each message a value of its own, which shows their order
   std::int64_t time_ = 1'000'000;

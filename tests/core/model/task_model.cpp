@@ -59,6 +59,14 @@ void task_model::requeue(std::uint64_t id, v1::Reason reason) {
   if (tasks_.at(id).plan != 0) admit(id);
 }
 
+std::int64_t task_model::retention_of(const model_task& task) const {
+  const v1::Retention& own = task.spec.retention();
+  if (task.state == v1::TASK_STATE_COMPLETED && own.completed_ms() != 0) return own.completed_ms();
+  if (task.state == v1::TASK_STATE_FAILED && own.failed_ms() != 0) return own.failed_ms();
+  if (task.state == v1::TASK_STATE_CANCELED && own.canceled_ms() != 0) return own.canceled_ms();
+  return limits_.retention_ms;
+}
+
 void task_model::set_final(std::uint64_t id, v1::TaskState state, v1::Reason reason) {
   auto& task = tasks_.at(id);
   task.state = state;
@@ -68,7 +76,7 @@ void task_model::set_final(std::uint64_t id, v1::TaskState state, v1::Reason rea
   task.journal.bugs = 0;
   task.is_cancel_requested = false;
   if (reason != v1::REASON_RETURNED_TOO_OFTEN) task.returns = 0;
-  if (task.plan == 0) arm(now_ + limits_.retention_ms, core::timer_kind::retention, id);
+  if (task.plan == 0) arm(now_ + retention_of(task), core::timer_kind::retention, id);
   end_function(id);
   pass_signals_on(id);
 }

@@ -129,6 +129,7 @@ class task_model {
   /// Until this is called, the model follows the rules of level 19 and below.
   void set_rules_level(std::uint32_t level) { rules_level_ = level; }
   [[nodiscard]] bool has_level_20() const { return rules_level_ >= 20; }
+  [[nodiscard]] bool has_outcome_retention() const { return rules_level_ >= 22; }
 
   [[nodiscard]] const std::map<std::uint64_t, model_task>& tasks() const { return tasks_; }
   [[nodiscard]] const std::map<std::uint64_t, model_worker>& workers() const { return workers_; }
@@ -139,6 +140,7 @@ class task_model {
   [[nodiscard]] v1::RequestReply reply_to(const model_sender& sender) const;
   /// The task whose published state a read by this key gives, or 0.
   [[nodiscard]] std::uint64_t task_read_by(const std::string& unique_key) const;
+  [[nodiscard]] std::int64_t retention_of(const model_task& task) const;
   /// Whether the task outlasts its retention, because its key would lose state.
   [[nodiscard]] bool is_kept_for_key(std::uint64_t id) const;
 

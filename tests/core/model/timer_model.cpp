@@ -81,7 +81,7 @@ void task_model::fire_task_timer(core::timer_kind kind, std::uint64_t id) {
       if (task.is_cancel_requested && task.due <= now_) finish(id, v1::TASK_STATE_CANCELED, task.cancel_reason);
       break;
     case timer_kind::retention:
-      if (!is_final(task.state) || task.plan != 0 || task.finished + limits_.retention_ms > now_) break;
+      if (!is_final(task.state) || task.plan != 0 || task.finished + retention_of(task) > now_) break;
       if (is_kept_for_key(id)) {
         arm(now_ + limits_.retention_ms, kind, id);
       } else {

@@ -1,0 +1,112 @@
+"""Finding and changing tasks by their attempts and keys, over HTTP and with hivectl."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from programs import hivectl
+from raw_http import ask
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import Context, Worker, task
+from hive_orchestration.testing import Server
+
+
+@task("flaky")
+def flaky(ctx: Context) -> None:
+    if ctx.attempt < 3:
+        raise ConnectionError("the shop refused")
+
+
+@pytest.fixture(scope="module")
+def node() -> Iterator[Server]:
+    with Server() as server, Worker(tasks=[flaky], url=server.url, version="v2"):
+        yield server
+
+
+def listed(node: Server, query: str) -> Any:
+    answer = ask(node, "GET", f"/tasks?{query}")
+    assert answer.status == 200, answer.content
+    return answer.json()
+
+
+def found(node: Server, *options: str) -> list[str]:
+    return [one["id"] for one in json.loads(hivectl(node, "task", "list", "-o", "json", *options))["tasks"]]
+
+
+def test_a_type_that_needs_three_attempts_shows_its_errors_and_tasks(node: Server) -> None:
+    ids = [node.client.create_task("flaky", {}, backoff=0.001, labels={"case": "three"}) for _ in range(2)]
+    assert [node.client.get_task(one, wait=SECONDS).status for one in ids] == ["completed"] * 2
+    assert not listed(node, "label=case=three&with_error_groups")["error_groups"]
+    [group] = listed(node, "label=case=three&with_error_groups&with_retried")["error_groups"]
+    assert (group["count"], group["retrying"], group["recovered"]) == (2, 0, 2)
+
+    case = ("--label", "case=three")
+    assert "2 (0 retrying, 2 recovered)" in hivectl(node, "task", "failures", *case, "--with-retried")
+    assert found(node, *case, "--error-group", group["id"], "--with-retried") == ids
+    assert " RAN " in hivectl(node, "task", "list", *case, "--slowest")
+    for option, fitting, other in [
+        ("--error-contains", "connectionerror", "timeout"),
+        ("--ran-on-version", "v2", "v1"),
+        ("--min-failures", "2", "3"),
+    ]:
+        assert found(node, *case, option, fitting) == ids
+        assert hivectl(node, "task", "purge", *case, option, fitting, "--dry-run") == "2 would be purged\n"
+        assert hivectl(node, "task", "purge", option, other) == "0 purged\n"
+
+
+def test_one_bulk_move_starts_exactly_the_tasks_steps_and_items_that_wait_for_a_retry(node: Server) -> None:
+    spec = {"type": "flaky", "payload": {}, "retry": {"backoff_initial_ms": 3_600_000}}
+    later = node.client.create_task("flaky", {}, delay=3600)
+    for path, body in [
+        ("/tasks", spec),
+        ("/tasks", {**spec, "fan_out": {"items": [{}, {}]}}),
+        ("/plans", {"document": {"steps": [{"name": "a", "task": spec}]}}),
+    ]:
+        answer = ask(node, "POST", path, body)
+        assert answer.status == 201, answer.content
+    eventually(lambda: len(listed(node, "reason=retry_backoff")["tasks"]) == 4, "all back off")
+
+    move = ("task", "move", "--reason", "retry_backoff", "--delay", "0s")
+    assert hivectl(node, *move, "--dry-run") == "4 would be moved\n"
+    assert not listed(node, "reason=retry_backoff&min_failures=2")["tasks"]
+    assert hivectl(node, *move) == "4 moved\n"
+    eventually(lambda: len(listed(node, "reason=retry_backoff&min_failures=2")["tasks"]) == 4, "all have run again")
+    assert later in found(node, "--reason", "not_before")
+    assert "--reason retry_backoff" in hivectl(node, "bulk", "list")
+
+
+def test_cancel_and_purge_select_by_state_and_keys_find_their_task(node: Server) -> None:
+    later = node.client.create_task("idle", delay=3600)
+    queued = hivectl(node, "task", "create", "--type", "idle", "--unique", "order/1", "--key", "request").split()[0]
+    assert found(node, "--unique", "order/1") == [queued]
+    assert hivectl(node, "task", "cancel", "--type", "idle", "--state", "queued") == "1 canceled\n"
+    assert not listed(node, "unique_key=order%2F1")["tasks"]
+    assert hivectl(node, "task", "purge", "--type", "idle", "--state", "completed,failed") == "0 purged\n"
+    assert found(node, "--key", "request") == [queued]
+    assert hivectl(node, "task", "purge", "--type", "idle", "--state", "canceled") == "1 purged\n"
+    assert found(node, "--type", "idle") == [later]
+
+
+@pytest.mark.parametrize(("field", "value"), [("slowest_first", True), ("unique_key", "a"), ("idempotency_key", "a")])
+def test_a_bulk_change_refuses_the_filters_of_lists(node: Server, field: str, value: object) -> None:
+    change = {"action": "cancel", "filter": {"type": "none", field: value}}
+    answer = ask(node, "POST", "/bulk-changes", {"change": change})
+    assert (answer.status, answer.json()["field"]) == (400, f"change.filter.{field}")
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("cancel --state queued", "must select tasks by"),
+        ("cancel --reason not_before", "must select tasks by"),
+        ("cancel task-0000000000001 --state queued", "not both"),
+        ("list --reason backoff", "there is no reason 'backoff'"),
+        ("list --slowest --limit 1001", "at most 1000"),
+    ],
+)
+def test_hivectl_explains_a_wrong_filter(node: Server, words: str, message: str) -> None:
+    assert message in hivectl(node, "task", *words.split())
