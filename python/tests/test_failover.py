@@ -72,12 +72,12 @@ def test_a_new_leader_knows_which_runs_follow_a_moved_schedule(cluster):
         return [client.get_task(run).queue for run in runs]
 
     runs = []
-    queues_after_update("old", "3000d")
+    queues_after_update("old", "365d")
     runs += [*client.trigger_schedule("reports"), *client.trigger_schedule("reports")]
-    assert queues_after_update("new", "3000d") == ["new", "new"]
+    assert queues_after_update("new", "365d") == ["new", "new"]
     client.move_task(runs[0], queue="urgent")
     nodes.kill_leader()
-    assert queues_after_update("new", "3001d") == ["urgent", "new"]
-    assert queues_after_update("newest", "3001d") == ["newest", "newest"]
+    assert queues_after_update("new", "366d") == ["urgent", "new"]
+    assert queues_after_update("newest", "366d") == ["newest", "newest"]
     with Worker(tasks=[report], queues=["newest"]):
         assert [report.handle(run).result(SECONDS) for run in runs] == ["sent", "sent"]

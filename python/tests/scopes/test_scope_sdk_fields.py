@@ -18,7 +18,11 @@ def signaled(team: Team, spec: Json) -> None:
 
 
 def called(team: Team, spec: Json) -> None:
-    team.begin().call(task=spec)
+    parents = Team(team.node)
+    worker = parents.start_worker(team.admin)
+    parents.create()
+    worker.claim()
+    worker.call(task=spec)
 
 
 def planned(team: Team, spec: Json) -> None:
@@ -92,8 +96,7 @@ def test_a_repeated_plan_may_have_other_context_labels(team: Team) -> None:
 )
 def test_a_bad_hint_is_refused(team: Team, fields: Json, named: str) -> None:
     answer = team.admin.send("CreateTasks", team.spec(**fields))
-    refused(answer, "invalid_argument")
-    assert named in answer.content.decode()
+    assert named in refused(answer, "invalid_argument")
 
 
 def test_a_schedule_lists_only_its_own_declarations_of_live_workers(team: Team) -> None:

@@ -328,5 +328,6 @@ def test_the_task_that_made_a_file_is_hidden_from_other_scopes(team: Team, outsi
     outside.assert_hidden_in(why, made_by)
     outside.assert_hidden_in(team.reader.ask("GetTree", tree=file["tree"]), made_by)
     lost = refused(team.reader.send("GetPiece", tree=file["tree"], hash=sha256(content)), "data_loss")
-    assert lost.endswith("rerun the task that made it")
+    assert "rerun the task that made it" in lost
+    outside.assert_hidden_in(lost, made_by)
     assert outside.reader.ask("GetTree", tree=file["tree"])["made_by"] == made_by
