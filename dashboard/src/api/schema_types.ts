@@ -1287,6 +1287,8 @@ export interface components {
             usage?: components["schemas"]["ResourceUsage"];
             /** @description The version of the worker that had the attempt. */
             worker_version?: string;
+            /** @description If the attempt failed and was retried: the id of its error group. */
+            error_group?: string;
         };
         /** @description The latest retry of a task that had already finished. Traces show each such run as a span of its own. */
         Rerun: {

@@ -2818,6 +2818,8 @@ export interface components {
             usage?: components["schemas"]["ResourceUsage"];
             /** @description The version of the worker that had the attempt. */
             worker_version?: string;
+            /** @description If the attempt failed and was retried: the id of its error group. */
+            error_group?: string;
         };
         /** @description The latest retry of a task that had already finished. Traces show each such run as a span of its own. */
         Rerun: {
@@ -3554,12 +3556,8 @@ export interface components {
             lost_work?: components["schemas"]["LostWork"];
             /** @description Set if the task stands for a signal that was sent with a delay. */
             delayed_message?: components["schemas"]["DelayedMessage"];
-            /** @description Internal. The spec has a retention. */
-            has_own_retention?: boolean;
             /** @description The version of the worker that had the latest attempt. */
             worker_version?: string;
-            /** @description Internal. Idempotency keys of other requests lead to this task. */
-            has_merged_keys?: boolean;
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -7171,11 +7169,6 @@ export interface components {
             run_timeouts?: components["schemas"]["Timeouts"];
             /** @description The scope of the caller who set it, if that had one. All its runs must lie in it. */
             scope?: components["schemas"]["TaskScope"];
-            /**
-             * Format: uint64
-             * @description Internal. The event number at which the function or queue of its runs last changed.
-             */
-            routed_seq?: number;
         };
         /** @description Creates tasks or plans at set times. */
         Schedule: {
