@@ -94,7 +94,7 @@ def test_cancel_and_purge_select_by_state_and_keys_find_their_task(node: Server)
 @pytest.mark.parametrize(("field", "value"), [("slowest_first", True), ("unique_key", "a"), ("idempotency_key", "a")])
 def test_a_bulk_change_refuses_the_filters_of_lists(node: Server, field: str, value: object) -> None:
     change = {"action": "cancel", "filter": {"type": "none", field: value}}
-    answer = ask(node, "POST", "/bulk-changes", {"change": change})
+    answer = ask(node, "POST", "/bulk-changes", change)
     assert (answer.status, answer.json()["field"]) == (400, f"change.filter.{field}")
 
 
