@@ -233,10 +233,12 @@ std::vector<top_line> draw_top(const top_facts& facts, std::size_t columns, std:
                           describe_plans(facts.plans), describe_workers(facts.workers), describe_errors(facts.errors)};
   std::erase_if(lists, [](const list& one) { return one.rows.empty(); });
   for (std::size_t i = 0; i < lists.size(); ++i) {
-    // A blank line and the heading of each; what a short list leaves free is for those behind it.
+    // A blank line and the heading of each; what a short list leaves free is for the others.
     const std::size_t room = lines - std::min(lines, drawn.size());
-    const std::size_t own = room / (lists.size() - i);
-    if (own < 3) break;
+    const std::size_t share = room / (lists.size() - i);
+    if (share < 3) break;
+    std::size_t own = room;
+    for (std::size_t later = i + 1; later < lists.size(); ++later) own -= std::min(share, lists[later].rows.size() + 2);
     const std::size_t rows = std::min(lists[i].rows.size(), own - 2);
     add("");
     const std::size_t rest = lists[i].rows.size() - rows;
