@@ -3,14 +3,17 @@
 import asyncio
 import re
 import threading
+import time
 from contextlib import closing
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
 
 import pytest
 from waiting_for import SECONDS
 
-from hive_orchestration import Client, Hive, HiveError, wait_first
+from hive_orchestration import Client, Handle, Hive, HiveError, UnavailableError, wait_first
+from hive_orchestration.base.ports import reserve_port
 from hive_orchestration.transport import retries
 
 ALLOWED_MS = 20
@@ -109,3 +112,18 @@ def test_a_wait_fails_if_no_poll_gets_through(gateway, hive_server):
     task_id = hive_server.client.create_task("never")
     with closing(Client(gateway.url, timeout=0.5)) as client, pytest.raises(HiveError, match="is a node running"):
         client.get_task(task_id, wait=0.05)
+
+
+@pytest.mark.parametrize("kind", ["result", "await", "wait_first", "get_task", "stream", "request"])
+def test_short_polls_outlast_the_same_outage_as_a_long_one(monkeypatch, kind):
+    began, pauses, pause_after = time.monotonic(), [], retries.Tries.pause_after
+
+    def skip_pause(tries, failure):
+        pauses.append(pause_after(tries, failure))
+        return 0
+
+    monkeypatch.setattr(retries, "time", SimpleNamespace(monotonic=lambda: began + sum(pauses)))
+    monkeypatch.setattr(retries.Tries, "pause_after", skip_pause)
+    with closing(Client(f"http://127.0.0.1:{reserve_port()}", timeout=60)) as client, pytest.raises(UnavailableError):
+        WAITS[kind](Handle("task-0008000000001", client))
+    assert sum(pauses) == pytest.approx(360 if kind == "get_task" else 90, rel=0.05)

@@ -28,7 +28,7 @@ from .core import ClientCore
 from .journal_calls import plain_value, signaled
 from .submit_timeout import SubmitClock
 from .targets import LATE_SECONDS, Target, ask, checked_key, checked_wait, decoder, long_poll
-from .waiting import Deadline
+from .waiting import Deadline, as_poll
 
 
 class Message:
@@ -79,7 +79,8 @@ class Message:
         # A submit_timeout limits only the sending, so under one the reply is awaited separately.
         wait = 0.0 if self.clock.is_limited else deadline.next_wait()
         path = API + self._path + query_text({"wait": seconds_text(wait, "wait") if wait else ""})
-        return Request("POST", path, self._body, is_repeatable=True, wait=wait, ends_at=deadline.ends_at + LATE_SECONDS)
+        ends_at = deadline.ends_at + LATE_SECONDS
+        return as_poll(Request("POST", path, self._body, is_repeatable=True, wait=wait, ends_at=ends_at))
 
 
 def _encoded(body: Mapping[str, Any]) -> bytes:

@@ -12,7 +12,7 @@ from ..messages.answers import Task
 from ..messages.durations import Duration
 from ..messages.exchange import QueryValue, Request, Steps, get, in_path, milliseconds, once, seconds_text, text_of
 from ..values.codec import Codec
-from .waiting import Deadline
+from .waiting import Deadline, as_poll
 
 LATE_SECONDS = 2.0
 """How long after the caller's timeout a node's answer is still awaited. A short timeout must not cut off a send."""
@@ -89,7 +89,7 @@ def checked_wait(timeout: Duration | None) -> Duration | None:
 def long_poll(path: str, query: Mapping[str, QueryValue], deadline: Deadline) -> Request:
     """A read that the node holds back until there is news, or for a part of the time that is left."""
     wait = deadline.next_wait()
-    return get(path, {**query, "wait": seconds_text(wait, "wait")}, wait, deadline.ends_at + LATE_SECONDS)
+    return as_poll(get(path, {**query, "wait": seconds_text(wait, "wait")}, wait, deadline.ends_at + LATE_SECONDS))
 
 
 def ask(new_request: Callable[[], Request]) -> Steps[Any]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import math
 import time
 from collections import deque
@@ -16,6 +17,7 @@ from ..messages.exchange import API, QueryValue, Request, Steps, encode, get, in
 _Work = TypeVar("_Work", Task, Plan)
 
 _WAIT_SECONDS = 10.0  # load balancers end a request after as little as 15 s
+_PATIENCE_SECONDS = 30.0
 _TASKS_MAX = 1000
 _POLLS_MAX = 16
 _LONG_POLLS_MAX = 8  # the others come back soon, so that what joins the line meanwhile is not forgotten
@@ -42,6 +44,11 @@ class Deadline:
             raise DeadlineExceededError(f"not finished within {self._timeout:g} s; the work itself continues")
 
 
+def as_poll(request: Request, patience: float = _PATIENCE_SECONDS) -> Request:
+    """A wait that is split into short polls must outlast the same outage as one long request."""
+    return request if request.wait < _WAIT_SECONDS else dataclasses.replace(request, patience=patience)
+
+
 def end_of(task_id: str, timeout: Optional[Duration] = None) -> Steps[Task]:
     """The task, once it has ended. Raises DeadlineExceededError after ``timeout`` seconds."""
     path = f"/tasks/{in_path(task_id, 'task_id')}"
@@ -49,7 +56,7 @@ def end_of(task_id: str, timeout: Optional[Duration] = None) -> Steps[Task]:
     while True:
         wait = deadline.next_wait()
         query = {"with_payload": "false", "wait": seconds_text(wait, "wait")}
-        task = Task.of((yield from once(get(path, query, wait, deadline.ends_at))))
+        task = Task.of((yield from once(as_poll(get(path, query, wait, deadline.ends_at)))))
         if task.is_final:
             return task
         deadline.check()
@@ -60,11 +67,13 @@ def read_at_end(path: str, parse: Callable[[Any], _Work], wait: Duration) -> Ste
     seconds = milliseconds(wait or 0, "wait") / 1000
 
     def poll() -> Steps[_Work]:
-        deadline, part = Deadline(seconds), min(seconds, _WAIT_SECONDS)
+        deadline, left = Deadline(seconds), seconds
         while True:
-            work = parse((yield from once(get(path, {"wait": seconds_text(part, "wait") if part else ""}, part))))
-            part = deadline.next_wait()
-            if work.is_final or not part:
+            part = min(left, _WAIT_SECONDS)
+            request = get(path, {"wait": seconds_text(part, "wait") if part else ""}, part)
+            work = parse((yield from once(as_poll(request, left))))
+            left = deadline.seconds_left()
+            if work.is_final or not left:
                 return work
 
     return poll()
@@ -90,7 +99,7 @@ def ends_of(task_ids: Sequence[str], wait: float, ends_at: float = math.inf) -> 
 def _ask_for_ends(task_ids: Sequence[str], wait: float, ends_at: float) -> Steps[Ends]:
     body = encode({"task_ids": task_ids, "with_result": True})
     path = f"{API}/tasks/wait?wait=" + seconds_text(wait, "wait")
-    answer = yield from once(Request("POST", path, body, is_repeatable=True, wait=wait, ends_at=ends_at))
+    answer = yield from once(as_poll(Request("POST", path, body, is_repeatable=True, wait=wait, ends_at=ends_at)))
     ends: Ends = {}
     for item in answer["items"]:
         if "task" in item:

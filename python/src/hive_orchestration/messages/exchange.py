@@ -49,6 +49,8 @@ class Request:
     """When the caller waits no longer, by ``time.monotonic()``, however long the client would try."""
     call_id: str = ""
     """Shared by all tries of a change, so that the node carries out only one of them."""
+    patience: float = 0.0
+    """Seconds for which it is retried on top of the usual time, if that is more than ``wait``."""
 
 
 def new_call_id() -> str:

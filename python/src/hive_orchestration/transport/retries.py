@@ -92,7 +92,7 @@ class Tries:
             request = dataclasses.replace(request, call_id=new_call_id())
         self._nodes = nodes
         self.request = request
-        self._timeout = timeout + request.wait
+        self._timeout = timeout + max(request.wait, request.patience)
         self._try_timeout = _TRY_TIMEOUT
         self._pause_max = _PAUSE_MAX
         if (deadline := current_deadline()) is not None:
