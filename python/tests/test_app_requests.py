@@ -225,6 +225,8 @@ def test_a_value_that_would_mean_something_else_is_refused_only_in_an_app(app, o
     [
         (lambda: ship.with_options(max_attempts=3), "max_attempts: cannot be more than the 2"),
         (lambda: request_of(ship.with_options(unique=42)), "unique: must be a string"),
+        (lambda: ship.with_options(unique=0), "unique: must be a string"),
+        (lambda: shop.task(unique=True)(echo), "unique: must be a string, got True"),
         (lambda: shop.task(prefix="old")(echo), "prefix: must be True or False"),
         (lambda: task(prefix=False)(echo), "prefix: unknown task option"),
         (lambda: ship.with_options(unique={"lasting": "waiting"}).keyed("a"), "unique: cannot be combined"),

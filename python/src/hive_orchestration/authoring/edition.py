@@ -42,6 +42,14 @@ def check_options(options: Mapping[str, Any]) -> None:
         value = options.get(name)
         if (seconds_of(value, name) if name in ("backoff", "backoff_max") else value) == 0:
             raise InvalidArgumentError("must be more than 0", field=name, next_step="omit it for the default")
+    unique = options.get("unique")
+    key = unique.get("key", "") if isinstance(unique, Mapping) else unique
+    if unique is not None and unique is not False and not isinstance(key, str):
+        raise InvalidArgumentError(
+            f"must be a string, got {key!r:.200}",
+            field="unique",
+            next_step="pass the key that duplicates share, as in .with_options(unique=str(order_id)).submit(...)",
+        )
     if _lacks_zone(options.get("start_at")):
         raise InvalidArgumentError(
             "has no time zone",
@@ -94,8 +102,6 @@ def with_unique_settings(options: dict[str, Any], declared: object) -> dict[str,
 
 def _unique_of(unique: Mapping[str, Any], key_prefix: str, *, hashes_key: bool) -> Mapping[str, Any]:
     key = unique.get("key", "")
-    if not isinstance(key, str):
-        raise InvalidArgumentError(f"must be a string, got {key!r:.200}", field="unique", next_step="pass str(key)")
     if key and key_prefix:
         return {**unique, "key": _short_key(key_prefix + key)}
     if key and hashes_key:
