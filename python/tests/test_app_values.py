@@ -396,3 +396,30 @@ def test_a_named_time_zone_is_never_lost_silently(hive_eager):
     for way in ("step", "send", "state"):
         with pytest.raises(TaskFailedError, match="would lose its time zone"):
             remind.handle(remind.keyed(way, way, []).signal("add").task_id).result()
+
+
+def test_an_entitys_restarts_keep_its_defaults(scene):
+    @scene.workflow(edition=True)
+    def till(ctx, event: Event, fee: int = 5, obsolete: str = "", state=None):
+        yield ctx.serve(state or {}, {"get": lambda *_: [event.id, fee]}, restart_every=1)
+
+    run = till.handle(scene.client.create_task("till", {"event": {}}))
+    worker = scene.work()
+    first = run.request("get", timeout=SECONDS)
+    assert [run.request("get", timeout=SECONDS) for _ in range(2)] == [first, first]
+    stop(worker)
+
+    @scene.workflow(edition=True)
+    def till(ctx, event: Event, fee: int = 7, state=None):
+        def reset(ctx, *_):
+            ctx.restart(event=event, state=None)
+
+        yield ctx.serve(state or {}, {"get": lambda *_: [event.id, fee], "reset": reset}, restart_every=1)
+
+    scene.work()
+    assert [run.request("get", timeout=SECONDS) for _ in range(3)] == [first] * 3
+    assert run.journal().generation > 1
+    run.signal("reset")
+    assert run.request("get", timeout=SECONDS) == [first[0], 7]
+    damaged = till.handle(scene.client.create_task("till", {"event": {}, "hive.defaults": 1}))
+    assert "must be an object" in scene.ended(damaged).message

@@ -31,6 +31,9 @@ from .call_errors import keyword_hint, name_and_place
 
 _log = logging.getLogger("hive_orchestration")
 
+KEPT_DEFAULTS = "hive.defaults"
+"""The payload field in which an entity's restart hands on the defaults that its run has recorded."""
+
 _CONTEXT = "ctx"
 _CONTEXT_TEXT = re.compile(r"(Optional\[)?(hive\w*\.)?Context(\]| \| None)?")
 _ITEM_TEMPLATE = re.compile(r"\$\{\{[^}]*\bitem(_index)?\b")
@@ -150,6 +153,8 @@ class Signature:
             for warning in incomplete_values(payload, context._assignment.get("inputs", ()), inputs):
                 context.log(f"hive: {warning}", "stderr")
             payload = self._with_values(payload, inputs, item, context)
+        if is_workflow and not self.is_whole and isinstance(payload, dict) and KEPT_DEFAULTS in payload:
+            payload = self._take_kept_defaults(payload, context)
         fields = self._checked(payload)
         arguments = self._as_first_seen(fields, context) if is_workflow and self._has_edition else self._decoded(fields)
         return arguments if self._context is None else {**arguments, self._context.name: context}
@@ -269,6 +274,14 @@ class Signature:
                 "is not a parameter of the task function", field=f"payload.{min(fields.keys() - self._names)}"
             )
         return fields
+
+    def _take_kept_defaults(self, payload: Dict[str, Any], context: Any) -> Dict[str, Any]:
+        """Records them as this generation's own, and returns the rest of the payload."""
+        rest = dict(payload)
+        if not isinstance(kept := rest.pop(KEPT_DEFAULTS), dict):
+            raise self._mismatch("must be an object", field=f"payload.{KEPT_DEFAULTS}")
+        context._front().journal.remember("input", kept)
+        return rest
 
     def _as_first_seen(self, fields: Dict[str, Any], context: Any, others: Iterable[str] = ()) -> Dict[str, Any]:
         """A default that no payload could carry, such as a client, counts as code. ``others`` need no default."""

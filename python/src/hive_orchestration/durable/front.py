@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Callable, NoReturn
 
-from ..authoring.signatures import Signature
+from ..authoring.signatures import KEPT_DEFAULTS, Signature
 from ..base.running_loop import running_loop
 from ..context import Context
 from ..context.durable_calls import NO_DEFAULT
@@ -522,7 +522,8 @@ def _check_restart(signature: Signature, given: Any, payload: Any) -> None:
     if signature.is_whole:
         missing = ["payload"] if given is not None and payload is None else []
     else:
-        missing = [name for name in given or () if not isinstance(payload, Mapping) or name not in payload]
+        passed = {KEPT_DEFAULTS, *(payload if isinstance(payload, Mapping) else ())}
+        missing = [name for name in given or () if name not in passed]
     if missing:
         problem = f"this run was given {', '.join(missing)}, which the restart leaves out"
         raise InvalidArgumentError(

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any, Callable, Optional
 
-from ...authoring.signatures import Signature
+from ...authoring.signatures import KEPT_DEFAULTS, Signature
 from ...base.running_loop import running_loop
 from ...errors import HiveError, InvalidArgumentError
 from ...messages.durations import Duration
@@ -83,6 +83,16 @@ def serve(
     return run_script(entity.serve(idle))
 
 
+def _next_payload(payload: Any, defaults: Mapping[str, Any]) -> dict[str, Any]:
+    """A restart's payload, still without the state. The recorded ``defaults`` do not become arguments, because later
+    code could then not remove their parameters."""
+    fields: dict[str, Any] = {**(payload if isinstance(payload, dict) else {}), PARAMETER: None}
+    of_state = f"/{PARAMETER}/", f"type:{PARAMETER}/"
+    if kept := {path: value for path, value in defaults.items() if not f"{path}/".startswith(of_state)}:
+        fields[KEPT_DEFAULTS] = kept
+    return fields
+
+
 class _Entity:
     def __init__(
         self,
@@ -100,7 +110,7 @@ class _Entity:
         self._is_async = running_loop() is not None
         self._codecs = {name: self._codec_of(name, handler) for name, handler in handlers.items()}
         payload = None if signature is None else self._ctx.payload
-        self._payload = to_json({**(payload if isinstance(payload, dict) else {}), PARAMETER: None})
+        self._payload = to_json(_next_payload(payload, runtime.remember("input", {})))
         self._state = EntityState(state, signature, declared=declared)
         self._records = None if signature is None else EntityRecords(runtime, self._state)
         self._work = HandlerWork(runtime)
