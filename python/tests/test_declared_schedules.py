@@ -258,6 +258,22 @@ def test_only_the_programs_own_schedules_are_reported_as_removed(client, caplog,
     assert [line.split("name=")[1].partition(":")[0] for line in warnings_in(caplog)] == ["no_function", "no_module"]
 
 
+def test_a_project_pauses_only_its_own_schedules_of_modules_that_it_no_longer_loads(client, monkeypatch):
+    def deploy(project, app_name, name="other", module=__name__, **options):
+        worker = Hive(app_name, edition=2027, grace=SECONDS) if app_name else Worker()
+        worker.task(name, **options)(declare(module=module).function)
+        worker._override(project=project)
+        run_once(worker)
+        return [one.name for one in client.list_schedules() if one.is_paused]
+
+    monkeypatch.delitem(sys.modules, "json.tool", raising=False)
+    deploy("settings", "mail", "clean", "foreign.tasks", cron=OLD)
+    assert deploy("settings", "") == []
+    deploy("settings", "shop", "clean", "json.tool", cron=OLD)
+    assert deploy("other_settings", "shop") == deploy("settings", "bank") == []
+    assert deploy("settings", "shop") == ["shop.clean"]
+
+
 def test_applications_do_not_replace_each_others_schedules(client, logged):
     shop, mail = declare(cron=OLD, queue="shop"), declare(cron=NEW, queue="mail")
     with Worker(tasks=[shop], grace=SECONDS) as first:

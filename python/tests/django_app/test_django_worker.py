@@ -203,3 +203,25 @@ def test_with_an_edition_the_worker_waits_for_a_node_to_check_its_rights(project
         hive_server.start()
         assert refused.wait(SECONDS) == 1
     assert "HIVE_SUBMITTER_TOKEN" in project.log()
+
+
+PERIODIC = """
+from hive_orchestration import Hive
+
+@Hive("store", edition=2027).task(cron="0 3 29 2 *")
+def remind(): ...
+"""
+
+
+@pytest.mark.long
+def test_a_schedule_is_paused_when_its_app_leaves_the_installed_ones(project, hive_server):
+    def await_pause(is_paused):
+        with project.worker():
+            wait_for(lambda: [one.is_paused for one in hive_server.client.list_schedules()] == [is_paused])
+
+    project.append("billing/tasks/__init__.py", PERIODIC)
+    await_pause(False)
+    project.append("settings.py", "INSTALLED_APPS.remove('billing')")
+    await_pause(True)
+    project.append("settings.py", "INSTALLED_APPS.append('billing')")
+    await_pause(False)

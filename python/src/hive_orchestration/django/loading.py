@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from types import ModuleType
 
 import django
+from django.conf import settings
 
 from ..commands.loading import _import, functions_of, worker_of_modules
 from ..development import MissingModuleError
@@ -25,6 +26,8 @@ def project_worker(more_modules: Sequence[str] = ()) -> Worker:
         raise kind(
             "the project has no tasks", next_step="add a function with @task to tasks.py in an app of INSTALLED_APPS"
         )
+    if settings.SETTINGS_MODULE:
+        worker._override(project=" ".join([settings.SETTINGS_MODULE, *sorted(more_modules)]))
     worker._before_import(django.setup)
     worker.on_start(use_worker_timeout)
     return worker

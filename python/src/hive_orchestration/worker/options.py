@@ -62,6 +62,8 @@ class WorkerOptions:
     journal_cache_bytes: int = JOURNAL_CACHE_BYTES
     cuda_indexes: bool = False
     combine_mig_slices: bool = False
+    project: str = ""
+    """Not an argument. A framework gives the same text to all workers that find their functions in the same way."""
 
     def __post_init__(self) -> None:
         _check_range("slots", self.slots, 1, _SLOTS_MAX)

@@ -26,7 +26,7 @@ Function = TaskFunction[Any, Any, Any]
 APPLY_SET = "declared-in-code"
 """``hivectl apply --prune`` deletes only the schedules of its own set."""
 
-_ANNOTATION = "hive.declared"
+ANNOTATION = "hive.declared"
 _LABEL = "hive.schedules."
 _DIGEST_LENGTH = 10
 _DIGESTS_PER_LABEL = 23  # a label's value has at most 256 bytes
@@ -46,12 +46,14 @@ class Mark:
     digest: str
     history: Sequence[str] = ()
     """The digests of the schedule's recent declarations, in the order in which they first appeared."""
+    project: str = ""
+    """Under the edition: the project of the worker that has stored it, if a framework has found its functions."""
 
     @classmethod
     def of(cls, spec: Mapping[str, Any]) -> Mark | None:
         """None for a schedule that was made or copied by hand, or that ``hivectl apply`` has taken over."""
         try:
-            stored = json.loads(spec["task"]["annotations"][_ANNOTATION])
+            stored = json.loads(spec["task"]["annotations"][ANNOTATION])
             name, app, module, task_type, queue, digest = (
                 str(stored[key]) for key in ("name", "app", "module", "task_type", "queue", "digest")
             )
@@ -60,7 +62,7 @@ class Mark:
             return None
         if name != spec["name"] or spec.get("apply_set", "") not in ("", APPLY_SET):
             return None
-        return cls(name, app, module, task_type, queue, digest, history)
+        return cls(name, app, module, task_type, queue, digest, history, str(stored.get("project", "")))
 
     @property
     def origin(self) -> str:
@@ -95,11 +97,14 @@ class Declaration:
 
     def marked_spec(self, history: Sequence[str]) -> dict[str, Any]:
         """The ScheduleSpec to store."""
-        task, mark = self.spec["task"], json.dumps(asdict(replace(self.mark, history=history)))
-        return {**self.spec, "task": {**task, "annotations": {**task.get("annotations", {}), _ANNOTATION: mark}}}
+        fields = asdict(replace(self.mark, history=history))
+        if not self.mark.project:
+            del fields["project"]  # a worker of release 1.2.0 would take it for an edit
+        task, mark = self.spec["task"], json.dumps(fields)
+        return {**self.spec, "task": {**task, "annotations": {**task.get("annotations", {}), ANNOTATION: mark}}}
 
 
-def declarations_of(functions: Collection[Function], app: str) -> list[Declaration]:
+def declarations_of(functions: Collection[Function], app: str, project: str = "") -> list[Declaration]:
     """Raises InvalidArgumentError, which names the function, for a schedule that could never be stored or run."""
     found: dict[str, Declaration] = {}
     has_edition = any(function.durable.has_edition for function in functions)
@@ -107,7 +112,7 @@ def declarations_of(functions: Collection[Function], app: str) -> list[Declarati
         if function.schedule is None:
             continue
         declaration = _declaration_of(function, function.schedule, app)
-        mark = declaration.mark
+        mark = replace(declaration.mark, project=project if has_edition else "")
         if mark.name in found:
             raise InvalidArgumentError(
                 f"{found[mark.name].mark.origin} and {mark.origin} both declare the schedule {mark.name!r}",
@@ -116,7 +121,7 @@ def declarations_of(functions: Collection[Function], app: str) -> list[Declarati
             )
         may_have_moved = has_edition and not function._has_prefix
         earlier_name = (function.schedule.name or function._name) if may_have_moved else ""
-        found[mark.name] = replace(declaration, earlier_name=earlier_name)
+        found[mark.name] = replace(declaration, mark=mark, earlier_name=earlier_name)
     return list(found.values())
 
 

@@ -47,7 +47,7 @@ class ScheduleKeeper:
         self, functions: Mapping[str, Function], options: WorkerOptions, is_ending: Callable[[], bool]
     ) -> None:
         """Raises InvalidArgumentError for an invalid declaration or submitter token."""
-        self._declarations = declarations_of(functions.values(), options.app)
+        self._declarations = declarations_of(functions.values(), options.app, options.project)
         self.labels = labels_of(self._declarations)
         """The worker must register with these before :meth:`start`."""
         self._client = options.submitter()

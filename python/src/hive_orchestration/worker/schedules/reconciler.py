@@ -28,12 +28,12 @@ from ...errors import (
 )
 from ...messages.answers import Schedule
 from ...messages.exchange import get
-from .declarations import APPLY_SET, Declaration, Mark, workers_by_digest
+from .declarations import ANNOTATION, APPLY_SET, Declaration, Mark, workers_by_digest
 
 _log = logging.getLogger("hive_orchestration.worker")
 
 _PAUSE_TEXT = "no running worker declares it"  # stored on nodes, so it must never change
-_INCIDENTAL = ("apply_set", "type_module", "trace_parent", "trace_state")  # these can change without an edit
+_INCIDENTAL = ("apply_set", "type_module", "trace_parent", "trace_state", ANNOTATION)  # can change without an edit
 
 
 class Reconciler:
@@ -209,5 +209,7 @@ class Reconciler:
 
 def _essentials(spec: Mapping[str, Any]) -> dict[str, Any]:
     return {
-        key: _essentials(value) if key == "task" else value for key, value in spec.items() if key not in _INCIDENTAL
+        key: _essentials(value) if key in ("task", "annotations") else value
+        for key, value in spec.items()
+        if key not in _INCIDENTAL
     }

@@ -15,28 +15,40 @@ from .declarations import Function, Mark, module_name, schedule_name
 def is_removed(mark: Mark, functions: Mapping[str, Function], options: WorkerOptions) -> bool:
     """Whether this program should declare the schedule, but does not. Imports nothing."""
     app, own = options.app, functions.get(mark.task_type)
+    if _is_of_project(mark, options):  # this worker has all of the project's functions
+        return own is None or schedule_name(own, app) != mark.name
     if mark.app and mark.app != app:
         return False
     if options.queues and (mark.queue or "default") not in options.queues and not mark.app:
         return False
     if own is not None and module_name(own.__module__) == mark.module:
         return schedule_name(own, app) != mark.name  # also finds the name from before the worker had an app
-    if mark.app != app:
-        return False
+    return mark.app == app and _has_left_module(mark, is_known=bool(app) or own is not None)
+
+
+def _has_left_module(mark: Mark, *, is_known: bool) -> bool:
+    """``is_known``: the schedule is this program's, even if its whole package is gone."""
     module = sys.modules.get("__main__" if mark.module == module_name("__main__") else mark.module)
     if module is None:
-        is_known = bool(app) or own is not None or mark.module.partition(".")[0] in sys.modules
-        return is_known and _is_missing(mark.module)
+        return (is_known or mark.module.partition(".")[0] in sys.modules) and _is_missing(mark.module)
     # Another worker may run some of the module's functions.
     declared = (one for one in list(vars(module).values()) if issubclass(type(one), TaskFunction))
-    return all(schedule_name(one, app) != mark.name for one in declared)
+    return all(schedule_name(one, mark.app) != mark.name for one in declared)
 
 
 def may_pause(mark: Mark, functions: Mapping[str, Function]) -> bool:
     """Whether a removed schedule is to be paused: under the edition, or after ``cron=None`` or ``every=None``."""
     own = functions.get(mark.task_type)
     is_switched_off = own is not None and own.schedule is None and bool(own._own_options.keys() & {"cron", "every"})
-    return is_switched_off or any(function.durable.has_edition for function in functions.values())
+    return is_switched_off or bool(mark.project) or any(function.durable.has_edition for function in functions.values())
+
+
+def _is_of_project(mark: Mark, options: WorkerOptions) -> bool:
+    """Two projects can have one name, so the app must agree too. If that has left with its last function, the project
+    must still have the module."""
+    if not mark.project or mark.project != options.project:
+        return False
+    return mark.app == options.app if options.app else not _is_missing(mark.module)
 
 
 def _is_missing(module: str) -> bool:
