@@ -109,6 +109,18 @@ def test_a_function_that_moves_into_an_app_keeps_its_one_schedule(client, old_ap
     assert [(one.name, one.spec["task"]["queue"]) for one in client.list_schedules()] == [(name, "slow")]
 
 
+def test_a_function_that_moves_within_its_app_is_not_taken_for_another_application(client, caplog, logged):
+    with app_with(cron=OLD) as old:
+        checked(old)
+        run_once(app_with(cron=OLD, queue="slow"))
+    logged("if that is another function")
+    assert "--app" not in caplog.text
+    caplog.clear()
+    run_once(app_with(cron=OLD, queue="slow"))
+    logged("was updated name=shop.clean")
+    assert warnings_in(caplog) == []
+
+
 def test_an_app_leaves_the_schedule_of_another_queue_alone(client):
     run_once(worker_with(cron=OLD, queue="mail"))
     run_once(app_with(cron=NEW))

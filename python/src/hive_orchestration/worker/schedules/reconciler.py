@@ -133,6 +133,8 @@ class Reconciler:
         is_same_code = own.origin == other.origin and other.app in (own.app, "")
         is_newer = is_same_code and other.digest in history[: history.index(own.digest)]
         advice = "if that is another application, give each its own name with --app or Worker(app=...)"
+        if own.app:
+            advice = 'if that is another function, give each its own name with schedule={"name": ...}'
         worker = "" if is_newer else self._worker_with(other)
         if worker is None:
             details = (
@@ -149,7 +151,7 @@ class Reconciler:
             self._log_once(logging.WARNING, "a declared schedule is not in effect", own.name, details)
             return
         self._store(declaration, history, stored)
-        if is_same_code:
+        if is_same_code or (own.app and (other.app, other.task_type) == (own.app, own.task_type)):  # or it has moved
             _log.info("a declared schedule was updated name=%s", own.name)
         else:
             _log.warning("a declared schedule was taken over name=%s: from %s; %s", own.name, other.origin, advice)
