@@ -237,12 +237,33 @@ def test_a_removal_and_its_rollback_keep_an_operators_pause(client):
     assert client.get_schedule("shop.clean").is_paused
 
 
-def test_a_worker_that_cannot_see_the_others_pauses_nothing(client, logged):
-    run_once(worker_with(cron=OLD))
-    token = client.create_token("scoped", "submitter", task_types=["clean"]).secret
-    run_once(Worker(tasks=[declare(cron=None)], submitter_token=token))
-    logged("no longer in the code name=clean")
-    assert not client.get_schedule("clean").is_paused
+def test_a_worker_with_a_scope_pauses_and_resumes_too(client, logged, monkeypatch):
+    monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", client.create_token("scoped", "submitter", task_types=["clean"]).secret)
+    with ExitStack() as later:
+        with app_with(cron=OLD) as old:
+            checked(old)
+            checked(later.enter_context(app_with()))
+            assert not client.get_schedule("shop.clean").is_paused
+        logged("was paused name=shop.clean")
+    assert client.get_schedule("shop.clean").is_paused
+    run_once(app_with(cron=OLD))
+    assert not client.get_schedule("shop.clean").is_paused
+
+
+@pytest.mark.parametrize("overtaken", ["pause", "resume"])
+def test_an_operators_pause_between_the_read_and_the_write_stays(client, monkeypatch, caplog, overtaken):
+    build = reconciler.change
+
+    def pause_first(method, path, body, **options):
+        if path.endswith(overtaken):
+            client.pause_schedule("shop.clean", message="incident")
+        return build(method, path, body, **options)
+
+    monkeypatch.setattr(reconciler, "change", pause_first)
+    for cron in (OLD, None, OLD):
+        run_once(app_with(cron=cron))
+    assert client.get_schedule("shop.clean").pause_text == "incident"
+    assert f"was {overtaken}d" not in caplog.text
 
 
 def test_an_outage_only_delays_the_pause(client, logged, monkeypatch):

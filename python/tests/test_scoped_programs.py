@@ -138,9 +138,6 @@ def test_declared_schedules_need_no_list_of_workers(
             await_cron(cron)
     assert "the node refuses a declared schedule name=mail.clean" in caplog.text
     with worker_with(old):
-        eventually(lambda: "run: hivectl schedule delete shop.clean" in caplog.text, "the worker says what to do")
-        await_cron(new)
-        client.delete_schedule("shop.clean")
         await_cron(old)
 
 

@@ -205,15 +205,20 @@ _CODE_BY_STATUS = {
 # Any other status of a proxy, such as 404, says nothing about the request, and counts as an outage.
 _PROXY_REFUSALS = {400: InvalidArgumentError, 401: PermissionDeniedError, 403: PermissionDeniedError}
 
-_NEWER_FIELD = re.compile(
+_FIELD_OF_1_2 = re.compile(
     r"(^|\.)(cache\.(vary|source_hash)|fan_out\.(name_by|items_of)|outputs\[\d+\]\.(is_glob|path_template)"
     r"|(document|plan)\.is_strict|parameters\[\d+\]\.columns|keep_approvals|with_forecast)$"
+)
+_FIELD_OF_1_3 = re.compile(
+    r"(^|\.)(retention|context_labels|keeps_merged_key|retry\.fallback_attempts|unique\.keeps_signals|reasons?"
+    r"|error_contains|ran_on_version|min_failures|slowest_first|with_retried|unique_key|expected_pause_text)$"
 )
 
 
 def is_newer_field(failure: HiveError) -> bool:
-    """Whether an older node has refused a field of release 1.2.0. Only its words tell that from an invalid value."""
-    return "unknown field" in failure.message and _NEWER_FIELD.search(failure.field) is not None
+    """Whether an older node has refused a field of a later release. Only its words tell that from an invalid value."""
+    is_newer = _FIELD_OF_1_2.search(failure.field) or _FIELD_OF_1_3.search(failure.field)
+    return "unknown field" in failure.message and is_newer is not None
 
 
 def cache_remedy(message: str) -> str:
@@ -247,7 +252,8 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
     if kind is DeadlineExceededError and not problem.get("code"):
         failure.is_from_proxy = True
     elif is_newer_field(failure):
-        failure.next_step = "this option needs release 1.2.0 or later on all nodes"
+        release = "1.2.0" if _FIELD_OF_1_2.search(field) else "1.3.0"
+        failure.next_step = f"this option needs release {release} or later on all nodes"
     elif field.endswith("unique.is_type_checked"):
         failure.next_step = "in an app, a unique key without a prefix needs release 1.3.0 or later on all nodes"
     return failure

@@ -3,7 +3,6 @@
 Every update is conditional on what was read, so any number of workers can do this at once. Two versions of the code run
 side by side during a deployment. The newer declaration replaces the older one at once, and the older one returns only
 when no running worker has the newer. So an old worker that restarts undoes nothing, and a rollback still takes effect.
-A token with a scope cannot list the workers, so it leaves the newer declaration in place and logs what to do.
 
 A schedule that has left the code is paused with a fixed message, and workers resume only a pause with that message.
 """
@@ -25,9 +24,10 @@ from ...errors import (
     InvalidArgumentError,
     NotFoundError,
     PermissionDeniedError,
+    is_newer_field,
 )
 from ...messages.answers import Schedule
-from ...messages.exchange import get
+from ...messages.exchange import change, get, in_path
 from .declarations import ANNOTATION, APPLY_SET, Declaration, Mark, workers_by_digest
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -102,9 +102,9 @@ class Reconciler:
             self._log_once(logging.WARNING, "a declared schedule is no longer in the code", name, details)
             return False
         with suppress(NotFoundError):
-            self._client.pause_schedule(name, message=_PAUSE_TEXT)
-            details = f"{mark.origin} no longer declares it; to remove it, run: {command}"
-            _log.warning("a declared schedule was paused name=%s: %s", name, details)
+            if self._switch(name, "pause", "", message=_PAUSE_TEXT):
+                details = f"{mark.origin} no longer declares it; to remove it, run: {command}"
+                _log.warning("a declared schedule was paused name=%s: %s", name, details)
         return True
 
     def _reconcile(self, declaration: Declaration) -> None:
@@ -147,7 +147,7 @@ class Reconciler:
         if worker:
             if is_same_code:
                 advice = f"this is expected during a deployment or a rollback; {advice}"
-            details = f"the worker {worker} still runs with another declaration, from {other.origin}; {advice}"
+            details = f"{worker} still runs with another declaration, from {other.origin}; {advice}"
             self._log_once(logging.WARNING, "a declared schedule is not in effect", own.name, details)
             return
         self._store(declaration, history, stored)
@@ -167,9 +167,23 @@ class Reconciler:
 
     def _resume(self, stored: Schedule) -> None:
         """Ends a pause that a worker has made, and leaves an operator's alone."""
-        if stored.pause_text == _PAUSE_TEXT:
-            self._client.resume_schedule(stored.name)
+        if stored.pause_text == _PAUSE_TEXT and self._switch(stored.name, "resume", _PAUSE_TEXT):
             _log.info("a declared schedule was resumed name=%s", stored.name)
+
+    def _switch(self, name: str, action: str, expected_text: str, **fields: str) -> bool:
+        """Pauses or resumes a schedule. Returns False if somebody else has changed its pause since it was read."""
+        path = f"/schedules/{in_path(name, 'name')}/{action}"
+        try:
+            conditional = {**fields, "expected_pause_text": expected_text}
+            self._client.ask(change("POST", path, conditional, is_repeatable=True), dict)
+        except (InvalidArgumentError, FailedPreconditionError) as refusal:
+            if is_newer_field(refusal) or refusal.field == "rules_level":  # a node is older than release 1.3.0
+                self._client.ask(change("POST", path, fields, is_repeatable=True), dict)
+            elif refusal.field == "expected_pause_text":
+                return False
+            else:
+                raise
+        return True
 
     def _store(self, declaration: Declaration, history: Sequence[str], stored: Schedule | None) -> Schedule:
         def send(spec: Mapping[str, Any]) -> Schedule:
@@ -195,13 +209,24 @@ class Reconciler:
         return None
 
     def _worker_with(self, mark: Mark) -> str | None:
-        """The name of a running worker with this declaration, or ""; None if the token cannot list workers. A list
+        """A running worker with this declaration as the log names it, or ""; None if that is unknown. A list
         from before the schedule was read can lack the worker that wrote it, so only a hit is taken from there."""
         if self._running is None or mark.digest not in self._running:
             if not self.may("ListWorkers"):
-                return None
+                return self._unlisted_worker_with(mark)
             self._running = workers_by_digest(self._client.get_active_workers())
-        return self._running.get(mark.digest, "")
+        return f"the worker {self._running[mark.digest]}" if mark.digest in self._running else ""
+
+    def _unlisted_worker_with(self, mark: Mark) -> str | None:
+        """The same for a token with a scope, which learns no worker's name."""
+        request = get(f"/schedules/{in_path(mark.name, 'name')}", {"with_declarations": True})
+        try:
+            digests = self._client.ask(request, lambda answer: list(answer.get("declared_digests", ())))
+        except NotFoundError:
+            return ""
+        except (InvalidArgumentError, FailedPreconditionError):  # a node is older than release 1.3.0
+            return None
+        return "a worker" if mark.digest in digests else ""
 
     def _log_once(self, level: int, problem: str, name: str, details: str) -> None:
         if self._logged.get(name) != problem:
