@@ -20,16 +20,18 @@ TRACE = f"00-{TRACE_ID}-b7ad6b7169203331-01"
 TIME = "2100-01-02T03:04:05.000Z"
 
 SET_BY_THE_NODE = ("plan_id", "step_index", "made_for", "required_worker_id", "preferred_worker_id")
+SET_BY_THE_NODE += ("retry.has_default_attempts",)
 # These only keep how a plan file spelled its numbers, such as 007.
 SPELLINGS = ("fan_out.range_digits", "fan_out.number_spellings")
 # These need stored files, or a plan: see test_files.py, test_file_values.py and test_step_cache.py.
 OF_FILES = ("files.", "input_files.", "outputs.", "cache.")
 # Only a call of a task function sets these: see test_type_modules.py and test_app_requests.py.
-OF_FUNCTIONS = ("type_module", "unique.is_type_checked")
+OF_FUNCTIONS = ("type_module", "unique.is_type_checked", "unique.keeps_signals", "retry.fallback_attempts")
+OF_FUNCTIONS += ("context_labels", "keeps_merged_key")
 # These need an earlier step, or follow from other fields: see pipelines/test_python_pipelines.py.
 OF_PIPELINES = ("fan_out.items_of", "worker_features")
-# A step shares these with its plan, which takes them when it is submitted.
-OF_THE_PLAN = ("idempotency_key", "unique")
+# A step shares these with its plan.
+OF_THE_PLAN = ("idempotency_key", "unique", "retention")
 
 # Some fields exclude each other, so there are several tasks. Each is given as the HTTP API's spec, which is also what
 # the node must return, as Python keywords, as hivectl options and as a step of a plan file.
@@ -105,6 +107,12 @@ CASES = {
         retry: {{max_attempts: 5, backoff: 250ms, multiplier: 1.5, backoff_max: 30s, jitter: 0.2}},
         timeouts: {{queue: 61s, run: 62s, total: 63s}}, queue: slow, limits: ["api:acme=2"],
         fairness: {{key: acme, weight: 3}}""",
+    ),
+    "retention": (
+        {"retention": {"completed_ms": 60_000, "failed_ms": 120_000, "canceled_ms": 180_000}},
+        {"retention": {"completed": 60, "failed": "2m", "canceled": "3m"}},
+        "--keep-completed 1m --keep-failed 2m --keep-canceled 3m",
+        "priority: 0",
     ),
     "resources": (
         {

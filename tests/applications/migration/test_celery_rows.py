@@ -162,6 +162,16 @@ class TestTasks:
         with pytest.raises(NotFoundError):
             new.plain.handle("task-0008000099999").status()
 
+    @rows("ignore_result")
+    def test_dropped_results(self):
+        short = dict.fromkeys(options("ignore_result")["retention"], "1s")
+        result = old.plain.apply_async(["a"], ignore_result=True)
+        failed, completed = new.once.with_options(retention=short).map(["OSError", "a"])
+        finish_both()
+        until(lambda: get_task(completed.task_id) is None)
+        assert (notes("celery").count("a"), notes("hive").count("a")) == (1, 1)
+        assert (old.plain.AsyncResult(result.id).state, failed.status()) == ("PENDING", "failed")
+
     @rows("Retries", "Number of runs", "Delay before a retry", "f.apply_async")
     def test_default_retries(self):
         assert celery_delays(lambda: old.plain.delay("OSError")) == []

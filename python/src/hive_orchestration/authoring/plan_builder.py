@@ -116,6 +116,7 @@ class PlanBuilder:
         with function._with_files():
             payload, options = function._parts_to_send(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)
+        options.pop("retention", None)  # a step is purged with its plan
         if items_of := source_names(options.get("items_of")):
             select_earlier_items(payload, items_of)
         if options.get("items") is not None:

@@ -8,6 +8,7 @@ from ..messages.durations import Duration
 from ..messages.exchange import change, get, in_path, milliseconds, text_of
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Items, Record
+from ..messages.specs import Retention, retention_fields
 from ..transport.calls import Calls
 
 Rate = Optional[Tuple[int, Duration]]
@@ -74,14 +75,15 @@ class LimitCalls(Calls):
         queue_timeout: Duration = 0.0,
         run_timeout: Duration = 0.0,
         total_timeout: Duration = 0.0,
-        retention: Duration = 0.0,
+        retention: Retention = 0.0,
         reserve_after: Duration = 0.0,
     ) -> Record:
         """Makes a queue, or replaces its settings, as of :meth:`set_limit`. Whether it is paused stays.
 
         Once ``max_queued`` tasks wait new ones are refused with ResourceExhaustedError. Queues share slots by ``weight``
         once any has one. A task's priority grows by 1 each time it has waited ``aging`` seconds. The others are what tasks
-        have that say nothing of it themselves, in seconds. ``retention``: how long its finished tasks are kept.
+        have that say nothing of it themselves, in seconds. ``retention``: how long its finished tasks are kept,
+        as one duration or a dict with any of ``completed``, ``failed`` and ``canceled``.
         ``reserve_after``: how long smaller tasks may overtake one before a worker is reserved for it; the default is 10.
         """
         queue = {
@@ -99,7 +101,9 @@ class LimitCalls(Calls):
         }
         if reserve_after:
             queue["reserve_after_ms"] = max(1, milliseconds(reserve_after, "reserve_after"))
-        if retention:
+        if isinstance(retention, Mapping):
+            queue.update({"retention": retention_fields(retention)} if retention else {})
+        elif retention:
             queue["retention_ms"] = milliseconds(retention, "retention")
         return self.ask(change("POST", "/queues", queue, is_repeatable=True), _queue_of)
 

@@ -26,7 +26,7 @@ _STEP_LISTS = ("steps", "subtasks", "sub_tasks", "tasks")
 _NAMES = ("name", "id")
 _NEEDS = ("needs", "depends_on", "dependencies")
 _TYPES = ("task_type", "type")
-_SPEC_KEYS = ("payload", *sorted(TASK_OPTIONS - {"idempotency_key", "unique"}))
+_SPEC_KEYS = ("payload", *sorted(TASK_OPTIONS - {"idempotency_key", "unique", "retention"}))
 RULE_KEYS = (
     "condition",
     "trigger",

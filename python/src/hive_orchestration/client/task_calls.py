@@ -17,7 +17,7 @@ from ..messages.exchange import QueryValue, Steps, change, get, in_path, millise
 from ..messages.list_filters import Time, life_query
 from ..messages.platform_fields import annotations_of, with_title_first
 from ..messages.records import Id, Items, Record
-from ..messages.specs import ArrayItems, Limits, Spec, converted_spec
+from ..messages.specs import ArrayItems, Limits, Retention, Spec, converted_spec
 from ..messages.states import state_to_set, states_of
 from ..transport.calls import Calls
 from .creating import create_all
@@ -77,6 +77,7 @@ class TaskCalls(Calls):
         current_phase: str = "",
         max_retries: Optional[int] = None,
         name_by: str = "",
+        retention: Optional[Retention] = None,
     ) -> Id:
         """Creates a task and returns its id once it is on disk.
 
@@ -105,6 +106,9 @@ class TaskCalls(Calls):
         combinations are the items; ``ctx.item`` is the one at hand. At most ``max_parallel`` run at a time. Once more
         than ``max_failures`` have failed, a number or a text such as ``"5%"``, nothing more is started. ``exclude``
         removes combinations, and ``include`` adds items. ``name_by`` names the items by a field, or by a template.
+
+        ``retention`` is how long the finished task is kept: one duration, or a dict such as ``{"completed": "1h",
+        "failed": "30d"}``, which can also have ``canceled``. After that, its result is gone and its keys are free.
 
         ``description`` is free text. ``stage`` and ``annotations`` can be changed later, with :meth:`annotate_task`.
         The platform's ``tags``, ``workflow`` and ``current_phase`` become annotations, and its ``max_retries`` is one

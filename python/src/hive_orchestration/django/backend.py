@@ -28,7 +28,7 @@ from .transactions import atomic_aliases
 _OPTIONS = (
     "edition",
     *("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter"),
-    *("run_timeout", "queue_timeout", "total_timeout", "submit_timeout"),
+    *("run_timeout", "queue_timeout", "total_timeout", "submit_timeout", "retention"),
     *("labels", "limits", "resources", "required_capabilities", "worker_selector"),
 )
 

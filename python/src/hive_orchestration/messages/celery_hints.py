@@ -18,6 +18,7 @@ OPTIONS = {
     "time_limit": "use the option run_timeout",
     "soft_time_limit": "use the option run_timeout",
     "rate_limit": "use the option limits, with Client.set_limit(name, rate=...)",
+    "ignore_result": 'use the option retention, as in retention={"completed": "1h"}',
     "acks_late": "write nothing: the task of a lost worker runs again by default",
 }
 

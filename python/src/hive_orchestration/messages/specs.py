@@ -13,6 +13,7 @@ from ..errors import InvalidArgumentError
 from ..resources import request_fields
 from ..values.references import Referable, file_refs_in, input_files, output_specs
 from ..values.step_refs import StepRef, StepResult, source_names
+from .durations import Duration
 from .exchange import milliseconds, with_milliseconds
 from .platform_fields import FIRST_PHASE, annotations_of
 
@@ -23,6 +24,11 @@ ArrayItems = Union[Iterable[Any], Mapping[str, Any], None]
 
 Limits = Sequence[Union[str, Mapping[str, Any]]]
 """What a task asks for: ``"name"``, ``"name:key"``, ``"name:key=units"``, or a dict of these three."""
+
+Retention = Union[Duration, Mapping[str, Duration]]
+"""How long a finished task is kept: one duration, or a dict with any of ``completed``, ``failed`` and ``canceled``."""
+
+_OUTCOMES = ("completed", "failed", "canceled")
 
 _Take = Callable[[str, Any], Any]
 """Removes an option and returns its value, or the given default."""
@@ -86,6 +92,22 @@ def _put_times(spec: Spec, take: _Take) -> None:
         }
     if queue_timeout := take("queue_timeout", 0):
         spec.setdefault("timeouts", {})["queue_ms"] = milliseconds(queue_timeout, "queue_timeout")
+    if (retention := take("retention", None)) not in (None, {}):
+        spec["retention"] = retention_fields(retention)
+
+
+def retention_fields(retention: Retention) -> Dict[str, int]:
+    """The API's Retention. Refuses 0, which the node would take for its default."""
+    by_outcome = retention if isinstance(retention, Mapping) else dict.fromkeys(_OUTCOMES, retention)
+    fields = {}
+    for outcome, duration in by_outcome.items():
+        field = f"retention.{outcome}" if by_outcome is retention else "retention"
+        if outcome not in _OUTCOMES:
+            raise InvalidArgumentError("unknown outcome", field=field, next_step=f"use {', '.join(_OUTCOMES)}")
+        if (duration_ms := milliseconds(duration, field)) < 1000:
+            raise InvalidArgumentError("must be at least 1 s", field=field, next_step="omit it for the default")
+        fields[f"{outcome}_ms"] = duration_ms
+    return fields
 
 
 def _put_scheduling(spec: Spec, take: _Take) -> None:
@@ -127,7 +149,7 @@ _CONVERTERS = {
     for converter, names in (
         (_put_annotations, "annotations tags workflow current_phase"),
         (_put_retry, "max_attempts max_retries backoff backoff_multiplier backoff_max backoff_jitter"),
-        (_put_times, "start_at delay run_timeout total_timeout queue_timeout"),
+        (_put_times, "start_at delay run_timeout total_timeout queue_timeout retention"),
         (_put_scheduling, "required_capabilities resources limits fair_key fair_weight unique"),
         (_put_array, "items items_of name_by max_parallel max_failures exclude include"),
     )

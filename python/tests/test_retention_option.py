@@ -1,0 +1,50 @@
+"""The option ``retention`` of task functions and queues."""
+
+import pytest
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import Hive, InvalidArgumentError, NotFoundError, task
+
+
+def invert(number: int) -> float:
+    return 1 / number
+
+
+@pytest.mark.parametrize("owner", ["task", "queue"])
+def test_completed_tasks_are_purged_while_failed_ones_stay(hive_server, owner):
+    app, retention = Hive("shop", edition=2027), {"completed": "1s", "failed": "30d"}
+    function = app.task(max_attempts=1, retention=retention if owner == "task" else None)(invert)
+    if owner == "queue":
+        app.client.set_queue("default", retention=retention)
+    failed, completed = function.map([0, 1])
+    with app:
+        eventually(lambda: app.client.get_task(completed.task_id) is None, "the completed task is purged")
+    assert failed.status() == "failed"
+    with pytest.raises(NotFoundError):
+        completed.result(SECONDS)
+
+
+def test_the_purge_frees_the_idempotency_key(hive_server):
+    client = hive_server.client
+    first = client.create_task("job", idempotency_key="once", retention={"canceled": "1s"})
+    client.cancel_task(first)
+    eventually(lambda: client.get_task(first) is None, "the task is purged")
+    assert client.create_task("job", idempotency_key="once") != first
+
+
+def test_one_duration_covers_all_outcomes_and_a_step_stays_with_its_plan():
+    app = Hive("shop", edition=2027)
+    function, plan = app.task(retention="2s")(invert), app.plan()
+    assert function.spec_of([1], {})["retention"] == {"completed_ms": 2000, "failed_ms": 2000, "canceled_ms": 2000}
+    plan.call(function, 1)
+    assert "retention" not in plan.document()["steps"][0]["task"]
+
+
+@pytest.mark.parametrize(
+    ("retention", "field"),
+    [(0, "retention"), ("soon", "retention"), ({"failed": 0.5}, "retention.failed"), ({"done": 5}, "retention.done")],
+)
+def test_a_wrong_retention_is_named(retention, field):
+    with pytest.raises(InvalidArgumentError) as refusal:
+        task(retention=retention)(invert).spec_of([1], {})
+    assert refusal.value.field == field
