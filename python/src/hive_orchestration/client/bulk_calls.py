@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Dict, Mapping, Optional
+from typing import Any, Dict, Mapping, Optional, Sequence
 
 from ..messages.durations import Duration
 from ..messages.exchange import change, get, milliseconds, texts_of
@@ -41,6 +41,10 @@ class BulkCalls(Calls):
         version: str = "",
         has_journal: bool = False,
         to_version: Optional[str] = None,
+        reasons: Sequence[str] = (),
+        error_contains: str = "",
+        ran_on_version: str = "",
+        min_failures: int = 0,
     ) -> Record:
         """Begins to ``cancel``, ``retry``, ``purge`` or ``move`` the tasks that match all that is given, as of
         :meth:`list_tasks`. Only those that there are now; each is looked at once.
@@ -57,11 +61,16 @@ class BulkCalls(Calls):
         )
         which: Dict[str, Any] = {
             **texts_of(type=task_type, queue=queue, plan_id=plan_id, title_contains=title_contains, version=version),
+            **texts_of(error_contains=error_contains, ran_on_version=ran_on_version),
             **{name: True for name, is_set in (("is_parked", is_parked), ("has_journal", has_journal)) if is_set},
             **{name: bound for name, bound in life.items() if bound},
         }
         if status:
             which["states"] = list(states_of(status))
+        if reasons:
+            which["reasons"] = [reasons] if isinstance(reasons, str) else list(reasons)
+        if min_failures:
+            which["min_failures"] = min_failures
         if labels:
             which["labels"] = dict(labels)
         body: Dict[str, Any] = {"action": action, "filter": which, "rate": rate, "is_dry_run": is_dry_run}

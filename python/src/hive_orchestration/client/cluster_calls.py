@@ -35,6 +35,15 @@ class ClusterCalls(Calls):
         """The node at a glance: tasks by type and state, workers, slots, events, storage."""
         return self.ask(get("/status"), Record)
 
+    def get_type_stats(self, *, period: Duration = "15m", task_type: str = "") -> Record:
+        """How each task type has done in the last ``period``, of 1 minute to 12 hours, as ``hivectl top`` shows it.
+
+        Each dict in ``types`` has the ``type``, and its ``current`` and ``previous`` figures, such as ``run_p95_ms``
+        and ``attempts_failed``. ``is_failing`` and ``is_slower`` mark those that need attention. With ``task_type``,
+        there is only that type, with a ``series`` for charts. A token with a scope cannot read these figures.
+        """
+        return self.ask(get("/type-stats", {"period_ms": milliseconds(period, "period"), "type": task_type}), Record)
+
     def get_demand(
         self,
         *,

@@ -193,6 +193,11 @@ class TaskCalls(Calls):
         is_parked: bool = False,
         version: str = "",
         has_journal: bool = False,
+        reasons: Sequence[str] = (),
+        error_contains: str = "",
+        ran_on_version: str = "",
+        min_failures: int = 0,
+        slowest_first: bool = False,
     ) -> Items[Task]:
         """Tasks that match all that is given, with payload and result only on request. ``worker_id``: those that it has
         now; ``page_token``: that of the list before.
@@ -201,6 +206,10 @@ class TaskCalls(Calls):
         ``with_counts``: the list's ``counts`` say how many match, whatever ``limit`` is.
         ``label_contains`` searches the values of all labels, ignoring ASCII case. ``is_parked``, ``version`` and
         ``has_journal`` select durable functions: parked ones, those pinned to that worker version, or all of them.
+
+        ``reasons`` are values of a task's ``reason``, such as ``retry_backoff``. ``error_contains`` searches the errors
+        of its recent attempts, ignoring ASCII case, and ``ran_on_version`` their workers' versions. ``min_failures``
+        counts failed attempts. ``slowest_first`` gives one page, ordered by the run time of the latest attempt.
         """
         query: Dict[str, QueryValue] = {
             "state": states_of(status) if status else (),
@@ -217,6 +226,11 @@ class TaskCalls(Calls):
             "is_parked": is_parked,
             "version": version,
             "has_journal": has_journal,
+            "reason": reasons,
+            "error_contains": error_contains,
+            "ran_on_version": ran_on_version,
+            "min_failures": min_failures,
+            "slowest_first": slowest_first,
             "newest_first": newest_first,
             "stage": stage,
             "annotation": [f"{key}={value}" for key, value in (annotations or {}).items()],
@@ -231,11 +245,11 @@ class TaskCalls(Calls):
         }
         return self.run(_list_tasks(query, limit, page_token, with_counts))
 
-    def list_failure_groups(self, *, task_type: str = "") -> Items[Record]:
+    def list_failure_groups(self, *, task_type: str = "", with_retried: bool = False) -> Items[Record]:
         """Failures by their cause, as ``hivectl task failures`` lists them. They include the cleanups and the signals of
         entities that have failed for good. Each group has a ``type``, ``reason``, ``message`` and ``count``, and its
-        newest task as ``task_id``."""
-        request = get("/tasks", {"type": task_type, "with_error_groups": True, "limit": 1})
+        newest task as ``task_id``. ``with_retried`` adds the tasks that are ``retrying``, or have ``recovered``."""
+        request = get("/tasks", {"type": task_type, "with_error_groups": True, "with_retried": with_retried, "limit": 1})
         return self.ask(request, lambda answer: Items(map(Record, answer.get("error_groups", ()))))
 
     def update_task_status(
