@@ -1,12 +1,14 @@
 """What reaches an app's task from outside: the labels of a submit hook, and no other task's context variables."""
 
 import asyncio
+import itertools
+from contextlib import nullcontext
 from contextvars import ContextVar
 
 import pytest
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, Hive, InvalidArgumentError, Submission, Worker, task
+from hive_orchestration import AlreadyExistsError, Context, Hive, InvalidArgumentError, Submission, Worker, task
 from hive_orchestration.testing import eager
 
 tenant = ContextVar("tenant", default="nobody")
@@ -46,6 +48,19 @@ def test_a_submit_hook_labels_each_call_once(hive_server):
     assert function.options["labels"] == {"team": "a"}
     with eager():
         assert function.submit(7).result()["count"] == "7"
+
+
+@pytest.mark.parametrize("mode", [nullcontext, eager])
+def test_the_labels_that_a_hook_adds_may_differ_under_one_idempotency_key(hive_server, mode):
+    app, requests = Hive("shop", edition=2027), itertools.count(1)
+    app.on_submit(lambda submission: submission.labels.update(request=str(next(requests))))
+    function = app.task(idempotency_key="once", labels={"team": "a"})(read_labels)
+    with mode():
+        first, again = function.submit(1), function.submit(1)
+        assert first.task_id == again.task_id
+        assert app.client.get_task(first.task_id).labels == {"team": "a", "request": "1"}
+        with pytest.raises(AlreadyExistsError):
+            function.with_options(labels={"team": "b"}).submit(1)
 
 
 def test_nothing_is_sent_if_a_submit_hook_raises(hive_server):

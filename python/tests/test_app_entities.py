@@ -559,3 +559,15 @@ def test_signals_outlast_an_outage_with_a_killed_worker_and_leader(tmp_path):
         with command(tmp_path, "worker", "bank", "--url", urls):
             assert balance_of(ada) == 111
         client.close()
+
+
+@only_plain
+def test_an_entity_that_is_canceled_before_any_worker_has_run_it_keeps_its_messages(scene):
+    ada = account_of(scene)
+    run = run_of(scene, ada.signal("deposit", 50))
+    run.cancel()
+    with pytest.raises(FailedPreconditionError, match=run.task_id):
+        ada.signal("deposit", 1)
+    scene.client.retry_task(run.task_id)
+    scene.work()
+    assert balance_of(ada) == 50

@@ -26,6 +26,8 @@ from hive_orchestration.client import submit_timeout
 from hive_orchestration.testing import eager
 from hive_orchestration.worker.schedules.declarations import declarations_of
 
+FALLBACK = {"fallback_attempts": 10}
+
 shop = Hive("shop", edition=2027, token="secret")
 
 
@@ -62,7 +64,7 @@ def request_of(function):
         ("task", {"max_attempts": 2}, {"max_attempts": 2}),
         ("task", {"max_retries": 0}, {"max_attempts": 1}),
         ("task", {"backoff": "5s"}, {"backoff": 5}),
-        ("task", {"queue": "mail"}, {"queue": "mail", "max_attempts": 0}),
+        ("task", {"queue": "mail"}, {"queue": "mail"}),
         ("task", {"start_at": "2030-01-31T09:00:00+01:00"}, {"start_at": "2030-01-31T09:00:00+01:00"}),
         ("task", {"unique": "42"}, {"unique": "shop.job:42"}),
         ("task", {"unique": {"key": "42", "for_ms": 9}}, {"unique": {"key": "shop.job:42", "for_ms": 9}}),
@@ -74,18 +76,21 @@ def request_of(function):
 def test_a_request_equals_one_with_written_out_options(kind, given, written_out):
     declared = getattr(Hive("shop", edition=2027), kind)("job", **given)(echo)
     per_call = getattr(Hive("shop", edition=2027), kind)("job")(echo).with_options(**given)
-    expected = request_of(task("shop.job", **{"max_attempts": 10, **written_out})(echo))
+    expected = request_of(task("shop.job", **written_out)(echo))
+    if "max_attempts" not in written_out:
+        expected.setdefault("retry", {}).update(FALLBACK)
     assert request_of(declared) == request_of(per_call) == expected
 
 
 def test_a_function_that_moves_into_an_app_can_keep_its_type_and_keys(app):
     moved = app.task(prefix=False, unique="42")(echo)
-    assert request_of(moved) == request_of(task(echo, max_attempts=10, unique={"key": "42", "is_type_checked": True}))
+    written_out = task(echo, unique={"key": "42", "is_type_checked": True})
+    assert request_of(moved) == {**request_of(written_out), "retry": FALLBACK}
 
 
 def test_a_key_keeps_the_declared_lasting(app):
     order = app.workflow(unique={"lasting": "always"})(echo)
-    assert order.keyed("17")._new_start()["unique"] == {"key": "17", "lasting": "always"}
+    assert order.keyed("17")._new_start()["unique"] == {"key": "17", "lasting": "always", "keeps_signals": True}
     assert request_of(order.with_options(unique="17"))["unique"]["lasting"] == "always"
 
 
@@ -97,15 +102,17 @@ def test_only_plain_functions_join_the_edition_when_they_are_added(app):
 def test_a_plan_is_strict_and_names_its_steps_without_the_app(app):
     plan, written_out = app.plan("p", deadline="1m"), PlanBuilder("p", deadline=60, strict=True)
     plan.call(app.task(echo), 1)
-    written_out.step("echo", "shop.echo", {"value": 1}, max_attempts=10)
-    assert plan.document() == written_out.document()
+    written_out.step("echo", "shop.echo", {"value": 1})
+    expected = written_out.document()
+    expected["steps"][0]["task"]["retry"] = FALLBACK
+    assert plan.document() == expected
 
 
 @pytest.mark.parametrize("app_of_worker", ["shop", ""])
 def test_a_schedule_has_the_prefix_once(app, app_of_worker):
     (declared,) = declarations_of([app.task(every="1h")(echo)], app_of_worker)
     spec = declared.spec
-    assert (spec["name"], spec["task"]["type"], spec["task"]["retry"]) == ("shop.echo",) * 2 + ({"max_attempts": 10},)
+    assert (spec["name"], spec["task"]["type"], spec["task"]["retry"]) == ("shop.echo",) * 2 + (FALLBACK,)
 
 
 def test_the_worker_equals_one_with_written_out_options(app):

@@ -177,7 +177,9 @@ class TestTasks:
         assert celery_delays(lambda: old.plain.delay("OSError")) == []
         assert celery_delays(lambda: old.retried.delay("OSError")) == [180] * 3
         assert hive_delays(new.plain.submit("OSError")) == [1, 2, 4, 8, 16, 32, 60, 60, 60]
-        assert hive_delays(new.plain.with_options(queue="mail").submit("OSError")) == [1, 2]
+        assert len(hive_delays(new.plain.with_options(queue="mail").submit("OSError"))) == 9
+        new.app.client.set_queue("brief", max_attempts=2)
+        assert hive_delays(new.plain.with_options(queue="brief").submit("OSError")) == [1]
         with pytest.raises(WorkerLostError):
             old.plain.delay("crash").get(SECONDS)
         assert hive_delays(new.plain.with_options(max_attempts=2).submit("crash")) == [1]

@@ -92,3 +92,8 @@ class AppKeyedHandle(KeyedHandle):
 
     def _message_target(self) -> Target:
         return Target(unique_key=self.key, runs_eagerly=True)
+
+    def _new_start(self) -> Spec:
+        """Until a worker has run it, the node cannot know that a cancel must not drop the task's messages."""
+        spec = super()._new_start()
+        return {**spec, "unique": {**spec.get("unique", {}), "key": self.key, "keeps_signals": True}}

@@ -71,9 +71,8 @@ def options_of_call(options: Mapping[str, Any], key_prefix: str, *, hashes_key: 
     """The options with the edition's retries, and with ``key_prefix`` before the unique key. A key without a prefix
     refuses a holder of another type. If it is too long, it is hashed only with ``hashes_key``."""
     chosen = dict(options)
-    has_retries = any(options.get(name) is not None for name in ("max_attempts", "max_retries"))
-    if not has_retries and not options.get("queue"):  # Retries that are sent would override those of the queue.
-        chosen["max_attempts"] = _MAX_ATTEMPTS
+    if all(options.get(name) is None for name in ("max_attempts", "max_retries")):
+        chosen["_fallback_attempts"] = _MAX_ATTEMPTS
     if unique := options.get("unique"):
         settings = unique if isinstance(unique, Mapping) else {"key": unique}
         chosen["unique"] = _unique_of(settings, key_prefix, hashes_key=hashes_key)

@@ -35,8 +35,13 @@ def check_hook(hook: SubmitHook) -> None:
 
 
 def run_hooks(hooks: Sequence[SubmitHook], task_type: str, payload: Any, options: Mapping[str, Any]) -> dict[str, Any]:
-    """The options of a call, with the labels that the hooks have chosen. Raises what a hook raises."""
-    submission = Submission(task_type, payload, dict(options.get("labels") or {}))
+    """The options of a call, with the labels that the hooks have chosen. Raises what a hook raises.
+
+    Those that they add can differ between two calls with one idempotency key."""
+    given = dict(options.get("labels") or {})
+    submission = Submission(task_type, payload, dict(given))
     for hook in hooks:
         hook(submission)
-    return {**options, "labels": submission.labels}
+    labels = {name: value for name, value in submission.labels.items() if name in given}
+    added = {name: value for name, value in submission.labels.items() if name not in given}
+    return {**options, "labels": labels, "_context_labels": added}

@@ -13,7 +13,7 @@ from ..errors import InvalidArgumentError
 from ..messages import planner_document as planner
 from ..messages.exchange import with_milliseconds
 from ..values.step_refs import source_names
-from .task_calls import TASK_OPTIONS, task_spec
+from .task_calls import SPEC_OPTIONS, task_spec
 
 PlanLike = Union[Mapping[str, Any], Sequence[Any]]
 """A document, or a list of steps."""
@@ -26,7 +26,7 @@ _STEP_LISTS = ("steps", "subtasks", "sub_tasks", "tasks")
 _NAMES = ("name", "id")
 _NEEDS = ("needs", "depends_on", "dependencies")
 _TYPES = ("task_type", "type")
-_SPEC_KEYS = ("payload", *sorted(TASK_OPTIONS - {"idempotency_key", "unique", "retention"}))
+_SPEC_KEYS = ("payload", *sorted(SPEC_OPTIONS - {"idempotency_key", "unique", "retention"}))
 RULE_KEYS = (
     "condition",
     "trigger",
@@ -90,9 +90,8 @@ def _step(step: Mapping[str, Any], path: str) -> Dict[str, Any]:
         raise InvalidArgumentError(f"must be a dict, got {step!r}", field=path)
     unknown = [key for key in step if key not in STEP_KEYS]
     if unknown:
-        raise InvalidArgumentError(
-            "unknown key", field=f"{path}.{unknown[0]}", next_step=f"valid keys are {', '.join(sorted(STEP_KEYS))}"
-        )
+        valid = ", ".join(key for key in sorted(STEP_KEYS) if not key.startswith("_"))
+        raise InvalidArgumentError("unknown key", field=f"{path}.{unknown[0]}", next_step=f"valid keys are {valid}")
     name = _first(step, _NAMES)
     if name in (None, ""):
         raise InvalidArgumentError("is missing", field=f"{path}.name", next_step="give each step a unique name")

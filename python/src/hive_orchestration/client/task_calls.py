@@ -380,13 +380,16 @@ _DEFAULTS = [(one.name, one.default) for one in inspect.signature(TaskCalls.crea
 TASK_OPTIONS = frozenset((*dict(_DEFAULTS), "files", "outputs", "cache", "items_of"))
 """The keywords of :meth:`TaskCalls.create_task`, and those that only task functions and steps use."""
 
+SPEC_OPTIONS = TASK_OPTIONS | {"_fallback_attempts", "_context_labels"}
+"""Also those that only the edition and submit hooks set."""
+
 _MAP_OPTIONS = frozenset(("labels", "worker_selector", "prefer"))
 
 
 def task_spec(task_type: str, payload: Any = None, **options: Any) -> Spec:
-    """A TaskSpec. Raises TypeError for a keyword that is not in ``TASK_OPTIONS``."""
-    if options and not options.keys() <= TASK_OPTIONS:
-        raise TypeError(f"task_spec() got an unexpected keyword argument {min(options.keys() - TASK_OPTIONS)!r}")
+    """A TaskSpec. Raises TypeError for a keyword that is not in ``SPEC_OPTIONS``."""
+    if options and not options.keys() <= SPEC_OPTIONS:
+        raise TypeError(f"task_spec() got an unexpected keyword argument {min(options.keys() - SPEC_OPTIONS)!r}")
     return _spec_of(task_type, payload, options)
 
 

@@ -16,6 +16,7 @@ from ..context import Context
 from ..context.durable_calls import NO_DEFAULT
 from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..files.renewal import renew_for_journal
+from ..messages.app_fields import without_app_fields
 from ..messages.durations import Duration
 from ..messages.entries import (
     APPROVAL,
@@ -323,7 +324,8 @@ class Front:
         body = None
         if self.caller.begin(driver, call, spellings_of(journal, target, *child.arguments)):
             try:
-                body = {"call": _snapshot(child.call(), journal)}
+                request = child.call() if journal.policy.has_undo else without_app_fields(child.call())  # an older node
+                body = {"call": _snapshot(request, journal)}
             except Exception:
                 with journal as machine:  # a recorded call needs no encoding, and its files may be long gone
                     machine.match_deferred()

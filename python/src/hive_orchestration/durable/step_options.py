@@ -10,7 +10,6 @@ from typing import Any, Callable, NamedTuple
 
 from ..authoring.edition import check_options
 from ..errors import InvalidArgumentError
-from ..messages.entries import DEFAULT_ATTEMPTS
 from ..messages.exchange import milliseconds
 from ..messages.specs import _retry
 from ..values.hints import signature_of
@@ -77,11 +76,11 @@ class StepOptions:
         return _retry(*(given.get(option, 0) for option in _RETRY_OPTIONS))
 
     def _inherited_retry(self, *, persists: bool) -> dict[str, int]:
-        """The function's declared policy. The task's sender can lower its attempts."""
+        """The function's declared policy. The task's sender or queue can lower its attempts."""
         journal = self._journal
         retry = dict(journal.declared_retry)
-        sent = journal.context._assignment["spec"].get("retry", {}).get("max_attempts")
-        chosen = retry.pop("max_attempts", 0), 0 if sent == DEFAULT_ATTEMPTS else sent
+        sent = journal.context._assignment["spec"].get("retry", {})
+        chosen = retry.pop("max_attempts", 0), 0 if sent.get("has_default_attempts") else sent.get("max_attempts")
         if not (persists and journal.policy.has_node):  # local tries have no pause, and must end
             retry["max_attempts"] = min(filter(None, chosen), default=journal.policy.step_attempts)
         return retry

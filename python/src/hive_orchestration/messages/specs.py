@@ -70,6 +70,13 @@ def _put_retry(spec: Spec, take: _Take) -> None:
     backoff = take("backoff", 0), take("backoff_multiplier", 0), take("backoff_max", 0), take("backoff_jitter", 0)
     if max_attempts or any(backoff):
         spec["retry"] = _retry(max_attempts, *backoff)
+    if fallback := take("_fallback_attempts", 0):
+        spec.setdefault("retry", {})["fallback_attempts"] = fallback
+
+
+def _put_context_labels(spec: Spec, take: _Take) -> None:
+    if labels := take("_context_labels", None):
+        spec["context_labels"] = labels
 
 
 def retry_policy(options: Mapping[str, Any]) -> Dict[str, int]:
@@ -105,7 +112,7 @@ def retention_fields(retention: Retention) -> Dict[str, int]:
         if outcome not in _OUTCOMES:
             raise InvalidArgumentError("unknown outcome", field=field, next_step=f"use {', '.join(_OUTCOMES)}")
         if (duration_ms := milliseconds(duration, field)) < 1000:
-            raise InvalidArgumentError("must be at least 1 s", field=field, next_step="omit it for the default")
+            raise InvalidArgumentError("must be at least 1 second", field=field, next_step="omit it for the default")
         fields[f"{outcome}_ms"] = duration_ms
     return fields
 
@@ -149,6 +156,8 @@ _CONVERTERS = {
     for converter, names in (
         (_put_annotations, "annotations tags workflow current_phase"),
         (_put_retry, "max_attempts max_retries backoff backoff_multiplier backoff_max backoff_jitter"),
+        (_put_retry, "_fallback_attempts"),
+        (_put_context_labels, "_context_labels"),
         (_put_times, "start_at delay run_timeout total_timeout queue_timeout retention"),
         (_put_scheduling, "required_capabilities resources limits fair_key fair_weight unique"),
         (_put_array, "items items_of name_by max_parallel max_failures exclude include"),

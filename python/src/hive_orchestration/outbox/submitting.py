@@ -108,7 +108,8 @@ def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, st
     # A node that needs room first purges tasks whose keys look generated. The prefix makes this one count as chosen.
     key = checked_key(chosen_key or f"outbox-{secrets.token_hex(16)}", "idempotency_key")
     labels = spec.get("labels", {})
-    if KEY_LABEL in labels or len(labels) > _LABELS_MAX:
+    names = {*labels, *spec.get("context_labels", ())}
+    if KEY_LABEL in names or len(names) > _LABELS_MAX:
         raise InvalidArgumentError(
             f"can have at most {_LABELS_MAX} entries, and none named {KEY_LABEL}, which the outbox adds", field="labels"
         )

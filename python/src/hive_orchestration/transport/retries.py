@@ -20,7 +20,7 @@ from ..errors import (
     UnavailableError,
     is_newer_field,
 )
-from ..messages import source_hashes, type_modules
+from ..messages import app_fields, source_hashes, type_modules
 from ..messages.exchange import Request, encode, new_call_id, seconds_text
 
 _log = logging.getLogger("hive_orchestration")
@@ -124,7 +124,7 @@ class Tries:
         if is_module and self._omit_modules():
             self._nodes.omits_modules_until = time.monotonic() + _OMIT_MODULES_SECONDS
             return 0.0
-        if is_newer_field(failure) and failure.field.endswith(source_hashes.FIELD) and self._omit_source_hashes():
+        if is_newer_field(failure) and self._omit_field(failure.field):
             return 0.0
         if not self._may_repeat(failure):
             raise failure
@@ -157,9 +157,14 @@ class Tries:
         """Whether that has changed the request."""
         return self._replace_body(type_modules.body_without_modules(self.request))
 
-    def _omit_source_hashes(self) -> bool:
-        """The refusal is not remembered, so that the first plan after an upgrade has its hashes."""
-        return self._replace_body(encode(source_hashes.without_source_hashes(json.loads(self.request.body or b"{}"))))
+    def _omit_field(self, field: str) -> bool:
+        """The refusal is not remembered, so that the first request after an upgrade has all its fields."""
+        body = json.loads(self.request.body or b"{}")
+        if field.endswith(app_fields.FIELDS):
+            return self._replace_body(encode(app_fields.without_app_fields(body)))
+        if field.endswith(source_hashes.FIELD):
+            return self._replace_body(encode(source_hashes.without_source_hashes(body)))
+        return False
 
     def _replace_body(self, body: bytes | None) -> bool:
         if body == self.request.body:

@@ -111,8 +111,8 @@ class Hive(Worker):
         """Makes a function a task of this app: ``@app.task``, or ``@app.task("resize", run_timeout="5m")``.
 
         Its type is ``APP.NAME``, where the name is the function's unless given. Arguments and results must fit their
-        annotations. A task can run more than once. It gets 10 attempts over about four minutes, unless it has
-        ``max_attempts`` or a ``queue``; ``TaskError(message, is_retryable=False)`` fails it at once. A ``unique`` key
+        annotations. A task can run more than once. It gets 10 attempts over about four minutes, unless it or its
+        queue sets ``max_attempts``; ``TaskError(message, is_retryable=False)`` fails it at once. A ``unique`` key
         is sent as ``TYPE:KEY``. For ``ctx.step`` and other journal calls, use :meth:`workflow`.
 
         With ``prefix=False``, a function that moves into the app keeps its type, keys and schedule. The other options

@@ -106,6 +106,7 @@ async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Ha
 
 def _expect_messages(function: TaskFunction[Any, Any, Any]) -> None:
     def start(spec: Spec, waiting: List[SentMessage]) -> Tuple[MailboxLink, Resume]:
+        spec = _as_stored(spec)
         link = MailboxLink(waiting, max_attempts=_attempts_max(spec), run_in_place=run_in_place)
         task, current_spec = _begin(spec, {}), dict(spec)
 
@@ -179,7 +180,7 @@ def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
 
 
 def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec) -> Attempts:
-    sent = encode(spec)
+    sent = encode(_as_stored(spec))
     if (earlier := _task_of_key(function, json.loads(sent))) is not None:
         return earlier
     fan_out = json.loads(sent).get("fan_out")
@@ -209,12 +210,28 @@ def _task_of_key(function: TaskFunction[Any, Any, Any], spec: Spec) -> Optional[
     if not function.durable.has_edition:
         _log.warning("eager mode runs a task that a node would not create: %s has its idempotency key", earlier["id"])
         return None
-    untraced = {"trace_parent": "", "trace_state": ""}
-    if {**earlier["spec"], **untraced} == {**spec, **untraced}:
+    if _content_of(earlier["spec"]) == _content_of(spec):
         return Task.of(earlier)
     raise AlreadyExistsError(
         f"was used for {earlier['id']}, which is a different task", field="idempotency_key", next_step="use a new key"
     )
+
+
+def _as_stored(spec: Spec) -> Spec:
+    """Applies the context labels and the fallback attempts, as a node does."""
+    stored = dict(spec)
+    if added := spec.get("context_labels"):
+        stored["labels"] = {**added, **spec.get("labels", {})}
+    if fallback := spec.get("retry", {}).get("fallback_attempts"):
+        stored["retry"] = {"max_attempts": fallback, **spec["retry"]}
+    return stored
+
+
+def _content_of(spec: Spec) -> Spec:
+    """The part of a stored spec that must be equal in calls with one idempotency key."""
+    added = spec.get("context_labels", ())
+    labels = {name: value for name, value in spec.get("labels", {}).items() if name not in added}
+    return {**spec, "labels": labels, "context_labels": None, "trace_parent": "", "trace_state": ""}
 
 
 def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
