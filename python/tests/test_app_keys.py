@@ -3,9 +3,10 @@
 import asyncio
 
 import pytest
+from outbox_scene import Database
 from waiting_for import SECONDS
 
-from hive_orchestration import Hive, InvalidArgumentError, task
+from hive_orchestration import Hive, InvalidArgumentError, outbox, task
 from hive_orchestration.testing import eager
 
 PATH = "/scans/" + "ü" * 200
@@ -45,6 +46,38 @@ def test_an_ended_task_is_found_only_if_it_keeps_its_key(app):
             publish.with_options(unique={"key": lasting, "lasting": lasting}).submit().result(SECONDS)
     assert app.client.find_task("active") is None
     assert app.client.find_task("always").result == 7
+
+
+def test_a_running_task_that_has_freed_its_key_is_not_found(app):
+    @app.workflow(unique={"key": "17", "lasting": "waiting"})
+    def order(ctx):
+        ctx.publish("stage", "begun")
+        ctx.signal("paid")
+
+    run = order.submit()
+    with app:
+        assert "begun" in run.watch("stage", timeout=SECONDS)
+    assert order.find("17") is None
+
+
+def test_eager_mode_finds_a_keyed_run_until_it_ends():
+    order = Hive("shop", edition=2027).workflow("order")(lambda ctx: [ctx.signal("paid"), ctx.signal("sent")])
+    with eager():
+        assert order.keyed("17").signal("paid").task_id == order.find("17").task_id
+        order.keyed("17").signal("sent")
+        assert order.find("17") is None
+
+
+def test_a_merged_outbox_row_leads_to_the_kept_task_even_if_it_is_relayed_again(app, tmp_path):
+    function, database = app.task(unique="42")(consume), Database("sqlite", tmp_path)
+    kept = function.submit("first")
+    for _ in range(2):
+        with database.transaction() as connection:
+            key = outbox.submit(connection, function.with_options(idempotency_key="row"), "second")
+        assert outbox.Relay(database.url).drain() == 1
+        with app:
+            assert database.call(outbox.find, key, function).result(SECONDS) == "first"
+    assert [one.id for one in app.client.list_tasks()] == [kept.task_id]
 
 
 def test_a_lookup_checks_its_key_and_needs_no_node_in_eager_mode():

@@ -4,11 +4,12 @@ import os
 from pathlib import Path
 
 import pytest
+from outbox_scene import Database
 from release_packages import TODAY
 from release_scene import Scene
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError
+from hive_orchestration import Hive, InvalidArgumentError, Worker, outbox, task, workflow
 
 
 @pytest.fixture
@@ -43,3 +44,49 @@ def test_an_app_runs_tasks_at_once_and_workflows_after_an_upgrade(scene, caplog,
         assert run.status() == "queued"
         scene.start_node()
         assert run.result(SECONDS) == 5
+
+
+def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path):
+    app, database = Hive("shop", edition=2027, url=scene.node.url), Database("sqlite", tmp_path)
+    app.on_submit(lambda submission: submission.labels.update(tenant="acme"))
+    ship = app.task("ship")(lambda ctx: ctx.labels["tenant"])
+    released = workflow("released")(lambda ctx: ctx.call(ship)).with_options(client=app.client)
+    app.add(released)
+    plan = app.plan()
+    plan.call(ship)
+    with database.transaction() as connection:
+        key = outbox.submit(connection, ship.with_options(unique="17"))
+        outbox.submit(connection, ship.with_options(retention="1h"))
+    assert outbox.Relay(database.url, client=app.client).drain() == 1
+    assert database.counts() == (1, 0)
+    with app:
+        handles = ship.submit(), plan.submit(), released.submit(), database.call(outbox.find, key, ship)
+        assert [handle.result(SECONDS) for handle in handles] == ["acme"] * 4
+    for call in (lambda: ship.find("17"), ship.with_options(retention="1h").submit):
+        with pytest.raises(InvalidArgumentError, match=r"needs release 1\.3\.0"):
+            call()
+
+
+def test_an_idempotency_key_holds_across_the_upgrade(scene):
+    ship = Hive("shop", edition=2027, url=scene.node.url).task("ship", idempotency_key="once")(lambda: None)
+    first = ship.submit()
+    scene.start_node()
+    assert ship.submit().task_id == first.task_id
+
+
+def test_only_a_worker_without_a_scope_pauses_a_schedule(scene, caplog):
+    client = scene.node.client
+    scoped = client.create_token("scoped", "submitter", task_types=["clean"]).secret
+
+    def deploy(every, token=None):
+        return Worker(tasks=[task("clean", every=every)(lambda: None)], url=scene.node.url, submitter_token=token)
+
+    with deploy("1h"):
+        eventually(client.list_schedules, "the schedule exists")
+    with deploy(None, scoped):
+        eventually(lambda: "no longer in the code" in caplog.text, "the worker only warns")
+    assert not client.get_schedule("clean").is_paused
+    with deploy(None):
+        eventually(lambda: client.get_schedule("clean").is_paused, "the schedule is paused")
+    with deploy("1h"):
+        eventually(lambda: not client.get_schedule("clean").is_paused, "the schedule is resumed")

@@ -61,15 +61,9 @@ class Target:
 
 def holder_of(unique_key: str) -> Steps[Task | None]:
     """The task that holds a unique key; None if the key is free."""
-    target = Target(unique_key=checked_key(unique_key, "unique_key"), runs_eagerly=True)
-    try:
-        published = yield from target.read("published", {}, None)
-        answer = yield from once(get(f"/tasks/{published['task_id']}"))
-    except NotFoundError:
-        return None
-    # For a free key, the node names the last holder that has published something.
-    task, lasting = Task.of(answer), answer["spec"].get("unique", {}).get("lasting")
-    return task if not task.is_final or lasting == "always" else None
+    key = checked_key(unique_key, "unique_key")
+    page = yield from once(get("/tasks", {"unique_key": key, "with_payload": True, "with_result": True}))
+    return next(map(Task.of, page["tasks"]), None)
 
 
 def checked_key(key: str, field: str) -> str:

@@ -18,6 +18,7 @@ from ..errors import InvalidArgumentError, NotFoundError, PermissionDeniedError
 from ..messages.durations import seconds_of
 from ..messages.exchange import Steps, get, in_path, once
 from ..messages.specs import Spec
+from ..outbox.finding import task_of_key
 from .declared import TYPE_BYTES_MAX, declare, find_task
 from .deferred import defer, find_unsent, is_key
 from .results import aware, payload_of, ready_result, set_fields, stored_result, unsent_result
@@ -140,9 +141,8 @@ class HiveBackend(BaseTaskBackend):
 
 def _read_task(result_id: str) -> Steps[Any]:
     if is_key(result_id):
-        holder = yield from once(get("/published", {"unique_key": result_id}))
-        result_id = holder["task_id"]
-    return (yield from once(get(f"/tasks/{in_path(result_id, 'result_id')}")))
+        return task_of_key(result_id, with_values=True)
+    return once(get(f"/tasks/{in_path(result_id, 'result_id')}"))
 
 
 def _declared_task(result_id: str, spec: Spec) -> Task:

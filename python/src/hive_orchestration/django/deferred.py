@@ -1,7 +1,7 @@
 """Holds a task that is enqueued inside ``atomic`` until the commit.
 
-The node has not given such a task an id yet. Its result's id is therefore a unique key, by which the node finds it
-later. The key also tells which database has the task's outbox row.
+The node has not given such a task an id yet. Its result's id is therefore its idempotency key, by which the node finds
+it later. The key also tells which database has the task's outbox row.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from django.db import connections, transaction
 from ..messages.specs import Spec
 from ..outbox import submitting
 from ..outbox.connections import Sql, execute
+from ..outbox.table import KEY_LABEL
 from .calls import snapshot
 from .relaying import outbox_aliases
 
@@ -61,13 +62,13 @@ def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) ->
     aliases = writable or aliases  # a read-only transaction has no rows that the task must wait for
     home = next(filter(_has_outbox, writable), "")
     key = _key_prefix(home) + secrets.token_hex(16)
-    spec = snapshot({**spec, "unique": {"key": key, "lasting": "always"}})
+    spec = snapshot({**spec, "idempotency_key": key})
 
     def deliver() -> None:
         if home:
             submitting.submit_spec(connections[home], spec, key=key, has_edition=True)
         else:
-            send(spec)
+            send({**spec, "labels": {**spec.get("labels", {}), KEY_LABEL: key}})  # an older node finds it by this label
 
     if home and len(aliases) == 1:
         deliver()
@@ -85,7 +86,7 @@ def is_key(result_id: object) -> bool:
 
 def result_id_of(task_id: str, spec: Mapping[str, Any]) -> str:
     """The id that ``enqueue`` has returned for this task."""
-    key: str = spec.get("unique", {}).get("key", "")
+    key: str = spec.get("idempotency_key", "")
     return key if is_key(key) else task_id
 
 

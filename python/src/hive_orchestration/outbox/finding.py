@@ -8,7 +8,7 @@ from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
 from ..client import Client, get_client
 from ..client.handles import Handle
-from ..errors import FailedPreconditionError, NotFoundError
+from ..errors import FailedPreconditionError, InvalidArgumentError, NotFoundError
 from ..messages.exchange import Steps, get, once
 from ..messages.records import EAGER_PREFIX
 from .connections import Rows, Sql, execute, execute_async
@@ -30,7 +30,7 @@ def find(
     """The handle of the task that ``key`` created, or None while its row waits for a relay.
 
     With ``function``, the result has its annotated type. Raises :class:`SetAsideError`, or NotFoundError if there is
-    neither a row nor a task. The node searches from its newest task, so keep the handle's ``task_id`` for later use.
+    neither a row nor a task. If a unique key has merged an app's row into another task, this finds that task.
     """
     if _is_waiting(key, execute(connection, _ROW_OF_KEY, key=checked_key(key, "key"))):
         return None
@@ -56,8 +56,28 @@ def _is_waiting(key: str, rows: Rows) -> bool:
 
 
 def _search(key: str, function: TaskFunction[Any, Any, Any] | None, client: Client) -> Steps[Handle[Any]]:
-    if tasks.submit_hook is not None and key.startswith(EAGER_PREFIX):
-        return function.handle(key, client) if function else Handle(key, client)
+    is_eager = tasks.submit_hook is not None and key.startswith(EAGER_PREFIX)
+    task_id = key if is_eager else (yield from task_of_key(key))["id"]
+    return function.handle(task_id, client) if function else Handle(task_id, client)
+
+
+def task_of_key(key: str, *, with_values: bool = False) -> Steps[Any]:
+    """The task of a row's key, as the API has it. Raises NotFoundError."""
+    parts = {"with_payload": with_values, "with_result": with_values}
+    try:
+        found = (yield from once(get("/tasks", {"idempotency_key": key, **parts})))["tasks"]
+    except (InvalidArgumentError, FailedPreconditionError):  # a node is older than release 1.3.0
+        found = yield from _tasks_by_label(key)
+    if not found:
+        raise NotFoundError(
+            f"no outbox row or task has the key {key!r}",
+            field="key",
+            next_step="its transaction has not committed, its task was purged, or another task held its unique key",
+        )
+    return found[0]
+
+
+def _tasks_by_label(key: str) -> Steps[list[Any]]:
     query: dict[str, Any] = {"label": f"{KEY_LABEL}={key}", "newest_first": True, "limit": 1}
     while True:
         page = yield from once(get("/tasks", query))
@@ -65,11 +85,7 @@ def _search(key: str, function: TaskFunction[Any, Any, Any] | None, client: Clie
             # A rerun copies the labels of its original, but not the idempotency key.
             if task["spec"].get("idempotency_key") == key:
                 task_id = task.get("array_task_id") or task["id"]  # an item has its array's labels and key
-                return function.handle(task_id, client) if function else Handle(task_id, client)
+                return [(yield from once(get(f"/tasks/{task_id}")))]
         query["page_token"] = page.get("next_page_token")
         if not query["page_token"]:
-            raise NotFoundError(
-                f"no outbox row or task has the key {key!r}",
-                field="key",
-                next_step="its transaction has not committed, its task was purged, or another task held its unique key",
-            )
+            return []

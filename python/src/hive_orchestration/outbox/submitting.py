@@ -114,6 +114,8 @@ def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, st
             f"can have at most {_LABELS_MAX} entries, and none named {KEY_LABEL}, which the outbox adds", field="labels"
         )
     spec.update(idempotency_key=key, labels={**labels, KEY_LABEL: key})
+    if has_edition and "unique" in spec:
+        spec["keeps_merged_key"] = True
     _make_start_absolute(spec)
     request = Creation(spec).spec
     if len(request) > REQUEST_BYTES_MAX:

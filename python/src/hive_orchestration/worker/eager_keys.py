@@ -146,6 +146,10 @@ class Mailbox:
         answer = {"task_id": task_id, "count": message.count, "is_replay": is_replay, "has_started": has_started}
         return {**answer, "reply": self._reply_to(message)} if is_request else answer
 
+    def holder(self) -> Task | None:
+        """The run that holds the key now."""
+        return None if self.task is None or (self.task.is_final and self._may_start_again()) else self.task
+
     def _accept(self, body: Mapping[str, Any]) -> SentMessage:
         task = self.task
         if task is not None and not task.is_final and task.task_type != body["start"]["type"]:

@@ -214,6 +214,10 @@ class EagerStore:
             return {"task_id": task_id, "status": status}
 
     def _list(self, query: Query) -> Optional[Reply]:
+        if self._blocks and "unique_key" in query:
+            mailbox = self._mailboxes.get(query["unique_key"][0])
+            holder = mailbox.holder() if mailbox else None
+            return _reply({"tasks": [json.loads(self._find(holder.id).task)] if holder else []})
         owners = [one for name in ("array_id", "parent_task_id", "plan_id") for one in query.get(name, ())]
         if not any(owner.startswith(EAGER_PREFIX) for owner in owners):
             if self._tasks:
