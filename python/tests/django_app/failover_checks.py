@@ -4,6 +4,7 @@ import os
 import signal
 from pathlib import Path
 
+from django.db import transaction
 from django_project import SECONDS, wait_for
 from shop.tasks import held
 
@@ -21,16 +22,26 @@ def outcome_of(enqueued):
 
 def check_failover(leader_pid):
     set_submit_timeout(SECONDS)  # a loaded machine can need more than the default
-    Path("finished.go").touch()
+    for name in ("relayed", "finished", "committed", "dropped"):
+        Path(f"{name}.go").touch()
+    deferred = held.using(backend="edition")
+    with transaction.atomic():
+        relayed = deferred.enqueue("relayed")
+    assert outcome_of(relayed) == ("RELAYED", 1)
     finished = held.enqueue("finished")
     assert outcome_of(finished) == ("FINISHED", 1)
     running = held.enqueue("running")
     wait_for(lambda: "running" in Path("runs").read_text())
 
-    os.kill(leader_pid, signal.SIGKILL)
+    with transaction.atomic():  # the relay gets this row while there is no leader
+        committed = deferred.enqueue("committed")
+        os.kill(leader_pid, signal.SIGKILL)
+        with transaction.atomic():
+            deferred.enqueue("dropped")
+            transaction.set_rollback(True)
     later = held.enqueue("later")
     Path("running.go").touch()
     Path("later.go").touch()
 
-    outcomes = [outcome_of(one) for one in (finished, running, later)]
-    assert outcomes == [("FINISHED", 1), ("RUNNING", 1), ("LATER", 1)], outcomes
+    outcomes = [outcome_of(one) for one in (finished, running, later, relayed, committed)]
+    assert outcomes == [("FINISHED", 1), ("RUNNING", 1), ("LATER", 1), ("RELAYED", 1), ("COMMITTED", 1)], outcomes
