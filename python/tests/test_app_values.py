@@ -370,6 +370,18 @@ def test_a_type_that_overwrites_its_default_is_an_error():
         decoded({"/id": "first"}, Stamped, {})
 
 
+@pytest.mark.parametrize(
+    ("value", "error"),
+    [([datetime(2027, 3, 27, tzinfo=ZoneInfo("Europe/Oslo"))], "lose its time zone"), ({7: "x"}, "strings as keys")],
+)
+def test_an_apps_handles_refuse_a_value_that_would_change_on_the_way(hive_eager, value, error):
+    function = Hive("shop", edition=2027).workflow("remind")(lambda: None)
+    run, keyed = function.submit(), function.keyed("ada")
+    for send in (run.signal, run.request, keyed.signal, keyed.request, lambda name, data: run.approve(name, data=data)):
+        with pytest.raises(InvalidArgumentError, match=error):
+            send("when", value)
+
+
 def test_a_named_time_zone_is_never_lost_silently(hive_eager):
     oslo = datetime(2027, 3, 27, 9, tzinfo=ZoneInfo("Europe/Oslo"))
 
@@ -418,7 +430,7 @@ def test_an_entitys_restarts_keep_its_defaults(scene):
 
     scene.work()
     assert [run.request("get", timeout=SECONDS) for _ in range(3)] == [first] * 3
-    assert run.journal().generation > 1
+    assert "hive.defaults" in scene.client.get_task(run.task_id).payload
     run.signal("reset")
     assert run.request("get", timeout=SECONDS) == [first[0], 7]
     damaged = till.handle(scene.client.create_task("till", {"event": {}, "hive.defaults": 1}))

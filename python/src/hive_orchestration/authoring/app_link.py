@@ -9,11 +9,13 @@ from typing import Any, Callable
 
 from ..client import Client, KeyedHandle, get_client
 from ..client.handles import Handle
-from ..client.sending import send_signal
+from ..client.messaging import Messaging
+from ..client.sending import Message, send_signal
 from ..client.targets import Target, checked_key
 from ..messages.records import Record
 from ..messages.specs import Spec
 from ..values.codec import Codec
+from ..values.losses import check_losses
 from ..values.references import files_at
 from .submission import SubmitHook
 
@@ -58,7 +60,15 @@ class _OwnClient(Client):
         return files_at(self)
 
 
-class AppHandle(Handle[Any]):
+class _CheckedMessaging(Messaging):
+    """Refuses the values that ``ctx.send`` refuses."""
+
+    def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
+        check_losses(value, f"the message {name}")
+        return super()._message(name, value, idempotency_key, is_request=is_request)
+
+
+class AppHandle(_CheckedMessaging, Handle[Any]):
     """The handle of a task of an app's function, whose ``submit_timeout`` also limits the sending of messages."""
 
     def __init__(self, task_id: str, client: Client, codec: Codec | None, submit_timeout: float | None) -> None:
@@ -69,11 +79,16 @@ class AppHandle(Handle[Any]):
         """Sends the task a signal; see :meth:`Client.signal_task`."""
         return send_signal(self._message(name, value, idempotency_key, is_request=False))
 
+    def approve(self, name: str = "", *, reject: bool = False, data: Any = None, message: str = "") -> Record:
+        """Answers an open approval; see :meth:`Handle.approve`."""
+        check_losses(data, f"the answer to {name}", "data")
+        return super().approve(name, reject=reject, data=data, message=message)
+
     def _of_other_task(self, task_id: str) -> AppHandle:
         return AppHandle(task_id, self.client, self._codec, self._submit_timeout)
 
 
-class AppKeyedHandle(KeyedHandle):
+class AppKeyedHandle(_CheckedMessaging, KeyedHandle):
     """The keyed handle of an app's function. It looks for its client at each call, so a module can create it before a
     test or a command has chosen the node."""
 

@@ -37,8 +37,7 @@ from ..messages.entries import (
 from ..messages.exchange import encode, signed_milliseconds
 from ..messages.specs import _names, _put_payload, _time_text
 from ..reports.failures import sendable
-from ..values.dict_keys import check_keys
-from ..values.time_zones import check_zones
+from ..values.losses import check_losses
 from . import groups, values
 from .caller import Caller
 from .changed_arguments import Argument, ChangedArguments
@@ -433,13 +432,7 @@ class Front:
         return next(filter(None, causes), "")
 
     def _check_losses(self, value: Any, subject: str, field: str = "value") -> None:
-        if self.journal.policy.refuses_misuse:
-            check_zones(value, field)
-        try:
-            check_keys(value, field, subject, is_error=self.journal.policy.refuses_misuse)
-        except InvalidArgumentError as failure:  # the receiver's annotation is unknown here
-            failure._reword(next_step="use strings as keys")
-            raise
+        check_losses(value, subject, field, is_error=self.journal.policy.refuses_misuse)
 
     def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
         """A step without an effect needs no body, and only one record."""
