@@ -21,7 +21,11 @@ def app(hive_server):
     return Hive("shop", edition=2027)
 
 
-@pytest.mark.parametrize(("key", "prefix"), [("42", True), (PATH, True), (PATH, False)], ids=["short", "long", "bare"])
+@pytest.mark.parametrize(
+    ("key", "prefix"),
+    [("42", True), (PATH, True), (PATH, False), ("a\nb", True)],
+    ids=["short", "long", "bare", "control"],
+)
 def test_a_function_finds_the_task_that_holds_a_key(app, key, prefix):
     function = app.task(prefix=prefix)(consume)
     assert function.find(key) is None
@@ -30,6 +34,7 @@ def test_a_function_finds_the_task_that_holds_a_key(app, key, prefix):
     assert app.task("other", prefix=prefix)(consume).find(key) is None
     found = asyncio.run(function.find_async(key))
     assert found.task_id == function.find(key).task_id == handle.task_id
+    assert app.client.find_task(f"shop.consume:{key}" if prefix else key).id == handle.task_id
     with app:
         assert found.result(SECONDS) == "first"
     assert function.find(key) is None

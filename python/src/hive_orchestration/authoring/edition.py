@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import re
 from collections.abc import Collection, Mapping
 from datetime import datetime
@@ -11,6 +10,7 @@ from typing import Any
 from ..client.submit_timeout import OutsideTasks
 from ..errors import InvalidArgumentError
 from ..messages.durations import seconds_of
+from ..messages.long_keys import short_key
 from ..messages.specs import limit_uses
 
 EDITION = 2027
@@ -20,7 +20,6 @@ WORKER_DEFAULTS: Mapping[str, Any] = {"check_modules": True}
 START_METHOD = "spawn"
 
 _MAX_ATTEMPTS = 10  # about four minutes with the node's default backoff
-_KEY_BYTES_MAX = 128
 _LIMIT_KEY_BYTES_MAX = 256
 _ZERO_MEANS_DEFAULT = ("max_attempts", "backoff", "backoff_max", "backoff_multiplier")
 _TIME_WITH_ZONE = re.compile(r":[\d.]+ ?(Z|[+-][\d:]+)$", re.IGNORECASE)
@@ -83,10 +82,10 @@ def with_short_keys(options: Mapping[str, Any]) -> dict[str, Any]:
     """The options with a hash in place of each idempotency, fairness or limit key that is too long."""
     chosen = dict(options)
     for name in chosen.keys() & {"idempotency_key", "fair_key"}:
-        chosen[name] = _short_key(chosen[name])
+        chosen[name] = short_key(chosen[name])
     if limits := chosen.get("limits"):
         uses = limit_uses(limits)
-        short = [{**use, "key": _short_key(use["key"], _LIMIT_KEY_BYTES_MAX)} if "key" in use else use for use in uses]
+        short = [{**use, "key": short_key(use["key"], _LIMIT_KEY_BYTES_MAX)} if "key" in use else use for use in uses]
         chosen["limits"] = limits if short == uses and isinstance(limits, Collection) else short
     return chosen
 
@@ -102,17 +101,10 @@ def with_unique_settings(options: dict[str, Any], declared: object) -> dict[str,
 def _unique_of(unique: Mapping[str, Any], key_prefix: str, *, hashes_key: bool) -> Mapping[str, Any]:
     key = unique.get("key", "")
     if key and key_prefix:
-        return {**unique, "key": _short_key(key_prefix + key)}
+        return {**unique, "key": short_key(key_prefix + key)}
     if key and hashes_key:
-        unique = {**unique, "key": _short_key(key)}
+        unique = {**unique, "key": short_key(key)}
     return {"is_type_checked": True, **unique}
-
-
-def _short_key(key: object, bytes_max: int = _KEY_BYTES_MAX) -> object:
-    if not isinstance(key, str) or "${{" in key:  # the node must read a template
-        return key
-    encoded = key.encode(errors="surrogatepass")
-    return key if len(encoded) <= bytes_max else hashlib.sha256(encoded).hexdigest()
 
 
 def _lacks_zone(time: object) -> bool:

@@ -15,6 +15,7 @@ from ..messages.answers import Explanation, Task, TaskChange, TaskCounts, by_pri
 from ..messages.durations import Duration
 from ..messages.exchange import QueryValue, Steps, change, get, in_path, milliseconds, once, texts_of
 from ..messages.list_filters import Time, life_query
+from ..messages.long_keys import short_key
 from ..messages.platform_fields import annotations_of, with_title_first
 from ..messages.records import Id, Items, Record
 from ..messages.specs import ArrayItems, Limits, Retention, Spec, converted_spec
@@ -143,7 +144,7 @@ class TaskCalls(Calls):
 
         For a task of an app, use :meth:`TaskFunction.find`, which adds the key's prefix.
         """
-        return self.run(holder_of(unique_key))
+        return self.run(holder_of(short_key(unique_key)))
 
     def get_tasks_by_status(self, status: str, *, task_type: str = "", limit: int = 1000) -> Items[Task]:
         """Tasks in a status, oldest first, without payload and result.
@@ -249,7 +250,9 @@ class TaskCalls(Calls):
         """Failures by their cause, as ``hivectl task failures`` lists them. They include the cleanups and the signals of
         entities that have failed for good. Each group has a ``type``, ``reason``, ``message`` and ``count``, and its
         newest task as ``task_id``. ``with_retried`` adds the tasks that are ``retrying``, or have ``recovered``."""
-        request = get("/tasks", {"type": task_type, "with_error_groups": True, "with_retried": with_retried, "limit": 1})
+        request = get(
+            "/tasks", {"type": task_type, "with_error_groups": True, "with_retried": with_retried, "limit": 1}
+        )
         return self.ask(request, lambda answer: Items(map(Record, answer.get("error_groups", ()))))
 
     def update_task_status(
