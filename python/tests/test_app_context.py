@@ -6,9 +6,10 @@ from contextlib import nullcontext
 from contextvars import ContextVar
 
 import pytest
+from outbox_scene import Database
 from waiting_for import SECONDS
 
-from hive_orchestration import AlreadyExistsError, Context, Hive, InvalidArgumentError, Submission, Worker, task
+from hive_orchestration import AlreadyExistsError, Context, Hive, InvalidArgumentError, Submission, Worker, outbox, task
 from hive_orchestration.testing import eager
 
 tenant = ContextVar("tenant", default="nobody")
@@ -61,6 +62,17 @@ def test_the_labels_that_a_hook_adds_may_differ_under_one_idempotency_key(hive_s
         assert app.client.get_task(first.task_id).labels == {"team": "a", "request": "1"}
         with pytest.raises(AlreadyExistsError):
             function.with_options(labels={"team": "b"}).submit(1)
+
+
+def test_the_outbox_refuses_a_hooks_long_label_before_the_commit(tmp_path):
+    app = Hive("shop", edition=2027)
+    app.on_submit(lambda submission: submission.labels.update(path="x" * submission.payload["number"]))
+    function, database = app.task(read_labels), Database("sqlite", tmp_path)
+    with database.transaction() as connection:
+        outbox.submit(connection, function, 256)
+        with pytest.raises(InvalidArgumentError, match=r"at most 256 bytes \(field: labels\.path"):
+            outbox.submit(connection, function, 257)
+    assert database.counts() == (1, 0)
 
 
 def test_nothing_is_sent_if_a_submit_hook_raises(hive_server):

@@ -29,6 +29,7 @@ _log = logging.getLogger("hive_orchestration.outbox")
 _ORDER_ADVICE = 'set lasting to "waiting" instead, and let the task read the current data'
 _WARNINGS_MAX = 1000
 _LABELS_MAX = 31  # the key takes the last of the node's 32
+_LABEL_BYTES_MAX = 256
 _DELAY_MS_MAX = 3650 * 86_400_000
 _CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f\ud800-\udfff]")
 
@@ -108,11 +109,7 @@ def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, st
     # A node that needs room first purges tasks whose keys look generated. The prefix makes this one count as chosen.
     key = checked_key(chosen_key or f"outbox-{secrets.token_hex(16)}", "idempotency_key")
     labels = spec.get("labels", {})
-    names = {*labels, *spec.get("context_labels", ())}
-    if KEY_LABEL in names or len(names) > _LABELS_MAX:
-        raise InvalidArgumentError(
-            f"can have at most {_LABELS_MAX} entries, and none named {KEY_LABEL}, which the outbox adds", field="labels"
-        )
+    _check_labels({**spec.get("context_labels", {}), **labels}, has_edition)
     spec.update(idempotency_key=key, labels={**labels, KEY_LABEL: key})
     if has_edition and "unique" in spec:
         spec["keeps_merged_key"] = True
@@ -125,6 +122,16 @@ def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, st
             next_step="store the data elsewhere, and pass its id",
         )
     return key, request.decode()
+
+
+def _check_labels(labels: dict[str, str], has_edition: bool) -> None:
+    if KEY_LABEL in labels or len(labels) > _LABELS_MAX:
+        raise InvalidArgumentError(
+            f"can have at most {_LABELS_MAX} entries, and none named {KEY_LABEL}, which the outbox adds", field="labels"
+        )
+    for name, value in labels.items():  # a hook may have copied it from a web request
+        if has_edition and len(str(value).encode(errors="replace")) > _LABEL_BYTES_MAX:
+            raise InvalidArgumentError(f"must be at most {_LABEL_BYTES_MAX} bytes", field=f"labels.{name}")
 
 
 def _check_on_conflict(spec: Spec, has_edition: bool) -> None:
