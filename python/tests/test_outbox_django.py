@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 import django
+import pytest
 from outbox_scene import DEADLINE_SECONDS, Database, child_environment, shared_postgres
 
 
@@ -28,6 +29,8 @@ def test_django_migrates_the_shared_layout_and_submits_only_if_it_commits(hive_s
     sqlite = {"ENGINE": "django.db.backends.sqlite3", "NAME": str(tmp_path / "other.db")}
     assert run_project({"default": postgres, "other": sqlite}) == 0
     assert database.layout() == Database("postgresql", tmp_path).layout()
+    if django.VERSION < (5,):
+        pytest.skip("only hive's own functions were checked, because Django 4.2 has no tasks API")
 
 
 def test_a_project_without_a_database_passes_its_checks(hive_server):
