@@ -7,6 +7,7 @@ import pytest
 from cluster import Cluster
 
 from hive_orchestration import Client, Context, TaskError, Worker, set_client, task
+from hive_orchestration.messages.exchange import get
 
 SECONDS = 30
 
@@ -69,7 +70,7 @@ def test_a_new_leader_knows_which_runs_follow_a_moved_schedule(cluster):
 
     def queues_after_update(queue, every):
         client.set_schedule("reports", report.with_options(queue=queue), every=every)
-        return [client.get_task(run).queue for run in runs]
+        return [client.ask(get(f"/tasks/{run}"), lambda found: found["spec"]["queue"]) for run in runs]
 
     runs = []
     queues_after_update("old", "365d")

@@ -80,7 +80,10 @@ def test_a_repeated_task_may_have_other_hints(team: Team) -> None:
 
 
 def test_a_repeated_plan_may_have_other_context_labels(team: Team) -> None:
-    plan = {"idempotency_key": new_name("key"), "document": {"labels": {"shop": "own"}, "steps": [step("one", team.spec())]}}
+    plan = {
+        "idempotency_key": new_name("key"),
+        "document": {"labels": {"shop": "own"}, "steps": [step("one", team.spec())]},
+    }
     parents = [{"context_labels": {"shop": "hook", "request": request}} for request in "12"]
     (made,) = {team.admin.ask("CreatePlan", {**plan, "parent_spec": parent})["plan_id"] for parent in parents}
     assert team.admin.task(as_task(made))["spec"]["labels"] == {"request": "1", "shop": "own"}
