@@ -68,7 +68,9 @@ std::optional<v1::Outcome> follow_holder(context& on, const v1::Unique& unique, 
   if (!owner.is_set()) return std::nullopt;
   if (auto kept = owner == rerun_of ? std::nullopt : keep_key_for_entity(on, unique.key(), owner)) return kept;
   const v1::TaskStatus status = load_status(on, owner).value();
-  if (!keeps_first_signals(on.tables, owner, status)) return std::nullopt;
+  const bool keeps_signals = is_final(status.state()) ? is_interrupted_before_signals(on.tables, owner, status)
+                                                      : keeps_first_signals(on.tables, owner, status);
+  if (!keeps_signals) return std::nullopt;
   if (const auto foreign = check_key_holder(on.tables, on.scope, owner.value, unique.key(), "spec.unique.key"))
     return refuse(*foreign);
   if (owner == rerun_of || unique.on_conflict() == v1::Unique::REPLACE || unique.on_conflict() == v1::Unique::RESTART) {

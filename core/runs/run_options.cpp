@@ -74,7 +74,7 @@ bool was_interrupted(const v1::TaskStatus& status, const v1::TaskReport* report)
 }
 
 /// Nothing was recorded, but a step may have used its key. Later attempts must give it the same one.
-void end_unrecorded_attempt(context& on, v1::TaskStatus& status, const v1::TaskReport* report) {
+void end_unrecorded_attempt(context& on, v1::TaskStatus& status, const v1::TaskReport* report, v1::TaskState to) {
   if (!has_new_keys(status)) {
     // The keys began with the task's id, as does the prefix of a task without a seed. So any worker can go on.
     const bool has_no_step = report != nullptr && (report->has_completed() || report->has_restarted() ||
@@ -82,9 +82,9 @@ void end_unrecorded_attempt(context& on, v1::TaskStatus& status, const v1::TaskR
     if (!has_no_step) set_seed(status, {});
     return;
   }
+  const bool may_keep_signals = is_final(to) && status.run().is_guarded() && status.has_keyed();
   const bool keeps_kind = report == nullptr || report->has_journal() || report->has_parked() ||
-                          status.run().has_lost_attempt() || status.journal().is_active() ||
-                          (status.run().is_guarded() && status.has_keyed() && status.cancel_requested());
+                          status.run().has_lost_attempt() || status.journal().is_active() || may_keep_signals;
   if (!keeps_kind) return drop_run(on, status);
   run_of_lease(status).set_has_lost_attempt(true);
 }
@@ -101,7 +101,7 @@ void end_run_attempt(context& on, task_id id, v1::TaskStatus& status, v1::TaskSt
   // Its first step may have had an effect, so a cancel must let the function undo that.
   if (status.run().is_structured() && !is_final(to) && was_interrupted(status, report))
     status.mutable_journal()->set_is_active(true);
-  if (!status.run().is_fixed()) return end_unrecorded_attempt(on, status, report);
+  if (!status.run().is_fixed()) return end_unrecorded_attempt(on, status, report, to);
   if (status.run().has_digests() && was_interrupted(status, report))
     status.mutable_journal()->set_lost_after_number(status.journal().last_number());
 }
