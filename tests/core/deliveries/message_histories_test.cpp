@@ -89,6 +89,14 @@ struct message_history : deliveries_fixture {
     expect_consistent();
   }
 
+  [[nodiscard]] std::string describe() const {
+    std::string text;
+    for (const std::uint64_t id : {senders[0], senders[1], senders[2], entity()}) {
+      if (id != 0) text += "\n" + explanation(id) + "\n" + Catch::Detail::stringify(texts(id));
+    }
+    return text;
+  }
+
   test::random_source random;
   std::array<std::uint64_t, 3> senders{};
   std::array<std::vector<int>, 3> handled;
@@ -106,7 +114,7 @@ TEST_CASE("an entity handles each message of a run once and in order, whatever h
     history.is_checking = false;
     const auto is_done = [&](std::uint64_t id) { return history.task(id).state() == v1::TASK_STATE_COMPLETED; };
     for (int round = 0; !std::ranges::all_of(history.senders, is_done); ++round) {
-      REQUIRE(round < 1000);
+      if (round == 1000) FAIL("the senders never finish" << history.describe());
       history.play_round(/*is_calm=*/round >= 60);
     }
     for (const std::vector<int>& numbers : history.handled) REQUIRE(numbers == std::vector{1, 2, 3, 4, 5, 6});

@@ -106,7 +106,7 @@ void task_model::take_signals(model_task& task, const journal_key& last, const m
     if (!entry.is_untaken || (unusable != nullptr && entry.number >= unusable->number)) continue;
     if (std::get<1>(key) != last.name() || std::get<2>(key) > last.count()) continue;
     entry.is_untaken = false;
-    task.messages.has_taken_signal = true;
+    if (task.messages.start) task.messages.has_taken_signal = true;
   }
 }
 
