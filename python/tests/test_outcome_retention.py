@@ -11,8 +11,9 @@ import pytest
 from cluster import Cluster
 from programs import ended_task, hivectl, running
 from raw_http import ask
-from waiting_for import eventually
+from waiting_for import SECONDS, eventually
 
+from hive_orchestration import Context, Worker, task, workflow
 from hive_orchestration.testing import Server
 
 HOUR_MS = 3_600_000
@@ -34,8 +35,8 @@ def data(node: Server, *words: str) -> Any:
     return json.loads(hivectl(node, "-o", "json", *words))
 
 
-def wait_for_purge(node: Server, task: str) -> None:
-    eventually(lambda: ask(node, "GET", f"/tasks/{task}").status == 404, "the task is purged")
+def wait_for_purge(node: Server, task_id: str) -> None:
+    eventually(lambda: ask(node, "GET", f"/tasks/{task_id}").status == 404, "the task is purged")
 
 
 def test_a_failed_task_stays_through_a_failover_and_goes_when_its_retry_completes(tmp_path: Path) -> None:
@@ -62,6 +63,27 @@ def test_a_failed_task_stays_through_a_failover_and_goes_when_its_retry_complete
         assert "not_found" in hivectl(survivor, "task", "result", kept)
         assert data(survivor, *create, *command)["task_id"] != kept
         assert data(survivor, "debug", "check")["violations"] == []
+
+
+def test_a_workflow_replays_the_result_of_a_child_that_has_been_purged(node: Server) -> None:
+    children: list[str] = []
+
+    @task("price", retention={"completed": "1s"})
+    def price(ctx: Context) -> int:
+        children.append(ctx.task_id)
+        return 7
+
+    @workflow("order")
+    def order(ctx: Context) -> int:
+        return int(ctx.call(price) * ctx.signal("count"))
+
+    run = node.client.create_task("order", {})
+    with Worker(tasks=[price, order], url=node.url):
+        wait_for_purge(node, eventually(lambda: children, "the child runs")[0])
+    data(node, "task", "signal", run, "count", "3")
+    with Worker(tasks=[price, order], url=node.url):
+        assert node.client.get_task(run, wait=SECONDS).result == 21
+    assert len(children) == 1
 
 
 def test_files_set_the_retention_of_queues_and_schedules(node: Server, tmp_path: Path) -> None:

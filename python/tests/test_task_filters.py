@@ -91,6 +91,13 @@ def test_cancel_and_purge_select_by_state_and_keys_find_their_task(node: Server)
     assert found(node, "--type", "idle") == [later]
 
 
+def test_an_interrupted_entity_is_still_the_holder_of_its_key(node: Server) -> None:
+    start = {"type": "cart", "unique": {"key": "cart/1", "keeps_signals": True}}
+    entity = ask(node, "POST", "/signals", {"unique_key": "cart/1", "name": "add", "start": start}).json()["task_id"]
+    node.client.cancel_task(entity)
+    assert found(node, "--unique", "cart/1", "--state", "canceled") == [entity]
+
+
 @pytest.mark.parametrize(("field", "value"), [("slowest_first", True), ("unique_key", "a"), ("idempotency_key", "a")])
 def test_a_bulk_change_refuses_the_filters_of_lists(node: Server, field: str, value: object) -> None:
     change = {"action": "cancel", "filter": {"type": "none", field: value}}

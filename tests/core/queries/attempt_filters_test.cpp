@@ -129,6 +129,18 @@ TEST_CASE_METHOD(attempt_filter_fixture, "a task keeps its error group while it 
   CHECK(find(in_group + " with_retried: true") == found_ids{recovered, running});
 }
 
+TEST_CASE_METHOD(attempt_filter_fixture, "many newer tasks do not hide those that have failed or wait for a retry") {
+  const auto dead = created();
+  for (int i = 0; i < 3; ++i) throw_in(dead, "refused");
+  const auto waiting = created();
+  throw_in(waiting, "refused");
+  for (std::uint64_t i = 1; i <= 100'000; ++i) tables.put(table::task_status, key{}.u64(waiting + i), {});
+  const auto page = list("type: 'analysis' limit: 1 with_error_groups: true with_retried: true");
+  CHECK(page->are_error_groups_partial());
+  REQUIRE(page->error_groups_size() == 1);
+  CHECK(page->error_groups(0).count() == 2);
+}
+
 TEST_CASE("at level 21 an attempt records no error group, so retried tasks are grouped by message") {
   attempt_filter_fixture node{21};
   const auto id = node.created();
