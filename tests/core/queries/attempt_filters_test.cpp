@@ -87,15 +87,22 @@ TEST_CASE_METHOD(attempt_filter_fixture, "tasks are found by reason, error text,
   CHECK(find("ran_on_version: 'v2' type: 'other'").empty());
 }
 
-TEST_CASE_METHOD(attempt_filter_fixture,
-                 "a lost worker is a retried failure, but hive's words for it are not searched") {
+TEST_CASE_METHOD(attempt_filter_fixture, "a lost worker is a retried failure") {
   const auto id = created();
   begin_attempt(id);
   end_worker(worker, /*is_lost=*/true);
   REQUIRE(groups().size() == 1);
   CHECK(groups()[0].reason() == v1::REASON_WORKER_LOST);
-  CHECK_THAT(groups()[0].message(), Catch::Contains("worker"));
-  CHECK(find("error_contains: 'worker'").empty());
+}
+
+TEST_CASE_METHOD(attempt_filter_fixture, "a timeout is found by its reason, and not by hive's wording") {
+  v1::TaskSpec impatient = spec();
+  impatient.mutable_timeouts()->set_queue_ms(1'000);
+  const auto id = created(impatient);
+  now += 1'000;
+  tick();
+  CHECK(find("reasons: REASON_QUEUE_TIMEOUT") == found_ids{id});
+  CHECK(find("error_contains: '" + status(id).reason_text().substr(0, 5) + "'").empty());
 }
 
 TEST_CASE_METHOD(attempt_filter_fixture, "a task keeps its error group while it is retried, and however it ends") {
