@@ -26,6 +26,7 @@ import { ZoneSwitch } from "./parts/zone_switch";
 import { SubmitPage } from "./runs/submit";
 import { SearchBox } from "./search/box";
 import { SearchPage } from "./search/page";
+import { TypePage } from "./task_types/page";
 
 const views: [href: string, name: string, operation: string][] = [
   ["/", "Overview", "GetStatus"],
@@ -144,6 +145,7 @@ export function App() {
             <Route path="/" component={OverviewPage} />
             <Route path="/tasks" component={TasksPage} />
             <Route path="/tasks/:id">{({ id }) => <TaskPage key={id} id={id} />}</Route>
+            <Route path="/types/:name">{({ name }) => <TypePage key={name} type={nameInPath()} />}</Route>
             <Route path="/plans" component={PlansPage} />
             <Route path="/plans/new" component={SubmitPage} />
             <Route path="/plans/:id">{({ id }) => <PlanPage key={id} id={id} />}</Route>

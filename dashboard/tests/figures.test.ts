@@ -1,8 +1,20 @@
 import { expect, test } from "vitest";
 import { scan } from "../src/api/scan";
 import { fitColumns } from "../src/parts/columns";
+import { retentionText } from "../src/parts/retention";
 import { changeText, trendOf } from "../src/runs/trend";
 import { idOf, labelsOf } from "../src/search/terms";
+import { percent } from "../src/task_types/figures";
+
+test("a share is never rounded to none or all", () => {
+  expect([0, 0.001, 2 / 3, 0.999, 1].map(percent)).toEqual(["0%", "<1%", "67%", ">99%", "100%"]);
+});
+
+test("a queue's general retention is shown only if an outcome uses it", () => {
+  expect(retentionText(undefined, 0)).toBe("");
+  expect(retentionText(undefined, 60_000)).toBe("1 m");
+  expect(retentionText({ completed_ms: 1_000, failed_ms: 2_000, canceled_ms: 3_000 }, 60_000)).toBe("completed 1 s, failed 2 s, canceled 3 s");
+});
 
 test("a trend compares the newest runs with the older ones, and ignores outliers and noise", () => {
   expect(trendOf([])).toEqual({});

@@ -36,18 +36,21 @@ async function failQueued(type: string): Promise<void> {
 }
 
 test("tasks that wait for a retry need attention, and only they are run now", async () => {
-  const [single, first, second, postponed, other] = await Promise.all(["push", "push", "push", "push", "mail"].map((type) => create({ type })));
+  const [single, first, second, canceled, other] = await Promise.all(["push", "push", "push", "push", "mail"].map((type) => create({ type })));
   const later = await create({ type: "push", title: "Reminder", delay_ms: hourMs });
   await api("POST", "/plans", { document: { steps: [{ name: "notify", task: { type: "push", retry: { max_attempts: 3 } } }] } });
   await Promise.all([failQueued("push"), failQueued("mail")]);
 
   const { page, faults } = await open(browser, system.node.http);
   await page.getByText("6 retrying").waitFor();
-  const item = page.getByLabel("Needs attention").locator("li", { hasText: "5 push tasks are waiting for a retry." });
+  const item = page.getByLabel("Needs attention").locator("li", { hasText: "5 tasks are waiting for a retry." });
   expect(await item.locator("small").textContent()).toBe(message);
+  await page.getByLabel("Needs attention").getByText("1 mail task is waiting for a retry.").waitFor();
   await checkLooks(page, "retries-overview");
 
-  await item.getByRole("link").click();
+  await item.getByRole("link", { name: "5 tasks" }).click();
+  await page.getByText("5 tasks loaded").waitFor();
+  await page.getByLabel("Only retrying").uncheck();
   await page.getByRole("table").getByRole("link", { name: "Reminder" }).click();
   await page.getByRole("heading", { name: "Reminder scheduled" }).waitFor();
   expect(await button(page, "Run now").count()).toBe(0);
@@ -63,19 +66,22 @@ test("tasks that wait for a retry need attention, and only they are run now", as
   await page.getByText("5 matching tasks cannot be requeued:").waitFor();
   await button(page, "Back").click();
   await button(page, "Run retries now").click();
-  await button(page, "Run 4 now").waitFor();
+  await button(page, "Requeue 4").waitFor();
   await checkLooks(page, "retries-dialog");
-  await page.route("**/move", (route) => route.abort(), { times: 1 });
-  await button(page, "Run 4 now").click();
-  await page.getByText("Stopped after requeuing 0 of 4 tasks: The node is not responding.").waitFor();
-
-  await button(page, "Run retries now").click();
-  await button(page, "Run 4 now").waitFor();
-  await api("POST", `/tasks/${postponed}/move`, { delay_ms: 2 * hourMs });
-  await button(page, "Run 4 now").click();
-  await page.getByText("3 tasks requeued, 1 had changed in the meantime").waitFor();
+  await api("POST", `/tasks/${canceled}/cancel`, {});
+  const changes: string[] = [];
+  page.on("request", (one) => void (one.method() === "POST" && changes.push(new URL(one.url()).pathname)));
+  await button(page, "Requeue 4").click();
+  await page.getByText("3 tasks requeued").waitFor();
+  expect(changes).toEqual(["/api/v1/bulk-changes"]);
   expect(await statesOf([first, second])).toEqual(["queued", "queued"]);
-  expect(await statesOf([later, postponed, other])).toEqual(["scheduled", "scheduled", "scheduled"]);
+  expect(await statesOf([later, canceled, other])).toEqual(["scheduled", "canceled", "scheduled"]);
+
+  await page.goto(`${system.node.http}/tasks`);
+  await button(page, "Run retries now").click();
+  await button(page, "Requeue 1").click();
+  await page.getByText("1 task requeued").waitFor();
+  expect(await statesOf([later, other])).toEqual(["scheduled", "queued"]);
   expect(faults).toEqual([]);
   await page.close();
 });

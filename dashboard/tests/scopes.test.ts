@@ -35,6 +35,10 @@ test("a caller with a scope sees its own work, live, and nothing that it may not
   expect(await findBarriers(page)).toEqual([]);
   await page.getByRole("link", { name: "Later" }).click();
   await page.getByLabel("Explanation").waitFor();
+  await page.locator(".facts").getByRole("link", { name: "shop.total" }).click();
+  await page.getByText("they need a login without a scope").waitFor();
+  await page.getByText("No stored task has failed an attempt in this period.").waitFor();
+  await page.getByText("No stored task has finished in this period.").waitFor();
   await visit("Plans");
   await page.getByRole("link", { name: "packing" }).click();
   await page.getByText("· scope: type shop.* in any queue").waitFor();

@@ -171,7 +171,7 @@ test("a version is drained, and its runs are listed and moved", async () => {
   await checkLooks(page, "versions");
   await row.getByRole("link", { name: "2" }).click();
   await page.getByText("2 tasks loaded").waitFor();
-  expect(await page.getByLabel("Version").inputValue()).toBe(old);
+  expect(await page.getByLabel("Pinned to version").inputValue()).toBe(old);
   await page.goBack();
 
   await row.getByRole("button", { name: "Move runs" }).click();

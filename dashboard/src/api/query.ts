@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { beats, changes, link } from "./live";
+import { beats, changes, link, status } from "./live";
 import { get, Problem, queryOf } from "./request";
 import type { TaskList } from "./types";
 
@@ -86,6 +86,16 @@ export function useRead<T>(key: string | null, read: (signal: AbortSignal) => Pr
 }
 
 export const useQuery = <T>(path: string | null, isLive = true): Query<T> => useRead(path, (signal) => get<T>(path!, signal), isLive);
+
+/** Reads `path` again every `everyMs` by the node's status, for answers that change as time passes. */
+export function usePolled<T>(path: string | null, everyMs: number): Query<T> {
+  const query = useQuery<T>(path, false);
+  const turn = status.value && Math.floor(Date.parse(status.value.now_at) / everyMs);
+  useEffect(() => {
+    if (!query.isLoading) query.reload();
+  }, [turn]);
+  return query;
+}
 
 const pageRows = 200;
 const liveRowsMax = 1_000;

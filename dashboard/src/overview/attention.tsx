@@ -4,14 +4,17 @@ import { cluster } from "../api/live";
 import { type Query, useQuery, useRead } from "../api/query";
 import { queryOf } from "../api/request";
 import { type Found, scan, taskPages } from "../api/scan";
-import type { ErrorGroup, GetDemandResponse, ListHoldsResponse, ListPlansResponse } from "../api/schema_types";
+import type { ErrorGroup, GetDemandResponse, GetTypeStatsResponse, ListHoldsResponse, ListPlansResponse } from "../api/schema_types";
 import type { Hold, Plan, Status, Task } from "../api/types";
 import { FailedPlans, taskPath } from "../parts/links";
-import { Missing } from "../parts/page";
 import { TaskName } from "../parts/task_name";
 import { count, plural, words } from "../parts/text";
 import { Ago } from "../parts/time";
+import { MissingUntilUpgrade } from "../parts/upgrade";
 import { failureOf, stateOfGroup } from "../task/lost_work";
+import { flagsOf, urgencyOf } from "../task_types/figures";
+import { Findings } from "../task_types/findings";
+import { TypeLink } from "../task_types/period";
 import { readFailures } from "./failures";
 
 interface Item {
@@ -114,22 +117,14 @@ function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
   }));
 }
 
-/** One item for each task type, with the error of its newest task. */
-function retryItems({ items, next }: Found<Task>): Item[] {
-  const byType = new Map<string | undefined, Task[]>();
-  for (const task of items) byType.set(task.spec.type, [...(byType.get(task.spec.type) ?? []), task]);
-  return [...byType].map(([type, tasks]) => ({
-    key: `retrying ${type}`,
-    kind: "Retrying",
+/** One item for each task type that keeps failing, has become slower, or has tasks that wait for a retry. */
+function typeItems({ types, is_retrying_partial }: GetTypeStatsResponse): Item[] {
+  const flagged = types.filter(urgencyOf).sort((left, right) => urgencyOf(right) - urgencyOf(left));
+  return flagged.map((stats) => ({
+    key: `type ${stats.type}`,
+    kind: flagsOf(stats)[0].replace(/^./, (letter) => letter.toUpperCase()),
     tone: "failed",
-    at: tasks[0].status.updated_at,
-    text: (
-      <>
-        {next && "At least "}
-        <a href={`tasks${queryOf({ state: "scheduled", type })}`}>{plural(tasks.length, `${type} task`)}</a> {tasks.length === 1 ? "is" : "are"} waiting for a retry.
-        <small>{tasks[0].status.reason_text || words(tasks[0].status.failure_reason)}</small>
-      </>
-    ),
+    text: <Findings stats={stats} subject={<TypeLink type={stats.type} />} isPartial={is_retrying_partial} />,
   }));
 }
 
@@ -192,7 +187,7 @@ const errorItem = (group: ErrorGroup): Item => ({
   ),
 });
 
-export function Attention({ status, retries }: { status: Status; retries: Query<Found<Task>> }) {
+export function Attention({ status, stats }: { status: Status; stats: Query<GetTypeStatsResponse> }) {
   const approvals = useRead("approvals", (signal) => scan(taskPages({ ...approvalFilter, limit: shownMax + 1 }), shownMax + 1, signal));
   const asking = approvals.data?.items ?? [];
   // A step does not know its plan's name. One list has the names of all but the oldest active plans.
@@ -204,11 +199,12 @@ export function Attention({ status, retries }: { status: Status; retries: Query<
   const holds = useQuery<ListHoldsResponse>(`/holds?limit=${shownMax + 1}`);
   const failures = useRead("failures", readFailures);
   const hasMorePlans = failures.data?.hasMore ?? false;
+  const flagged = stats.data ? typeItems(stats.data) : [];
   const items = [
     ...nodeItems(status),
     ...noticeItems(status),
     ...limited(parkedItems(parked.data?.items ?? [], hasMoreParked), "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
-    ...limited(retries.data ? retryItems(retries.data) : [], "tasks?state=scheduled", "All scheduled tasks"),
+    ...limited(flagged, `${location.pathname}${location.search}#types`, `All ${plural(flagged.length, "affected type")}`),
     ...limited(asking.map((task) => approvalItem(task, active?.plans.find((one) => one.id === task.status.plan_id))), `tasks${queryOf(approvalFilter)}`, "All approvals"),
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),
     ...limited(holds.data?.holds.map(holdItem) ?? [], "queues", "All holds"),
@@ -216,7 +212,7 @@ export function Attention({ status, retries }: { status: Status; retries: Query<
     ...limited(planItems(failures.data?.open ?? [], hasMorePlans), "plans?state=failed", "All failed plans", hasMorePlans),
     ...limited(failures.data?.errors.map(errorItem) ?? [], "tasks?view=errors&finished_after=1h", "All errors"),
   ];
-  const unread = [approvals, parked, retries, demand, holds, failures].filter((one) => !one.data);
+  const unread = [approvals, parked, stats, demand, holds, failures].filter((one) => !one.data);
   return (
     <section aria-label="Needs attention" aria-busy={unread.length > 0}>
       <h2>Needs attention</h2>
@@ -229,7 +225,7 @@ export function Attention({ status, retries }: { status: Status; retries: Query<
           </li>
         ))}
       </ul>
-      {unread.length > 0 ? <Missing problem={unread.find((one) => one.problem)?.problem} /> : items.length === 0 && <p class="empty">All clear. No failed plan of the last 24 hours or task of the last hour is unresolved, and nothing waits for you.</p>}
+      {unread.length > 0 ? <MissingUntilUpgrade what="Failing types and retries" problem={unread.find((one) => one.problem)?.problem} /> : items.length === 0 && <p class="empty">All clear. No failed plan of the last 24 hours or task of the last hour is unresolved, and nothing waits for you.</p>}
     </section>
   );
 }

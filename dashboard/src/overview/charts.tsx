@@ -1,7 +1,7 @@
 // Throughput and wait times, from the history that the node keeps in memory.
-import { useEffect, useMemo } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { activity } from "../api/live";
-import { useQuery } from "../api/query";
+import { usePolled } from "../api/query";
 import type { Activity, Status } from "../api/types";
 import { useFields } from "../parts/address";
 import { Chart, type Line } from "../parts/chart";
@@ -73,11 +73,7 @@ export function Charts({ status }: { status: Status }) {
   const isYoung = status.uptime_ms < ranges[0].periods * ranges[0].period_ms;
   const range = ranges.find((one) => one.key === fields.get("range")) ?? ranges[isYoung ? 0 : 1];
   const isLive = range === ranges[0];
-  const history = useQuery<Status>(isLive ? null : `/status?activity_periods=${range.periods}&activity_period_ms=${range.period_ms}`, false);
-  const turn = Math.floor(Date.parse(status.now_at) / refreshMs);
-  useEffect(() => {
-    if (history.data) history.reload();
-  }, [turn]);
+  const history = usePolled<Status>(isLive ? null : `/status?activity_periods=${range.periods}&activity_period_ms=${range.period_ms}`, refreshMs);
   // The newest 5 seconds are not over yet, and would always look like a drop.
   const live = useMemo(() => (activity.value.length > 1 ? activity.value.slice(0, -1) : activity.value), [activity.value]);
   const periods = isLive ? live : history.data?.activity;

@@ -7,15 +7,18 @@ import type { BulkChange } from "../api/types";
 import { Dialog, tell } from "../parts/actions";
 import { count, plural } from "../parts/text";
 
-type Kind = "cancel" | "retry" | "purge" | "move";
-const names: Record<Kind, string> = { cancel: "Cancel", retry: "Retry", purge: "Purge", move: "Move" };
-const past: Record<Kind, string> = { cancel: "canceled", retry: "requeued", purge: "purged", move: "moved" };
+/** "requeue" is a move that ends a backoff. */
+type Kind = "cancel" | "retry" | "purge" | "move" | "requeue";
+const names: Record<Kind, string> = { cancel: "Cancel", retry: "Retry", purge: "Purge", move: "Move", requeue: "Requeue" };
+const past: Record<Kind, string> = { cancel: "canceled", retry: "requeued", purge: "purged", move: "moved", requeue: "requeued" };
 
 /** The API's filter out of what stands in the address. */
 function filterOf(fields: Record<string, string>) {
-  const { state, label, ...rest } = fields;
+  const { state, reason, label, ...rest } = fields;
   const filter: Record<string, unknown> = { ...rest };
   if (state) filter.states = state.split(",");
+  if (reason) filter.reasons = reason.split(",");
+  if (rest.with_retried) filter.with_retried = true;
   if (rest.waits_for_approval) filter.waits_for_approval = true;
   if (rest.is_parked) filter.is_parked = true;
   if (label) filter.labels = { [label.split("=")[0]]: label.split("=").slice(1).join("=") };
@@ -36,7 +39,7 @@ async function run(asked: object, isDry: boolean, onProgress: (change: BulkChang
 
 /** The content of a dialog that counts the tasks, asks, and changes them. `settings` are further fields of the change. */
 export function BulkWork({ action, settings, filter, what, onClose }: { action: Kind; settings?: object; filter: Record<string, string>; what: string; onClose: () => void }) {
-  const asked = { ...settings, action, filter: filterOf(filter) };
+  const asked = { ...settings, action: action === "requeue" ? "move" : action, filter: filterOf(filter) };
   const [found, setFound] = useState<BulkChange | null>(null);
   const [progress, setProgress] = useState<BulkChange | null>(null);
   const [failure, setFailure] = useState("");
@@ -80,7 +83,7 @@ export function BulkWork({ action, settings, filter, what, onClose }: { action: 
         <button type="button" onClick={onClose}>
           Back
         </button>
-        <button type="button" class={action === "retry" || action === "move" ? "main" : "danger"} disabled={found.changed === 0} onClick={start}>
+        <button type="button" class={action === "cancel" || action === "purge" ? "danger" : "main"} disabled={found.changed === 0} onClick={start}>
           {names[action]} {count(found.changed)}
         </button>
       </footer>
@@ -91,7 +94,7 @@ export function BulkWork({ action, settings, filter, what, onClose }: { action: 
 /** Only with a filter that says which tasks: "all there are" is nobody's wish. */
 export function BulkActions({ filter, actions, what, isOne }: { filter: Record<string, string>; actions: Kind[]; what: string; isOne?: boolean }) {
   const [open, setOpen] = useState<Kind | null>(null);
-  const isNarrow = Object.keys(filter).some((name) => name !== "state");
+  const isNarrow = Object.keys(filter).some((name) => !["state", "reason", "with_retried"].includes(name));
   if (!may("StartBulkChange")) return null;
   return (
     <span class="bulk">

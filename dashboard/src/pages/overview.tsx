@@ -1,26 +1,24 @@
 import { cluster, status } from "../api/live";
-import { useQuery, useRead } from "../api/query";
+import { useQuery } from "../api/query";
 import type { TaskList } from "../api/types";
 import { Attention } from "../overview/attention";
 import { Charts } from "../overview/charts";
 import { Notices } from "../overview/notices";
 import { Missing, Page } from "../parts/page";
 import { taskPath } from "../parts/links";
-import { Meter, State, StateBar } from "../parts/state";
+import { Meter, State } from "../parts/state";
 import { TaskName } from "../parts/task_name";
 import { count, short } from "../parts/text";
 import { Ago } from "../parts/time";
 import { shownState } from "../task/parking";
-import { retryPages } from "../task/run_now";
-
-/** The node does not count the tasks that wait for a retry. The page looks for them among this many scheduled tasks. */
-const scheduledMax = 200;
+import { useTypeStats } from "../task_types/period";
+import { TypeTable } from "../task_types/table";
 
 export function OverviewPage() {
   const told = status.value;
   const recent = useQuery<TaskList>("/tasks?newest_first=true&limit=6");
-  const retries = useRead("retries", (signal) => retryPages({}, scheduledMax)(undefined, signal));
-  const retrying = retries.data?.items.length ?? 0;
+  const stats = useTypeStats();
+  const retrying = stats.data?.types.reduce((sum, one) => sum + one.retrying, 0) ?? 0;
   if (!told)
     return (
       <Page title="Overview" name="Overview">
@@ -40,7 +38,7 @@ export function OverviewPage() {
               <b>{short((all[state] ?? 0) + (state === "running" ? (all.leased ?? 0) : 0))}</b>
               <State state={state} />
               {state === "queued" && heldUp > 0 && <small>{short(heldUp)} held by limits</small>}
-              {state === "scheduled" && retrying > 0 && <small>{count(retrying)}{retries.data?.next && "+"} retrying</small>}
+              {state === "scheduled" && retrying > 0 && <small>{count(retrying)}{stats.data?.is_retrying_partial && "+"} retrying</small>}
             </a>
           </li>
         ))}
@@ -69,55 +67,35 @@ export function OverviewPage() {
         )}
       </ul>
       <div class="columns">
-        <div>
-          <Attention status={told} retries={retries} />
-          <section>
-            <h2>Newest tasks</h2>
-            {recent.data ? (
-              <ul class="feed">
-                {recent.data.tasks.map((one) => (
-                  <li key={one.id}>
-                    <State state={shownState(one)} />
-                    <span>
-                      <a href={taskPath(one)}><TaskName task={one} prefersStep /></a>
-                    </span>
-                    <Ago at={one.status.created_at} />
-                  </li>
-                ))}
-                {recent.data.tasks.length === 0 && (
-                  <li class="quiet">
-                    <span>
-                      No tasks yet. Submit one from your code, or start one on the <a href="tasks">task list</a>.
-                    </span>
-                  </li>
-                )}
-              </ul>
-            ) : (
-              <Missing problem={recent.problem} />
-            )}
-          </section>
-        </div>
-        <div>
-          <Charts status={told} />
-          {told.tasks.length > 1 && (
-            <section>
-              <h2>Tasks by type</h2>
-              <ul class="types">
-                {told.tasks
-                  .filter((one) => Object.values(one.by_state).some((value) => value > 0))
-                  .slice(0, 50)
-                  .map((one) => (
-                    <li key={one.type}>
-                      <a href={`tasks?type=${encodeURIComponent(one.type)}`}>{one.type}</a>
-                      <StateBar counts={one.by_state} label={one.type} />
-                      <span class="quiet">{short(Object.values(one.by_state).reduce((sum, value) => sum + value, 0))}</span>
-                    </li>
-                  ))}
-              </ul>
-            </section>
+        <Attention status={told} stats={stats} />
+        <section>
+          <h2>Newest tasks</h2>
+          {recent.data ? (
+            <ul class="feed">
+              {recent.data.tasks.map((one) => (
+                <li key={one.id}>
+                  <State state={shownState(one)} />
+                  <span>
+                    <a href={taskPath(one)}><TaskName task={one} prefersStep /></a>
+                  </span>
+                  <Ago at={one.status.created_at} />
+                </li>
+              ))}
+              {recent.data.tasks.length === 0 && (
+                <li class="quiet">
+                  <span>
+                    No tasks yet. Submit one from your code, or start one on the <a href="tasks">task list</a>.
+                  </span>
+                </li>
+              )}
+            </ul>
+          ) : (
+            <Missing problem={recent.problem} />
           )}
-        </div>
+        </section>
       </div>
+      <TypeTable stats={stats} status={told} />
+      <Charts status={told} />
       <Notices status={told} />
     </Page>
   );

@@ -5,6 +5,7 @@ import { Action } from "../parts/actions";
 import { dateTime } from "../parts/clock";
 import { Missing, Page } from "../parts/page";
 import { TaskLink } from "../parts/links";
+import { retentionText } from "../parts/retention";
 import { Meter } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { count, duration, plural } from "../parts/text";
@@ -24,6 +25,7 @@ export function QueuesPage() {
     { name: "Oldest", width: "8.5rem", cell: (one) => (one.oldest_queued_at ? <Ago at={one.oldest_queued_at} /> : ""), isExtra: true },
     { name: "Workers", width: "5rem", cell: (one) => count(one.workers), isNumber: true, isExtra: true },
     { name: "Rate limit", width: "8rem", cell: (one) => rateText(one.queue.rate), isExtra: true },
+    { name: "Retention", width: "minmax(8rem, 2fr)", cell: ({ queue }) => retentionText(queue.retention, queue.retention_ms), isExtra: true },
     {
       name: "",
       width: "5.5rem",

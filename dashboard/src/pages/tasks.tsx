@@ -5,68 +5,38 @@ import { queryOf } from "../api/request";
 import { taskStates, type Task, type TaskList } from "../api/types";
 import { useFields } from "../parts/address";
 import { Missing, Page, Tabs } from "../parts/page";
-import { FailedPlans, stepPath, TaskLink } from "../parts/links";
+import { stepPath, TaskLink, typePath } from "../parts/links";
 import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { TaskName } from "../parts/task_name";
-import { count, plural, short, words } from "../parts/text";
+import { plural, short, words } from "../parts/text";
 import { Ago, Span } from "../parts/time";
-import { stateOfGroup } from "../task/lost_work";
+import { Errors } from "../task/errors";
 import { shownState } from "../task/parking";
+import { lastErrorOf, retryFilter } from "../task/retries";
 import { RunRetriesButton } from "../task/run_now";
 import { StartTaskButton } from "../task/start";
 import { BulkActions } from "./bulk";
+
+function reasonText(task: Task): string {
+  const { status } = task;
+  if (status.state === "completed" && status.failures > 0) return `after ${plural(status.failures, "failure")}: ${lastErrorOf(task)}`;
+  return status.journal?.parking?.message || status.reason_text || words(status.reason);
+}
 
 export const taskColumns: Column<Task>[] = [
   { name: "Task", width: "minmax(12rem, 3fr)", cell: (one) => <TaskLink id={one.id}><TaskName task={one} /></TaskLink> },
   { name: "State", width: "7.5rem", cell: (one) => <State state={shownState(one)} /> },
   { name: "Type", width: "minmax(6rem, 1fr)", cell: (one) => one.spec.type, isExtra: true },
   { name: "Plan", width: "3.5rem", cell: (one) => one.status.plan_id && <a href={stepPath(one.status.plan_id, one.id)} aria-label="Open in its plan">open</a>, isExtra: true },
-  { name: "Reason", width: "minmax(10rem, 2fr)", cell: (one) => [one.status.stage, one.status.journal?.parking?.message || one.status.reason_text || words(one.status.reason)].filter(Boolean).join(": "), isExtra: true },
+  { name: "Reason", width: "minmax(10rem, 2fr)", cell: (one) => [one.status.stage, reasonText(one)].filter(Boolean).join(": "), isExtra: true },
   { name: "Duration", width: "6rem", cell: (one) => <Span from={one.status.started_at} to={one.status.finished_at} />, isExtra: true },
   { name: "Created", width: "8.5rem", cell: (one) => <Ago at={one.status.created_at} />, isExtra: true },
 ];
 
 /** Filters that the API knows by the same names. */
-const filters = ["type", "queue", "title_contains", "label", "created_after", "finished_after", "error_group", "array_id", "stage", "parent_task_id", "waits_for_approval", "is_parked", "version"];
-
-function Errors({ fields }: { fields: Record<string, string> }) {
-  const groups = useQuery<TaskList>("/tasks" + queryOf({ ...fields, with_error_groups: true, limit: 1 }));
-  if (!groups.data) return <Missing problem={groups.problem} />;
-  const list = groups.data.error_groups ?? [];
-  if (list.length === 0) return <p class="empty">No failed tasks match the filter.</p>;
-  return (
-    <>
-      {groups.data.are_error_groups_partial && <p class="quiet">These groups cover the newest 100,000 failed tasks.</p>}
-      <ul class="errors">
-        {list.map((one) => {
-          const own = { ...fields, error_group: one.id };
-          return (
-            <li key={one.id}>
-              <b>{short(one.count)}</b>
-              <div>
-                <p class="message">{one.message || words(one.reason)}</p>
-                {one.plan_count > 0 && (
-                  <p>
-                    Failed <FailedPlans group={one} />
-                  </p>
-                )}
-                <p class="quiet">
-                  {one.type} · {words(one.reason)} · last seen <Ago at={one.last_at} /> · first seen <Ago at={one.first_at} />
-                </p>
-                <p class="actions">
-                  <a href={"tasks" + queryOf({ ...own, state: stateOfGroup(one) })}>Show {one.count === 1 ? "task" : `all ${count(one.count)}`}</a>
-                  <TaskLink id={one.task_id}>Newest</TaskLink>
-                  <BulkActions filter={own} actions={["retry", "purge"]} isOne={one.count === 1} what={`${plural(one.count, "task")} with this error`} />
-                </p>
-              </div>
-            </li>
-          );
-        })}
-      </ul>
-    </>
-  );
-}
+const filters = ["type", "queue", "title_contains", "label", "created_after", "finished_after", "error_group", "array_id", "stage", "parent_task_id", "waits_for_approval", "is_parked", "version", "reason", "error_contains", "ran_on_version", "with_retried"];
+const orders = ["newest", "oldest", "slowest"];
 
 export function TasksPage() {
   const [fields, change] = useFields();
@@ -76,9 +46,9 @@ export function TasksPage() {
     if (value) filter[name] = value;
   }
   const states = fields.getAll("state").flatMap((one) => one.split(","));
-  const isOldest = fields.get("order") === "oldest";
+  const order = orders.find((one) => one === fields.get("order")) ?? "newest";
   const isErrors = fields.get("view") === "errors";
-  const list = useTasks({ ...filter, state: states, newest_first: !isOldest, with_counts: true });
+  const list = useTasks({ ...filter, state: states, newest_first: order === "newest", slowest_first: order === "slowest", with_counts: true });
   const all = useQuery<TaskList>("/tasks" + queryOf({ ...filter, with_counts: true, limit: 1 }));
   const counts = all.data?.counts;
   const toggle = (state: string) => {
@@ -91,8 +61,19 @@ export function TasksPage() {
       <input name={name} defaultValue={filter[name] ?? ""} key={filter[name] ?? ""} placeholder={hint} onChange={(event) => change({ [name]: event.currentTarget.value.trim() })} />
     </label>
   );
+  const check = (name: string, label: string, value = "true") => (
+    <label class="check">
+      <input type="checkbox" checked={Boolean(filter[name])} onChange={(event) => change({ [name]: event.currentTarget.checked ? value : null })} /> {label}
+    </label>
+  );
+  const actions = (
+    <>
+      {filter.type && <a class="spaced" href={typePath(filter.type)}>About this type</a>}
+      <StartTaskButton type={filter.type} />
+    </>
+  );
   return (
-    <Page title="Tasks" name="Tasks" actions={<StartTaskButton type={filter.type} />}>
+    <Page title="Tasks" name="Tasks" actions={actions}>
       <Tabs names={{ list: "List", errors: "Errors" }} open={isErrors ? "errors" : "list"} onOpen={(key) => change({ view: key === "errors" ? key : null }, true)} />
       <div class="filters" role="search">
         {mayNot("GetStatus") ? (
@@ -109,25 +90,26 @@ export function TasksPage() {
           </label>
         )}
         {field("title_contains", "Title", "contains…")}
+        {field("error_contains", "Error text", "any part")}
         {field("queue", "Queue", "name")}
         {field("stage", "Stage", "name")}
         {field("label", "Label", "key=value")}
-        {field("version", "Version", "name")}
+        {field("ran_on_version", "Ran on version", "name")}
+        {field("version", "Pinned to version", "name")}
         {field("created_after", "Created within", "1h")}
         {!isErrors && (
           <label>
             Order
-            <select value={isOldest ? "oldest" : "newest"} onChange={(event) => change({ order: event.currentTarget.value === "oldest" ? "oldest" : null })}>
-              <option value="newest">newest first</option>
-              <option value="oldest">oldest first</option>
+            <select value={order} onChange={(event) => change({ order: event.currentTarget.value === "newest" ? null : event.currentTarget.value })}>
+              {orders.map((one) => (
+                <option key={one} value={one}>{one} first</option>
+              ))}
             </select>
           </label>
         )}
-        {(!isErrors || filter.is_parked) && (
-          <label class="check">
-            <input type="checkbox" checked={Boolean(filter.is_parked)} onChange={(event) => change({ is_parked: event.currentTarget.checked ? "true" : null })} /> Only parked
-          </label>
-        )}
+        {(!isErrors || filter.is_parked) && check("is_parked", "Only parked")}
+        {(!isErrors || filter.reason) && check("reason", "Only retrying", retryFilter.reason)}
+        {(isErrors || filter.error_group) && check("with_retried", "Include retried tasks")}
         {filter.array_id && (
           <button type="button" onClick={() => change({ array_id: null })}>
             Items of {filter.array_id} ✕
@@ -145,7 +127,7 @@ export function TasksPage() {
         )}
         {filter.finished_after && (
           <button type="button" onClick={() => change({ finished_after: null })}>
-            Finished within {filter.finished_after} ✕
+            {filter.with_retried && (isErrors || filter.error_group) ? "Failed" : "Finished"} within {filter.finished_after} ✕
           </button>
         )}
         {filter.error_group && (
@@ -155,7 +137,7 @@ export function TasksPage() {
         )}
       </div>
       {isErrors ? (
-        <Errors fields={filter} />
+        <Errors fields={filter} empty="No failed tasks match the filter." />
       ) : (
         <>
           <div class="chips" role="group" aria-label="States">
@@ -184,7 +166,7 @@ export function TasksPage() {
           ) : (
             <Table label="Tasks" columns={taskColumns} rows={list.tasks} keyOf={(one) => one.id} onEnd={list.hasMore ? list.loadMore : undefined} height="calc(100vh - 12rem)" empty="No tasks match the filter." />
           )}
-          {list.data && <p class="quiet">{`${plural(list.tasks.length, "task")} loaded${list.hasMore ? "; scroll for more" : ""}`}</p>}
+          {list.data && <p class="quiet">{`${plural(list.tasks.length, order === "slowest" ? "slowest task" : "task")} loaded${list.hasMore ? "; scroll for more" : ""}`}</p>}
         </>
       )}
     </Page>

@@ -8,6 +8,7 @@ import { plural } from "./text";
 
 export const definitionPath = (name: string) => `definitions/${encodeURIComponent(name)}`;
 export const schedulePath = (name: string) => `schedules/${encodeURIComponent(name)}`;
+export const typePath = (name: string) => `types/${encodeURIComponent(name)}`;
 /** A plan with one step open. `step` is its name or the id of its task. */
 export const stepPath = (planId: string, step: string) => `plans/${planId}?step=${encodeURIComponent(step)}`;
 /** Where a task is best seen: a plan on its own page, and a step in its plan. */

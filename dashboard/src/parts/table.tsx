@@ -10,15 +10,16 @@ export interface Column<Row> {
   /** Of the grid: "1fr", "8rem". */
   width?: string;
   isNumber?: boolean;
+  /** Set if the rows are sorted by this column. */
+  order?: "ascending" | "descending";
   /** Left out where there is little room. */
   isExtra?: boolean;
 }
 
-const rowHeight = 38;
 const margin = 12;
 
 /** A table of which only the rows in view are in the document, however many there are. */
-export function Table<Row>({ label, columns: allColumns, rows, keyOf, onEnd, empty, height }: {
+export function Table<Row>({ label, columns: allColumns, rows, keyOf, onEnd, empty, height, rowHeight = 38 }: {
   label: string;
   columns: Column<Row>[];
   rows: Row[];
@@ -27,6 +28,8 @@ export function Table<Row>({ label, columns: allColumns, rows, keyOf, onEnd, emp
   onEnd?: () => void;
   empty: ComponentChildren;
   height?: string;
+  /** In pixels. */
+  rowHeight?: number;
 }) {
   const box = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ first: 0, last: 60 });
@@ -58,10 +61,10 @@ export function Table<Row>({ label, columns: allColumns, rows, keyOf, onEnd, emp
   const { columns, template } = fitColumns(allColumns, room);
   const classOf = (one: Column<Row>) => (one.isNumber ? "number" : undefined);
   return (
-    <div class="table" role="table" aria-label={label} aria-rowcount={rows.length + 1} style={{ "--columns": template, maxHeight: height }} ref={box} onScroll={look} tabIndex={0}>
+    <div class="table" role="table" aria-label={label} aria-rowcount={rows.length + 1} style={{ "--columns": template, "--row-height": `${rowHeight}px`, maxHeight: height }} ref={box} onScroll={look} tabIndex={0}>
       <div role="row" class="head" aria-rowindex={1}>
         {columns.map((one) => (
-          <span key={one.name} role="columnheader" class={classOf(one)}>
+          <span key={one.name} role="columnheader" aria-sort={one.order} class={classOf(one)}>
             {one.heading ?? one.name}
           </span>
         ))}

@@ -1,7 +1,7 @@
 // Round ticks for the axis of a timeline.
 
 const dayMs = 86_400_000;
-const stepsMs = [
+export const stepsMs = [
   ...[1, 2, 5, 10, 20, 50, 100, 200, 500],
   ...[1_000, 60_000].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((times) => times * unit)),
   ...[1, 2, 3, 6, 12].map((hours) => hours * 3_600_000),

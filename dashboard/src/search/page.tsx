@@ -16,6 +16,9 @@ import { State } from "../parts/state";
 import { TaskName } from "../parts/task_name";
 import { pairs, plural } from "../parts/text";
 import { Ago } from "../parts/time";
+import { MissingUntilUpgrade } from "../parts/upgrade";
+import { shownState } from "../task/parking";
+import { lastErrorOf } from "../task/retries";
 import { type ArgumentSearch, searchArguments, tasksByType } from "./calls";
 import { idOf, labelsOf } from "./terms";
 
@@ -47,7 +50,7 @@ function mapPages<Item>(read: ReadPage<Item>, toMatch: (item: Item) => Match | f
   };
 }
 
-const taskMatch = (task: Task): Match => ({ name: <TaskName task={task} prefersStep />, href: taskPath(task), state: task.status.state, note: [!isNamedByCall(task) && task.spec.type, pairs(task.spec.labels)].filter(Boolean).join(" · "), at: task.status.created_at });
+const taskMatch = (task: Task): Match => ({ name: <TaskName task={task} prefersStep />, href: taskPath(task), state: shownState(task), note: [!isNamedByCall(task) && task.spec.type, pairs(task.spec.labels)].filter(Boolean).join(" · "), at: task.status.created_at });
 const planMatch = (plan: Plan): Match => ({ name: plan.spec.name || plan.id, href: `plans/${plan.id}`, state: plan.status.state, at: plan.status.created_at });
 
 /** What is searched, in the order of the results. `all` is the list that has every match. */
@@ -69,6 +72,7 @@ function sourcesOf(text: string): { title: string; read: ReadPage<Match>; all: s
     // A plan's own task usually has the plan's name as its title, and is then listed under Plans. These pages are larger, to get past such tasks.
     { title: "Tasks", all: `tasks${queryOf({ title_contains: text })}`, read: mapPages(taskPages({ ...newest, limit: 200, title_contains: text }), (task) => !task.status.is_plan_parent && taskMatch(task)) },
     { title: "Tasks by function or type", all: "tasks", read: mapPages(tasksByType(text, shownMax + 1), (task) => !task.status.is_plan_parent && !has(task.spec.title) && !has(task.step_name) && { ...taskMatch(task), all: `tasks${queryOf({ type: task.spec.type })}` }) },
+    { title: "Tasks by error", all: `tasks${queryOf({ error_contains: text })}`, read: mapPages(taskPages({ ...newest, error_contains: text }), (task) => ({ ...taskMatch(task), note: lastErrorOf(task) })) },
   ];
 }
 
@@ -77,7 +81,7 @@ function Matches({ title, all, found, most = shownMax }: { title: string; all?: 
   return (
     <section aria-label={title}>
       <h2>{title}</h2>
-      {found.problem && <Missing problem={found.problem} />}
+      {found.problem && <MissingUntilUpgrade what="These matches" problem={found.problem} />}
       <ul class="feed">
         {found.items.slice(0, most).map((one) => (
           <li key={one.href}>
@@ -96,7 +100,7 @@ function Matches({ title, all, found, most = shownMax }: { title: string; all?: 
 
 const hint: ComponentChildren = (
   <p class="quiet">
-    Search for an id, for part of a name, title, function, argument or label value, or for whole labels, such as <code>team=shop env=prod</code>.
+    Search for an id, for part of a name, title, function, argument, error or label value, or for whole labels, such as <code>team=shop env=prod</code>.
   </p>
 );
 

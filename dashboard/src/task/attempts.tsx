@@ -30,7 +30,7 @@ export function Attempts({ task }: { task: Task }) {
   const suspension = status.reason === "suspended" && status.state === "blocked" && { ended_at: status.journal?.suspended_at ?? status.updated_at };
   const current: PastAttempt = isWaiting && !suspension
     ? { attempt: status.attempt + 1, queued_at: status.state === "queued" ? status.queued_at : undefined }
-    : { attempt: status.attempt, worker_id: status.worker_id, queued_at: status.queued_at, leased_at: status.leased_at, started_at: status.started_at, ended_at: status.finished_at, reason: status.reason, text: status.reason_text, usage: status.usage, ...suspension };
+    : { attempt: status.attempt, worker_id: status.worker_id, worker_version: status.worker_version, queued_at: status.queued_at, leased_at: status.leased_at, started_at: status.started_at, ended_at: status.finished_at, reason: status.reason, text: status.reason_text, usage: status.usage, ...suspension };
   const end = isFinal(status.state) ? Date.parse(status.finished_at ?? status.created_at) : current.ended_at ? Date.parse(current.ended_at) : now.value;
   const rows = [...past, ...(current.queued_at ? [current] : [])];
   const first = Math.min(Date.parse(status.created_at), ...rows.flatMap((one) => (one.queued_at ? [Date.parse(one.queued_at)] : [])));
@@ -61,6 +61,7 @@ export function Attempts({ task }: { task: Task }) {
                     on <WorkerLink id={one.worker_id} />
                   </>
                 )}
+                {one.worker_version && ` (version ${one.worker_version})`}
                 {one.reason && one.ended_at && (
                   <span class="quiet">
                     : {words(one.reason)}

@@ -7,8 +7,9 @@ import { RerunButton, SignalButton } from "../journal/actions";
 import { Action } from "../parts/actions";
 import { ApprovalById } from "../parts/approval";
 import { Files } from "../parts/files";
-import { Sentence, WorkerLink } from "../parts/links";
+import { Sentence, typePath, WorkerLink } from "../parts/links";
 import { Code, Facts, Json } from "../parts/page";
+import { retentionText } from "../parts/retention";
 import { pairs, plural, words, withoutEscapes } from "../parts/text";
 import { Span, Time } from "../parts/time";
 import { MoveRunButton } from "../versions/move";
@@ -118,7 +119,7 @@ export function Details({ task: { spec, status } }: { task: Task }) {
   return (
     <Facts
       facts={[
-        ["Type", spec.type],
+        ["Type", spec.type && <a href={typePath(spec.type)}>{spec.type}</a>],
         ["Version", status.run?.version],
         ["Stage", status.stage],
         ["Queue", spec.queue ?? "default"],
@@ -131,6 +132,7 @@ export function Details({ task: { spec, status } }: { task: Task }) {
         ["Worker", status.worker_id && <WorkerLink id={status.worker_id} />],
         ["Required capabilities", spec.required_capabilities.join(", ")],
         ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={mayNot("GetLimit") ? undefined : `limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
+        ["Retention", retentionText(spec.retention)],
         ["Labels", pairs(spec.labels)],
         ["Annotations", pairs(status.annotations)],
         ["Attempts", !status.is_array && spec.retry && attemptsText(status, spec.retry.max_attempts)],

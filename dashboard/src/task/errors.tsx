@@ -1,0 +1,58 @@
+// The errors of the tasks that match a filter, in the node's groups.
+import { useQuery } from "../api/query";
+import { queryOf } from "../api/request";
+import type { ErrorGroup, TaskList } from "../api/types";
+import { BulkActions } from "../pages/bulk";
+import { FailedPlans, TaskLink } from "../parts/links";
+import { count, plural, short, words } from "../parts/text";
+import { Ago } from "../parts/time";
+import { MissingUntilUpgrade } from "../parts/upgrade";
+import { stateOfGroup } from "./lost_work";
+import { RunRetriesButton } from "./run_now";
+
+type Filter = Record<string, string>;
+
+function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
+  const { retrying = 0, recovered = 0 } = group;
+  const failed = group.count - retrying - recovered;
+  const outcomes = Object.entries({ failed, "being retried": retrying, "completed after a retry": recovered }).filter(([, tasks]) => tasks > 0);
+  const all: Filter = { ...fields, error_group: group.id };
+  // A purge must not take the tasks that have completed since.
+  const { with_retried, ...onlyFailed } = all;
+  return (
+    <li>
+      <b>{short(group.count)}</b>
+      <div>
+        <p class="message">{group.message || words(group.reason)}</p>
+        {failed < group.count && <p>{outcomes.map(([outcome, tasks]) => `${count(tasks)} ${outcome}`).join(", ")}</p>}
+        {group.plan_count > 0 && (
+          <p>
+            Failed <FailedPlans group={group} />
+          </p>
+        )}
+        <p class="quiet">
+          {!fields.type && `${group.type} · `}
+          {words(group.reason)} · last seen <Ago at={group.last_at} /> · first seen <Ago at={group.first_at} />
+        </p>
+        <p class="actions">
+          <a href={`tasks${queryOf({ ...all, state: with_retried ? undefined : stateOfGroup(group) })}`}>Show {group.count === 1 ? "task" : `all ${count(group.count)}`}</a>
+          <TaskLink id={group.task_id}>Newest</TaskLink>
+          {retrying > 0 && <RunRetriesButton filter={all} />}
+          {failed > 0 && <BulkActions filter={onlyFailed} actions={["retry", "purge"]} isOne={failed === 1} what={`${plural(failed, failed < group.count ? "failed task" : "task")} with this error`} />}
+        </p>
+      </div>
+    </li>
+  );
+}
+
+export function Errors({ fields, empty }: { fields: Filter; empty: string }) {
+  const { data, problem } = useQuery<TaskList>(`/tasks${queryOf({ ...fields, with_error_groups: true, limit: 1 })}`);
+  if (!data) return <MissingUntilUpgrade what="These errors" problem={problem} />;
+  const groups = data.error_groups ?? [];
+  return (
+    <>
+      {data.are_error_groups_partial && <p class="quiet">These groups cover the newest 100,000 {fields.with_retried ? "tasks" : "failed tasks"}.</p>}
+      {groups.length === 0 ? <p class="empty">{empty}</p> : <ul class="errors">{groups.map((one) => <Group key={one.id} group={one} fields={fields} />)}</ul>}
+    </>
+  );
+}

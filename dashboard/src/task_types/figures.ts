@@ -1,0 +1,77 @@
+// The figures of a task type, which its row, its cards and its charts share.
+import type { TypeFigures, TypeStats } from "../api/schema_types";
+import { duration, short } from "../parts/text";
+
+export interface Figure {
+  name: string;
+  /** Null if the span has no attempt to measure. */
+  valueIn: (span?: TypeFigures) => number | null;
+  format: (value: number) => string;
+  /** Whether the node has flagged the type for this figure. */
+  isBad?: (stats: TypeStats) => boolean;
+}
+
+/** Rounds to whole percent, but never to none or all. */
+export function percent(share: number): string {
+  if (share > 0 && share < 0.01) return "<1%";
+  if (share > 0.99 && share < 1) return ">99%";
+  return `${Math.round(share * 100)}%`;
+}
+
+const perMinute = (value: number): string => `${value < 10 ? Number(value.toPrecision(2)) : short(value)}/min`;
+
+const rateOf = (name: string, key: "attempts_failed" | "started"): Figure => ({
+  name,
+  valueIn: (span) => (span?.covered_ms ? (span[key] * 60_000) / span.covered_ms : null),
+  format: perMinute,
+});
+
+const runTime = (name: string, key: "run_p50_ms" | "run_p95_ms"): Figure => ({
+  name,
+  valueIn: (span) => (span && span.attempts_ended > span.attempts_failed ? span[key] : null),
+  format: duration,
+  isBad: (stats) => stats.is_slower,
+});
+
+const waitTime = (name: string, key: "wait_p50_ms" | "wait_p95_ms"): Figure => ({
+  name,
+  valueIn: (span) => (span?.started ? span[key] : null),
+  format: duration,
+});
+
+const failedShare: Figure = {
+  name: "Failed",
+  valueIn: (span) => (span?.attempts_ended ? span.attempts_failed / span.attempts_ended : null),
+  format: percent,
+  isBad: (stats) => stats.is_failing,
+};
+
+/** In the order of the table's columns. */
+export const figures = {
+  rate: rateOf("Attempts", "started"),
+  failed: failedShare,
+  run_p50: runTime("Run p50", "run_p50_ms"),
+  run_p95: runTime("Run p95", "run_p95_ms"),
+  wait_p50: waitTime("Wait p50", "wait_p50_ms"),
+  wait_p95: waitTime("Wait p95", "wait_p95_ms"),
+};
+
+export const failureRate = rateOf("Failed attempts", "attempts_failed");
+
+/** The figure of a span as text, or undefined if it has none. */
+export function textOf(figure: Figure, span?: TypeFigures): string | undefined {
+  const value = figure.valueIn(span);
+  return value === null ? undefined : figure.format(value);
+}
+
+/** What is wrong with a type, worst first. Each word is also a class of the style sheet. */
+export function flagsOf(stats?: TypeStats): string[] {
+  const flags = { failing: stats?.is_failing, slower: stats?.is_slower, retrying: stats?.retrying };
+  return Object.entries(flags).flatMap(([word, applies]) => (applies ? word : []));
+}
+
+/** Higher for a type that needs attention sooner. An occasional retry is normal, so it counts least. */
+export function urgencyOf(stats?: TypeStats): number {
+  if (stats?.is_failing || stats?.is_slower) return 2;
+  return stats?.retrying ? 1 : 0;
+}

@@ -1,0 +1,112 @@
+// One task type: its figures and charts, its errors, and its slowest tasks.
+import { mayNot } from "../api/caller";
+import { useQuery } from "../api/query";
+import { queryOf } from "../api/request";
+import type { TypeStats } from "../api/schema_types";
+import type { Task, TaskList } from "../api/types";
+import { taskPath } from "../parts/links";
+import { Page } from "../parts/page";
+import { State } from "../parts/state";
+import { type Column, Table } from "../parts/table";
+import { TaskName } from "../parts/task_name";
+import { duration } from "../parts/text";
+import { Ago } from "../parts/time";
+import { MissingUntilUpgrade, UpgradeNote } from "../parts/upgrade";
+import { Errors } from "../task/errors";
+import { shownState } from "../task/parking";
+import { TypeCharts } from "./charts";
+import { Comparison } from "./comparison";
+import { figures, flagsOf } from "./figures";
+import { Findings } from "./findings";
+import { PeriodChoice, usePeriod, useTypeStats } from "./period";
+
+const slowestMax = 10;
+
+const slowestColumns: Column<Task>[] = [
+  { name: "Task", width: "minmax(14rem, 3fr)", cell: (one) => <a href={taskPath(one)}><TaskName task={one} /></a> },
+  { name: "Run time", width: "6rem", cell: (one) => duration(one.status.ran_ms ?? 0), isNumber: true },
+  { name: "Version", width: "minmax(4rem, 1fr)", cell: (one) => one.status.worker_version, isExtra: true },
+  { name: "State", width: "6.5rem", cell: (one) => <State state={shownState(one)} />, isExtra: true },
+];
+
+function Slowest({ filter }: { filter: Record<string, string> }) {
+  const { data, problem } = useQuery<TaskList>(`/tasks${queryOf({ ...filter, slowest_first: true, limit: slowestMax })}`);
+  if (!data) return <MissingUntilUpgrade what="The slowest tasks" problem={problem} />;
+  return (
+    <>
+      <Table label="Slowest tasks" columns={slowestColumns} rows={data.tasks} keyOf={(one) => one.id} empty="No stored task has finished in this period." />
+      {data.tasks.length === slowestMax && (
+        <p>
+          <a href={`tasks${queryOf({ ...filter, order: "slowest" })}`}>Show more</a>
+        </p>
+      )}
+    </>
+  );
+}
+
+function Versions({ stats: { type, versions } }: { stats: TypeStats }) {
+  if (versions.length === 0) return null;
+  return (
+    <p class="actions quiet note">
+      Tasks by worker version:
+      {[...versions].reverse().map(({ version, first_seen_at }) => (
+        <span key={`${version} ${first_seen_at}`}>
+          <a href={`tasks${queryOf({ type, ran_on_version: version })}`}>{version}</a> (first seen <Ago at={first_seen_at} />)
+        </span>
+      ))}
+    </p>
+  );
+}
+
+function History({ type }: { type: string }) {
+  const { data, problem } = useTypeStats(type);
+  if (mayNot("GetTypeStats")) return <p class="empty">Figures and charts cover all queues, so they need a login without a scope.</p>;
+  if (!data) return <MissingUntilUpgrade what="The figures" problem={problem} />;
+  const [stats] = data.types;
+  if (!stats) return <p class="empty">This type has no recorded attempts in this period or the one before.</p>;
+  return (
+    <>
+      {flagsOf(stats).length > 0 && (
+        <p class="problem">
+          <Findings stats={stats} subject="This type" isPartial={data.is_retrying_partial} />
+        </p>
+      )}
+      <ul class="cards figures" aria-label="Figures">
+        {Object.values(figures).map((figure) => (
+          <li key={figure.name}>
+            {figure.name} <Comparison figure={figure} stats={stats} />
+          </li>
+        ))}
+      </ul>
+      {stats.since_version && <p class="quiet note">These figures begin with version {stats.since_version}, and “was” is the period before it.</p>}
+      <TypeCharts stats={stats} now={data.now_at} />
+      <Versions stats={stats} />
+    </>
+  );
+}
+
+export function TypePage({ type }: { type: string }) {
+  const filter = { type, finished_after: usePeriod().key };
+  const actions = (
+    <>
+      <a class="spaced" href={`tasks${queryOf({ type })}`}>All tasks</a>
+      <PeriodChoice />
+    </>
+  );
+  return (
+    <Page title={`Type ${type}`} name={type} actions={actions}>
+      <UpgradeNote />
+      <History type={type} />
+      <div class="columns">
+        <section aria-label="Errors">
+          <h2>Errors</h2>
+          <Errors fields={{ ...filter, with_retried: "true" }} empty="No stored task has failed an attempt in this period." />
+        </section>
+        <section>
+          <h2>Slowest tasks</h2>
+          <Slowest filter={filter} />
+        </section>
+      </div>
+    </Page>
+  );
+}
