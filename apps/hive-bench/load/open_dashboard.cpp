@@ -19,6 +19,9 @@ constexpr std::array refresh_requests{
     "/holds?limit=6",
     "/plans?state=failed&finished_after=24h&limit=50",
     "/tasks?state=failed&finished_after=1h&newest_first=true&with_error_groups=true&limit=1"};
+/// The table of task types is read every four seconds.
+constexpr auto types_request = "/type-stats?period_ms=900000";
+constexpr std::uint64_t refreshes_per_types = 2;
 /// After 15 minutes, the charts show the last hour, and read it every ten seconds.
 constexpr auto history_request = "/status?activity_periods=120&activity_period_ms=30000";
 constexpr std::uint64_t refreshes_before_history = 450;
@@ -36,6 +39,7 @@ void open_dashboard::watch(std::uint16_t http_port) {
   do {
     const auto start = monotonic_ns();
     for (const char* const path : refresh_requests) requests.ask("GET", path);
+    if (refreshes_.count() % refreshes_per_types == 0) requests.ask("GET", types_request);
     if (refreshes_.count() >= refreshes_before_history && refreshes_.count() % refreshes_per_history == 0)
       requests.ask("GET", history_request);
     refreshes_.add(monotonic_ns() - start);
