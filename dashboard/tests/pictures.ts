@@ -46,7 +46,7 @@ try {
   }
   await until("the last run", async () => (await system.node.api<{ plans: object[] }>("GET", "/plans?state=running&name_contains=nightly")).plans.length === 0);
   const views: [string, string, string, number][] = [
-    ["overview", "/", "Throughput", 760],
+    ["overview", "/", "Run p50", 1_060],
     ["grid", "/definitions/nightly-import", "Whole run", 720],
     ["plan", `/plans/${failed}?step=convert`, "rows read", 640],
   ];
