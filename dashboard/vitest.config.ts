@@ -3,7 +3,7 @@ import { testFiles } from "../typescript/tests/test_files";
 import { isShort } from "./tests/run_length";
 import page from "./vite.config";
 
-const LONG_FILES = ["tests/node_application.test.ts"];
+const LONG_FILES = ["tests/node_application.test.ts", "tests/task_types.test.ts"];
 
 export default mergeConfig(page, {
   test: {

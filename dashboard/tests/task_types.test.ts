@@ -1,0 +1,177 @@
+// What the dashboard tells about a deployment that has broken four task types.
+import type { Browser, Locator, Page, Route } from "playwright-core";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import { launch, open } from "./browser";
+import { broken, deploy, errors, healthy, tasksPerType } from "./deployment_example";
+import { checkLooks } from "./looks";
+import { System } from "./node";
+
+let system: System;
+let browser: Browser;
+let page: Page;
+let faults: string[];
+
+beforeAll(async () => {
+  system = await System.start();
+  await deploy(system.node);
+  browser = await launch();
+  ({ page, faults } = await open(browser, system.node.http));
+});
+afterEach(() => expect(faults).toEqual([]));
+afterAll(async () => {
+  await browser?.close();
+  await system?.stop();
+});
+
+const show = (path: string) => page.goto(system.node.http + path);
+const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 30_000 });
+const link = (name: string, within: Page | Locator = page) => within.getByRole("link", { name, exact: true });
+const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
+const attention = () => page.getByLabel("Needs attention");
+const finding = (type: string) => attention().getByRole("listitem").filter({ has: link(type) });
+const table = () => page.getByRole("table", { name: "Task types" });
+const cellsOf = (type: string) => table().getByRole("row").filter({ has: link(type) }).getByRole("cell").allTextContents();
+const listedTypes = () => table().locator(".stacked > a").allTextContents();
+const loaded = (tasks: number) => page.getByText(`${tasks} tasks loaded`, { exact: true }).waitFor();
+
+async function enter(label: string, text: string): Promise<void> {
+  await page.getByLabel(label).fill(text);
+  await page.keyboard.press("Enter");
+}
+
+async function intercept(path: string, handle: (route: Route) => Promise<void>): Promise<void> {
+  const url = `**/api/v1${path}*`;
+  await page.route(url, handle);
+  onTestFinished(() => page.unroute(url));
+}
+
+/** Replaces fields of the node's answers until the end of the test. It cuts the event stream, which has the real ones. */
+async function override(path: string, fields: object): Promise<void> {
+  const json = { ...(await system.node.api("GET", path)), ...fields };
+  await intercept("/events", (route) => route.abort());
+  await intercept(path, (route) => route.fulfill({ json }));
+}
+
+test("all four regressions are on the first screen, and no healthy type needs attention", async () => {
+  await finding(broken.failing).getByText("failed 100% of its attempts since version v2.").waitFor();
+  await finding(broken.flaky).getByText("failed 67% of its attempts since version v2.").waitFor();
+  await finding(broken.slower).getByText(/took [\d.]+ m?s instead of [\d.]+ m?s since version v2/).waitFor();
+  await finding(broken.retrying).getByText("6 tasks are waiting for a retry.").waitFor();
+  for (const [type, error] of Object.entries(errors)) await finding(type).getByText(error).waitFor();
+  expect(await attention().textContent()).not.toMatch(new RegExp(healthy.join("|")));
+
+  for (const screen of [{ width: 390, height: 844 }, { width: 1280, height: 720 }]) {
+    await page.setViewportSize(screen);
+    for (const type of Object.values(broken)) {
+      const bottom = await finding(type).evaluate((item) => item.getBoundingClientRect().bottom + scrollY);
+      expect(bottom, `${type} at a width of ${screen.width}`).toBeLessThan(screen.height);
+    }
+  }
+  await checkLooks(page, "types-overview");
+});
+
+test.each([
+  [broken.failing, "failed", 1],
+  [broken.slower, "completed", 1],
+  [broken.flaky, "completed", 3],
+  [broken.retrying, "retrying", 1],
+])("an affected task of %s is two clicks away", async (type, state, attempts) => {
+  await link("Overview").click();
+  await link(type, attention()).click();
+  const slowest = page.getByRole("table", { name: "Slowest tasks" }).getByRole("link").first();
+  await (type === broken.slower ? slowest : link("Newest")).click();
+  await page.getByRole("heading", { name: new RegExp(`^${type}.* ${state}$`) }).waitFor();
+  expect(await page.locator(".attempts li", { hasText: "(version v2)" }).count()).toBe(attempts);
+});
+
+test("the table compares the versions, lists regressions first, and sorts by a column", async () => {
+  await link("Overview").click();
+  await eventually(listedTypes).toEqual([...Object.values(broken), ...healthy]);
+  expect(await cellsOf(broken.flaky)).toContain("67% was 0%");
+  expect((await cellsOf(broken.retrying)).slice(-2)).toEqual(["6", ""]);
+
+  await press("Failed");
+  await eventually(listedTypes).toEqual([broken.failing, broken.retrying, broken.flaky, ...healthy, broken.slower]);
+  await press("Run p95");
+  await eventually(async () => (await listedTypes())[0]).toBe(broken.slower);
+  await press("Run p95");
+  await page.reload();
+  // Two types have no run time, as all their attempts failed.
+  await eventually(async () => (await listedTypes()).slice(-3)).toEqual([broken.slower, broken.failing, broken.retrying]);
+  expect(await table().locator('[aria-sort="ascending"]').textContent()).toBe("Run p95");
+
+  await page.getByLabel("Period", { exact: true }).selectOption("12h");
+  await Promise.all([page.waitForRequest(`**/type-stats?type=${broken.slower}&period_ms=43200000`), link(broken.slower, table()).click()]);
+  await link("Show more").click();
+  await page.getByText(`${2 * tasksPerType} slowest tasks loaded`).waitFor();
+});
+
+test("a type's page marks versions, and lists errors that a retry has hidden", async () => {
+  await show(`/types/${broken.flaky}`);
+  await page.getByRole("img", { name: /^Run time .* versions v1, v2$/ }).waitFor();
+  const group = page.locator(".errors li", { hasText: errors[broken.flaky] });
+  await group.getByText("6 completed after a retry").waitFor();
+  expect(await group.getByRole("button").count()).toBe(0);
+  await checkLooks(page, "types-page");
+  await link("Show all 6").click();
+  await loaded(tasksPerType);
+  expect(await page.getByText(`after 2 failures: ${errors[broken.flaky]}`).count()).toBe(tasksPerType);
+  await page.goBack();
+  await link("v1").click();
+  await loaded(tasksPerType);
+  expect(await page.getByText("after 2 failures").count()).toBe(0);
+});
+
+test("tasks are found by their error's text and by the version that ran them", async () => {
+  await enter("Global search", "POOL <crm>");
+  await eventually(() => page.getByLabel("Tasks by error").getByText(errors[broken.flaky]).count()).toBe(tasksPerType);
+  await link("Tasks").click();
+  await enter("Error text", "key");
+  await loaded(2 * tasksPerType);
+  await enter("Ran on version", "v1");
+  await page.getByText("No tasks match the filter.").waitFor();
+  await enter("Ran on version", "v2");
+  await loaded(2 * tasksPerType);
+  await checkLooks(page, "types-tasks");
+  await press("Retry all…");
+  await page.getByText("This will retry 6 tasks.").waitFor();
+});
+
+test("the page says what the node's figures leave out", async () => {
+  await override("/type-stats", { untracked_attempts: 7, is_retrying_partial: true });
+  await override("/cluster", { rules_level: 21 });
+  await show("/");
+  await page.getByText("recorded once all members run release 1.3.0 or later").waitFor();
+  await page.getByText("leaves out 7 attempts of other types").waitFor();
+  await finding(broken.retrying).getByText("At least 6 tasks").waitFor();
+});
+
+test("the overview works while an older leader refuses the figures", async () => {
+  await override("/cluster", { rules_level: 21 });
+  await intercept("/type-stats", (route) => route.fulfill({ status: 409, json: { code: "failed_precondition" } }));
+  await show("/");
+  await attention().getByText("Failing types and retries appear once the leader is upgraded.").waitFor();
+  await link(`6 ${broken.failing} tasks failed`).waitFor();
+  expect(await page.getByRole("main").getByRole("alert").count()).toBe(0);
+});
+
+test("the retries of one error are run from the type's page", async () => {
+  await show(`/types/${broken.retrying}`);
+  await press("Run retries now");
+  await press("Requeue 6");
+  await page.getByText("6 tasks requeued").waitFor();
+});
+
+test("a type that has never run is listed, and its task and queue show their retention", async () => {
+  await system.node.api("POST", "/queues", { name: "brief", retention_ms: 86_400_000, retention: { completed_ms: 3_600_000 } });
+  await system.node.api("POST", "/tasks", { type: "aged", title: "Kept", queue: "brief", retention: { failed_ms: 30 * 86_400_000 } });
+  await show("/");
+  await eventually(async () => (await cellsOf("aged")).at(-1)).toBe("1");
+  await link("aged", table()).click();
+  await page.getByText("This type has no recorded attempts").waitFor();
+  await link("All tasks").click();
+  await link("Kept").click();
+  await page.locator(".facts").getByText("failed 30 d").waitFor();
+  await link("Queues and limits").click();
+  await page.getByText("completed 1 h, otherwise 1 d").waitFor();
+});
