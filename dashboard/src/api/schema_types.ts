@@ -3583,6 +3583,7 @@ export interface components {
              */
             next_older_than: number;
         };
+        /** @description Reads the recent attempts of task types. */
         GetTypeStatsRequest: {
             /**
              * Format: int64
@@ -3679,6 +3680,7 @@ export interface components {
             /** @description Set if `current` is shortened to begin when this worker version appeared. */
             since_version?: string;
         };
+        /** @description The task types that have had attempts in either period, or have tasks that wait for a retry. */
         GetTypeStatsResponse: {
             /** @description Up to 100 types, sorted by name. */
             types: components["schemas"]["TypeStats"][];
