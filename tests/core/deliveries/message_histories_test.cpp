@@ -54,7 +54,7 @@ struct message_history : deliveries_fixture {
     if (is_undoing(task(id))) return confirm(id);
     const journal_id journal = journal_of(id, task(id));
     const auto waiting = read_untaken_signals(tables.inner, journal);
-    if (waiting.empty()) return;
+    if (waiting.empty()) return suspend(id, {signal_named("other")});  // any signal wakes an entity
     const std::string value = require_entry(tables.inner, journal, waiting.front().name).value();
     reply(id, waiting.front().name.count(), value);
     handled.at(std::stoul(value) / 100).push_back(std::stoi(value) % 100);
