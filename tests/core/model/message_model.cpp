@@ -68,6 +68,8 @@ bool task_model::is_kept_for_key(std::uint64_t id) const {
   const model_task& task = tasks_.at(id);
   const auto last = last_holders_.find(task.spec.unique().key());
   if (!task.spec.has_unique() || last == last_holders_.end() || last->second != id) return false;
+  const std::uint64_t holder = holder_of(task.spec.unique().key());
+  if (holder != 0 && tasks_.at(holder).messages.has_readers()) return false;  // it has a later term already
   const bool has_signal = std::ranges::any_of(task.journal.entries, [](const auto& one) {
     return message_of(one.first).kind() == v1::JournalKey::KIND_SIGNAL &&
            one.second.outcome == v1::JournalEntry::OUTCOME_COMPLETED;
