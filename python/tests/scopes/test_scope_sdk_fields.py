@@ -5,6 +5,7 @@ from typing import Callable
 
 import pytest
 from scope_scene import Json, Team, as_task, new_name, refused, step
+from waiting_for import eventually
 
 Start = Callable[[Team, Json], object]
 
@@ -113,4 +114,4 @@ def test_a_schedule_lists_only_its_own_declarations_of_live_workers(team: Team) 
 
     assert digests() == ["aaa", "bbb"]
     old.close()
-    assert digests() == ["bbb"]
+    eventually(lambda: digests() == ["bbb"], "the closed worker no longer counts")
