@@ -15,7 +15,6 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
 from django.db import connections, transaction
 from django.test import override_settings
-from django.test.utils import CaptureQueriesContext
 from outbox_scene import created_values, echo
 from psycopg.errors import ReadOnlySqlTransaction
 
@@ -63,14 +62,8 @@ def check_read_only_transaction() -> None:
     """As on a replica, it cannot hold a task's row. Nor does it keep the row out of a transaction that can."""
     backend = {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2027}}
     before = len(get_client().list_tasks())
-    with override_settings(TASKS={"default": backend}), CaptureQueriesContext(connections["default"]) as queries:
-        for is_rolled_back in (False, True):
-            with transaction.atomic():
-                for name in "abc":
-                    greet.enqueue(name)
-                transaction.set_rollback(is_rolled_back)
-    assert sum("transaction_read_only" in one["sql"] for one in queries) == 2
     with override_settings(TASKS={"default": backend}), transaction.atomic():
+        greet.enqueue("first")
         connections["default"].cursor().execute("SET TRANSACTION READ ONLY")
         greet.enqueue("reader")
         with transaction.atomic("other"):

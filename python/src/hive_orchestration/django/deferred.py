@@ -108,14 +108,11 @@ def _key_prefix(alias: str) -> str:
 
 
 def _is_read_only(alias: str) -> bool:
-    """Asks once for a writable transaction, and knows it by its list of callbacks, which Django never reuses."""
     connection = connections[alias]
-    if connection.vendor != "postgresql" or getattr(connection, "hive_writable", None) is connection.run_on_commit:
+    if connection.vendor != "postgresql":
         return False
-    if execute(connection, _READ_ONLY) == [("on",)]:
-        return True
-    connection.hive_writable = connection.run_on_commit
-    return False
+    ((setting,),) = execute(connection, _READ_ONLY)
+    return bool(setting == "on")
 
 
 def _has_outbox(alias: str) -> bool:
