@@ -38,6 +38,12 @@ def check_commit_and_rollback(connection, relay_database, client):
         outbox.find(connection, undone)
 
 
+def test_a_directly_submitted_task_is_not_found_by_its_idempotency_key(hive_server, tmp_path):
+    echo.with_options(idempotency_key="order-1").submit("direct")
+    with pytest.raises(NotFoundError):
+        Database("sqlite", tmp_path).call(outbox.find, "order-1")
+
+
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "sqlite3"])
 def test_a_driver_submits_only_if_it_commits(hive_server, tmp_path, driver):
     database = Database("sqlite" if driver == "sqlite3" else "postgresql", tmp_path)

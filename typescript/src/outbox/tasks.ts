@@ -150,7 +150,8 @@ async function taskIdByLabel(client: Client, key: string): Promise<string | unde
 async function taskIdOf(client: Client, key: string): Promise<string | undefined> {
   try {
     const { tasks } = await client.request<Api.ListTasksResponse>("GET", "/tasks", { query: { idempotency_key: key } });
-    return tasks[0]?.id;
+    // A direct submit can use the same idempotency key. A task with another key is one that the row was merged into.
+    return tasks.find(({ spec }) => spec.labels?.[KEY_LABEL] || spec.idempotency_key !== key)?.id;
   } catch (error) {
     const isOlderNode = hasCode(error, "invalid_argument") && isNewerField(error);
     if (isOlderNode || hasCode(error, "failed_precondition")) return taskIdByLabel(client, key);

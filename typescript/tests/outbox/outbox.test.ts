@@ -68,6 +68,11 @@ describe("submit", () => {
     expect(pool.idleCount).toBe(pool.totalCount);
   });
 
+  test("a directly submitted task is not found by its idempotency key", async () => {
+    await double.submit(1, { idempotencyKey: "direct" });
+    await expect(outbox.find(pool, "direct")).rejects.toMatchObject({ code: "not_found" });
+  });
+
   test("a rollback during the validation leaves no row", async () => {
     const checked = gate();
     const slow = task("slow", { input: z.number().refine((value) => checked.opened.then(() => value > 0)) });

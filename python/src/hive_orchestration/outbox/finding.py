@@ -68,13 +68,18 @@ def task_of_key(key: str, *, with_values: bool = False) -> Steps[Any]:
         found = (yield from once(get("/tasks", {"idempotency_key": key, **parts})))["tasks"]
     except (InvalidArgumentError, FailedPreconditionError):  # a node is older than release 1.3.0
         found = yield from _tasks_by_label(key)
-    if not found:
+    if not found or not _is_from_outbox(found[0]["spec"], key):
         raise NotFoundError(
             f"no outbox row or task has the key {key!r}",
             field="key",
             next_step="its transaction has not committed, its task was purged, or another task held its unique key",
         )
     return found[0]
+
+
+def _is_from_outbox(spec: dict[str, Any], key: str) -> bool:
+    """A direct submit can use the same idempotency key. A task with another key is one that the row was merged into."""
+    return KEY_LABEL in spec.get("labels", {}) or spec.get("idempotency_key") != key
 
 
 def _tasks_by_label(key: str) -> Steps[list[Any]]:
