@@ -300,10 +300,8 @@ def test_a_project_pauses_only_its_own_schedules_of_modules_that_it_no_longer_lo
         return [one.name for one in client.list_schedules() if one.is_paused]
 
     monkeypatch.delitem(sys.modules, "json.tool", raising=False)
-    deploy("settings", "mail", "clean", "foreign.tasks", cron=OLD)
-    assert deploy("settings", "") == []
     deploy("settings", "shop", "clean", "json.tool", cron=OLD)
-    assert deploy("other_settings", "shop") == deploy("settings", "bank") == []
+    assert deploy("other_settings", "shop") == deploy("settings", "bank") == deploy("settings", "") == []
     assert deploy("settings", "shop") == ["shop.clean"]
 
 

@@ -205,10 +205,16 @@ def test_with_an_edition_the_worker_waits_for_a_node_to_check_its_rights(project
     assert "HIVE_SUBMITTER_TOKEN" in project.log()
 
 
-PERIODIC = """
+APP = """
 from hive_orchestration import Hive
 
-@Hive("store", edition=2027).task(cron="0 3 29 2 *")
+app = Hive("store", edition=2027)
+app.task("ship")(lambda: None)
+"""
+PERIODIC = """
+from shop.tasks import app
+
+@app.task(cron="0 3 29 2 *")
 def remind(): ...
 """
 
@@ -219,9 +225,12 @@ def test_a_schedule_is_paused_when_its_app_leaves_the_installed_ones(project, hi
         with project.worker():
             wait_for(lambda: [one.is_paused for one in hive_server.client.list_schedules()] == [is_paused])
 
-    project.append("billing/tasks/__init__.py", PERIODIC)
+    project.append("shop/tasks.py", APP)
+    (project.folder / "reminders").mkdir()
+    project.append("reminders/tasks.py", PERIODIC)
+    project.append("settings.py", "INSTALLED_APPS.append('reminders')")
     await_pause(False)
-    project.append("settings.py", "INSTALLED_APPS.remove('billing')")
+    project.append("settings.py", "INSTALLED_APPS.remove('reminders')")
     await_pause(True)
-    project.append("settings.py", "INSTALLED_APPS.append('billing')")
+    project.append("settings.py", "INSTALLED_APPS.append('reminders')")
     await_pause(False)

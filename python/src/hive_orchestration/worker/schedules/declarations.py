@@ -47,7 +47,8 @@ class Mark:
     history: Sequence[str] = ()
     """The digests of the schedule's recent declarations, in the order in which they first appeared."""
     project: str = ""
-    """Under the edition: the project of the worker that has stored it, if a framework has found its functions."""
+    """Under the edition: the project of the worker that has stored it, if a framework has found its functions.
+    It is set only with ``app``, because unrelated projects often have the same name."""
 
     @classmethod
     def of(cls, spec: Mapping[str, Any]) -> Mark | None:
@@ -112,7 +113,7 @@ def declarations_of(functions: Collection[Function], app: str, project: str = ""
         if function.schedule is None:
             continue
         declaration = _declaration_of(function, function.schedule, app)
-        mark = replace(declaration.mark, project=project if has_edition else "")
+        mark = replace(declaration.mark, project=project if has_edition and app else "")
         if mark.name in found:
             raise InvalidArgumentError(
                 f"{found[mark.name].mark.origin} and {mark.origin} both declare the schedule {mark.name!r}",

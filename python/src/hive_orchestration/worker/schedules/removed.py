@@ -15,7 +15,7 @@ from .declarations import Function, Mark, module_name, schedule_name
 def is_removed(mark: Mark, functions: Mapping[str, Function], options: WorkerOptions) -> bool:
     """Whether this program should declare the schedule, but does not. Imports nothing."""
     app, own = options.app, functions.get(mark.task_type)
-    if _is_of_project(mark, options):  # this worker has all of the project's functions
+    if mark.project and (mark.app, mark.project) == (app, options.project):  # this worker has all of its functions
         return own is None or schedule_name(own, app) != mark.name
     if mark.app and mark.app != app:
         return False
@@ -40,15 +40,7 @@ def may_pause(mark: Mark, functions: Mapping[str, Function]) -> bool:
     """Whether a removed schedule is to be paused: under the edition, or after ``cron=None`` or ``every=None``."""
     own = functions.get(mark.task_type)
     is_switched_off = own is not None and own.schedule is None and bool(own._own_options.keys() & {"cron", "every"})
-    return is_switched_off or bool(mark.project) or any(function.durable.has_edition for function in functions.values())
-
-
-def _is_of_project(mark: Mark, options: WorkerOptions) -> bool:
-    """Two projects can have one name, so the app must agree too. If that has left with its last function, the project
-    must still have the module."""
-    if not mark.project or mark.project != options.project:
-        return False
-    return mark.app == options.app if options.app else not _is_missing(mark.module)
+    return is_switched_off or any(function.durable.has_edition for function in functions.values())
 
 
 def _is_missing(module: str) -> bool:
