@@ -3,7 +3,7 @@
 import asyncio
 import itertools
 from contextlib import nullcontext
-from contextvars import ContextVar
+from contextvars import ContextVar, copy_context
 
 import pytest
 from outbox_scene import Database
@@ -101,6 +101,18 @@ def test_a_context_variable_never_reaches_the_next_task_of_an_app(hive_server, p
     handles = [function.submit("a"), released.submit("b"), function.submit("c"), function.submit("d")]
     with Worker(tasks=[function, released], processes=processes):
         assert [handle.result(SECONDS) for handle in handles] == ["nobody"] * 4
+
+
+@pytest.mark.parametrize("processes", [0, 1])
+def test_an_apps_task_does_not_see_the_variables_of_the_workers_start(hive_server, processes):
+    function = Hive("shop", edition=2027).task(swap_tenant)
+
+    def handle_request() -> str:
+        tenant.set("first request")
+        with Worker(tasks=[function], processes=processes):
+            return function.submit("a").result(SECONDS)
+
+    assert copy_context().run(handle_request) == "nobody"
 
 
 def test_an_eager_task_changes_the_callers_variables_only_outside_an_app():

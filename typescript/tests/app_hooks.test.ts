@@ -12,7 +12,7 @@ function newStorage(): AsyncLocalStorage<string> {
   return storage;
 }
 
-test("each task and failure hook starts with the AsyncLocalStorage values of the worker's start", async () => {
+test("no task or failure hook sees the AsyncLocalStorage values of another, or of the worker's start", async () => {
   const user = newStorage();
   const seen: unknown[] = [];
   const logIn = (name: string) => {
@@ -25,9 +25,9 @@ test("each task and failure hook starts with the AsyncLocalStorage values of the
     throw new Error("no entry");
   });
   await Promise.all(["Ada", "Bob", "Cy", "Di"].map((name) => visit.submit(name)));
-  await user.run("nobody", () => app.start());
+  await user.run("first request", () => app.start());
   await expect.poll(() => seen.length).toBe(8);
-  expect(seen).toEqual(Array(8).fill("nobody"));
+  expect(seen).toEqual(Array(8).fill(undefined));
 });
 
 test("a submit hook labels each call in its caller's context", async () => {

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { HiveError } from "../base/errors.js";
 import { Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
-import { hasEdition, type TaskRef } from "../base/target.js";
-import { captureContext, warnIfHookIsMissing } from "../durable/places.js";
+import type { TaskRef } from "../base/target.js";
+import { warnIfHookIsMissing } from "../durable/places.js";
 import { tolerateJournalErrors } from "../durable/rejections.js";
 import type { Mode } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
@@ -15,7 +15,7 @@ import { Bell } from "../reports/bell.js";
 import { Outbox, type Report } from "../reports/outbox.js";
 import { type Body, nameOf } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
-import { whileExecuting } from "./executing.js";
+import { isolated, whileExecuting } from "./executing.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
 import { HeldShares } from "./held_shares.js";
@@ -80,7 +80,6 @@ export class Engine implements Services {
   /** Attempts that had ended when a new session did not keep them. */
   readonly #lostAfterEnd = new WeakSet<Attempt>();
   readonly #begun = new Queue<Attempt>();
-  readonly #startContext = captureContext();
   readonly #startedAt = performance.now();
   #busyAt = this.#startedAt;
   /** Finished attempts that the node had taken back, and that no warning has counted yet. */
@@ -295,19 +294,13 @@ export class Engine implements Services {
     this.#startTimer ??= setTimeout(() => this.#reportStarts(), START_MS);
     const hasRequest = attempt.assignment.grant || attempt.spec.resources || attempt.spec.resource_variants;
     const execute = () => (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
-    let report = await this.#isolated(attempt, () => whileExecuting(execute));
+    let report = await isolated(attempt.task, () => whileExecuting(execute));
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.policy.hasLevel) {
       const cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.machine.ledger);
       report = { ...report, suspended: { ...report.suspended, cached_number } };
     }
     this.#end(attempt, report);
-  }
-
-  /** Runs an app's code with a copy of the AsyncLocalStorage values that the worker was started with. */
-  #isolated<Value>({ task }: Attempt, run: () => Value): Value {
-    if (!hasEdition(task)) return run();
-    return this.#startContext.runInAsyncScope(captureContext).runInAsyncScope(run);
   }
 
   #reportStarts(): void {
@@ -339,7 +332,7 @@ export class Engine implements Services {
         this.#end(attempt, { failed: { message: advice.message, is_retryable: advice.is_retryable } }, true);
         return;
       }
-      if (state === "failed" && !advice) this.#isolated(attempt, () => attempt.noteFinalFailure(body));
+      if (state === "failed" && !advice) isolated(attempt.task, () => attempt.noteFinalFailure(body));
       else if (body.parked) attempt.warnOfFailure(body); // only the node knows whether that is a final failure
       this.#release(attempt);
     });

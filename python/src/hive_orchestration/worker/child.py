@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import asyncio
 import atexit
-import contextvars
 import functools
 import marshal
 import os
@@ -186,7 +185,6 @@ class Child:
         return relay.ChildLink(send, exchange, replays_always=self._options.replay_always)
 
     def _run_tasks(self, *, is_for_one_task: bool) -> None:
-        variables = contextvars.copy_context()
         count = 0
         is_last = False
         while not is_last and (message := self._parent.recv_bytes()):
@@ -195,7 +193,7 @@ class Child:
             if "grant" in assignment:
                 confinement, meter = None if is_for_one_task else Confinement(run.resources), Meter()
                 os.environ[MARK_VARIABLE] = assignment["process_mark"]
-                report = run.isolate(variables, self._execute)
+                report = run.isolate(self._execute)
                 report = report.replace(usage=meter.usage())
                 os.environ.pop(MARK_VARIABLE, None)
                 if confinement is not None:
@@ -203,7 +201,7 @@ class Child:
                         self._await_thread_jobs(run)
                     confinement.lift()
             else:
-                report = run.isolate(variables, self._execute)
+                report = run.isolate(self._execute)
             count += 1
             is_last = is_for_one_task or self._is_used_up(count)
             end = run.pack_end(report, with_failure=bool(self._hooks.failure))

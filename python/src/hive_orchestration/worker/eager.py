@@ -146,7 +146,7 @@ def _run(function: TaskFunction[Any, Any, Any], attempts: Attempts) -> Task:
         run = next(attempts)
         while True:
             with run:
-                report = run.isolate(contextvars.copy_context(), Run.execute)
+                report = run.isolate(Run.execute, inherits=True)
             run = attempts.send(report)
     except StopIteration as end:
         return cast(Task, end.value)

@@ -147,11 +147,12 @@ class Run(Context):
         self._log_bytes = 0
         self._log_lock = threading.Lock()
 
-    def isolate(self, variables: contextvars.Context, execute: Callable[[Run], Report]) -> Report:
-        """Calls ``execute``. Under the edition it runs in a copy of ``variables``, so no other task sees its changes."""
+    def isolate(self, execute: Callable[[Run], Report], *, inherits: bool = False) -> Report:
+        """Calls ``execute``. Under the edition it has its own context variables, which are unset unless it
+        ``inherits`` the caller's. A forked child or a thread can have those of a request that started the worker."""
         if not self.function.durable.has_edition:
             return execute(self)
-        own = variables.copy()
+        own = contextvars.copy_context() if inherits else contextvars.Context()
         own.run(current.set, self)
         return own.run(execute, self)
 

@@ -186,10 +186,9 @@ class Slots:
     def _work(self) -> None:
         """A thread: waits for a task, runs it and all that follow in its slot."""
         separate_loop()
-        variables = contextvars.copy_context()
 
         def execute(run: Run) -> Report:
-            return run.isolate(variables, Run.execute)
+            return run.isolate(Run.execute)
 
         call = execute if self._processes is None else self._processes.call
         run = self._plain.get()
