@@ -127,6 +127,7 @@ def answering(status, answer):
         (400, "from a proxy"),
         (413, "from a proxy"),
         (400, {"code": "invalid_argument", "detail": "unknown field", "field": "[0].fan_out.name_by"}),
+        (400, {"code": "invalid_argument", "detail": "unknown field", "field": "[0].unique.is_type_checked"}),
         (200, {"items": [{"status": {"code": "failed_precondition"}}]}),
         (200, {"items": [{"status": {"code": "a_future_code"}}]}),
     ],

@@ -210,8 +210,8 @@ _FIELD_OF_1_2 = re.compile(
     r"|(document|plan)\.is_strict|parameters\[\d+\]\.columns|keep_approvals|with_forecast)$"
 )
 _FIELD_OF_1_3 = re.compile(
-    r"(^|\.)(retention|context_labels|keeps_merged_key|retry\.fallback_attempts|unique\.keeps_signals|reasons?"
-    r"|error_contains|ran_on_version|min_failures|slowest_first|with_retried|unique_key|expected_pause_text)$"
+    r"(^|\.)(retention|context_labels|keeps_merged_key|retry\.fallback_attempts|unique\.(keeps_signals|is_type_checked)"
+    r"|reasons?|error_contains|ran_on_version|min_failures|slowest_first|with_retried|unique_key|expected_pause_text)$"
 )
 
 
@@ -253,7 +253,6 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
         failure.is_from_proxy = True
     elif is_newer_field(failure):
         release = "1.2.0" if _FIELD_OF_1_2.search(field) else "1.3.0"
-        failure.next_step = f"this option needs release {release} or later on all nodes"
-    elif field.endswith("unique.is_type_checked"):
-        failure.next_step = "in an app, a unique key without a prefix needs release 1.3.0 or later on all nodes"
+        subject = "in an app, a unique key without a prefix" if field.endswith("is_type_checked") else "this option"
+        failure.next_step = f"{subject} needs release {release} or later on all nodes"
     return failure
