@@ -75,6 +75,22 @@ def test_the_outbox_refuses_a_hooks_long_label_before_the_commit(tmp_path):
     assert database.counts() == (1, 0)
 
 
+@pytest.mark.parametrize("user", [None, 7])
+def test_the_outbox_refuses_a_label_that_is_no_string_before_the_commit(tmp_path, user):
+    app = Hive("shop", edition=2027)
+    app.on_submit(lambda submission: submission.labels.update(user=user))
+    refusal = pytest.raises(InvalidArgumentError, match=rf"must be a string, got {user} \(field: labels\.user")
+    with Database("sqlite", tmp_path).transaction() as connection, refusal:
+        outbox.submit(connection, app.task(read_labels), 1)
+
+
+def test_a_submit_hook_that_returns_a_coroutine_stops_the_submit():
+    app = Hive("shop", edition=2027)
+    app.on_submit(lambda _: asyncio.Event().wait())
+    with eager(), pytest.raises(InvalidArgumentError, match="must be a plain function"):
+        app.task(read_labels).submit(1)
+
+
 def test_nothing_is_sent_if_a_submit_hook_raises(hive_server):
     app = Hive("shop", edition=2027)
     app.on_submit(lambda submission: 1 / submission.payload["number"])

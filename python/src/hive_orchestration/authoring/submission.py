@@ -29,9 +29,13 @@ def check_hook(hook: SubmitHook) -> None:
     """Raises InvalidArgumentError if a call of ``hook`` would not run its body."""
     is_async = inspect.iscoroutinefunction(hook) or inspect.isasyncgenfunction(hook)
     if not callable(hook) or is_async or inspect.isgeneratorfunction(hook):
-        raise InvalidArgumentError(
-            "must be a plain function", field="hook", next_step="write it with def, and without yield"
-        )
+        raise _not_plain()
+
+
+def _not_plain() -> InvalidArgumentError:
+    return InvalidArgumentError(
+        "must be a plain function", field="hook", next_step="write it with def, and without yield"
+    )
 
 
 def run_hooks(hooks: Sequence[SubmitHook], task_type: str, payload: Any, options: Mapping[str, Any]) -> dict[str, Any]:
@@ -41,7 +45,9 @@ def run_hooks(hooks: Sequence[SubmitHook], task_type: str, payload: Any, options
     given = dict(options.get("labels") or {})
     submission = Submission(task_type, payload, dict(given))
     for hook in hooks:
-        hook(submission)
+        if inspect.iscoroutine(returned := hook(submission)):  # a decorator has hidden its async def
+            returned.close()
+            raise _not_plain()
     labels = {name: value for name, value in submission.labels.items() if name in given}
     added = {name: value for name, value in submission.labels.items() if name not in given}
     return {**options, "labels": labels, "_context_labels": added}

@@ -124,13 +124,17 @@ def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, st
     return key, request.decode()
 
 
-def _check_labels(labels: dict[str, str], has_edition: bool) -> None:
+def _check_labels(labels: dict[str, object], has_edition: bool) -> None:
     if KEY_LABEL in labels or len(labels) > _LABELS_MAX:
         raise InvalidArgumentError(
             f"can have at most {_LABELS_MAX} entries, and none named {KEY_LABEL}, which the outbox adds", field="labels"
         )
+    if not has_edition:
+        return
     for name, value in labels.items():  # a hook may have copied it from a web request
-        if has_edition and len(str(value).encode(errors="replace")) > _LABEL_BYTES_MAX:
+        if not isinstance(value, str):
+            raise InvalidArgumentError(f"must be a string, got {value!r:.200}", field=f"labels.{name}")
+        if len(value.encode(errors="replace")) > _LABEL_BYTES_MAX:
             raise InvalidArgumentError(f"must be at most {_LABEL_BYTES_MAX} bytes", field=f"labels.{name}")
 
 
