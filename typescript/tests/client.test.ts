@@ -72,6 +72,10 @@ test.each([
   await expect(client.submit("a", 1, options as object)).rejects.toMatchObject({ code: "invalid_argument", field });
 });
 
+test("a node's refusal names a nested field once", async () => {
+  await expect(client.submit("a", 1, { unique: "a\nb" })).rejects.toThrow("unique.key: must not contain control");
+});
+
 test("an option of another task queue is translated", async () => {
   await expect(client.submit("a", 1, { attempts: 3 } as object)).rejects.toThrow("hive calls it maxAttempts");
 });

@@ -18,5 +18,5 @@ test.each(["", "30", "30s1m", "1s1s", "1m30", "-1s", "1s ", "1.2.3s", "5min"])("
 });
 
 test("the error for a negative duration says how to avoid it", () => {
-  expect(() => milliseconds("-5ms", "timeout")).toThrow("must be milliseconds from 0");
+  expect(() => milliseconds("-5ms", "timeout")).toThrow(/must be milliseconds from 0.*cannot be negative/);
 });

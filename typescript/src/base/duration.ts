@@ -41,7 +41,8 @@ export function milliseconds(duration: Duration | undefined, field: string): num
   const ms = typeof duration === "string" ? parse(duration) : duration;
   if (!(typeof ms === "number" && ms >= 0 && ms <= Number.MAX_SAFE_INTEGER)) {
     const problem = `must be milliseconds from 0, or a text such as "30s" or "1h30m", got ${inspect(duration)}`;
-    throw invalid(field, problem);
+    const isNegative = (typeof ms === "number" && ms < 0) || atLeastZero(duration) === 0;
+    throw invalid(field, problem, isNegative ? "a duration cannot be negative" : undefined);
   }
   return Math.max(Math.ceil(ms - 1e-6), 0); // 1.1 * 1000 is slightly more than 1100
 }

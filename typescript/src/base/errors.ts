@@ -255,6 +255,12 @@ function neededRelease(field: string, message: string): string | undefined {
   return `${subject} needs release ${release} or later on all nodes`;
 }
 
+/** The node's text often has no subject, as in "must be an integer", or only the last part of the field. */
+function withField(message: string, field: string): string {
+  const subject = [`${field}: `, `${field.split(".").pop()}: `].find((one) => message.startsWith(one)) ?? "";
+  return `${field}: ${message.slice(subject.length)}`;
+}
+
 /** The error that a refusal stands for. */
 export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError {
   const code = (refusal.code as ErrorCode | undefined) ?? CODE_OF_STATUS[status] ?? "internal";
@@ -265,9 +271,7 @@ export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError
   }
   const message = refusal.detail ?? refusal.message ?? `the node answered with HTTP status ${status}`;
   const field = refusal.field?.replace(/^(\[0\]\.|spec\.)/, "");
-  // The node's text often has no subject, as in "must be an integer".
-  const lacksField = field && code === "invalid_argument" && !message.startsWith(`${field}: `);
-  return new HiveError(code, lacksField ? `${field}: ${message}` : message, {
+  return new HiveError(code, field && code === "invalid_argument" ? withField(message, field) : message, {
     field,
     nextStep: neededRelease(field ?? "", message) ?? refusal.next,
     retryAfter,
