@@ -1,7 +1,7 @@
 // How long a task is kept, by its outcome.
 #include <catch2/catch.hpp>
 
-#include "tests/core/journal/journal_fixture.hpp"
+#include "tests/core/deliveries/deliveries_fixture.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 
 namespace hive::core {
@@ -103,6 +103,19 @@ TEST_CASE("the rules of level 21 ignore a retention by outcome") {
   const auto id = node.created(kept_for(machine_fixture::spec(), 1'000, 0));
   node.end_as(id, v1::TASK_STATE_COMPLETED);
   node.check_purged_after(id, core_limits{}.retention_ms);
+}
+
+TEST_CASE_METHOD(deliveries_fixture, "a task that completes with lost work is kept like a failed task") {
+  const std::uint64_t id = run(kept_for(holder_spec(), 1'000, 9'000));
+  v1::TaskReport loss = step_report(id, step_named("say.state:1"));
+  loss.mutable_record()->mutable_step()->set_dropped_message("signal say: no funds");
+  sent(id, loss);
+  finish(id);
+  pass(5'000);
+  CHECK(task(id).state() == v1::TASK_STATE_COMPLETED);
+  CHECK(task(id).has_lost_work());
+  pass(6'000);
+  CHECK_FALSE(views::read_status(tables, id).has_value());
 }
 
 TEST_CASE_METHOD(journal_fixture, "an array that completes with a failed item is kept like a failed task") {
