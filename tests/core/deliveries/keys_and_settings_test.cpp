@@ -5,6 +5,7 @@
 #include "core/queries/dropped_settings.hpp"
 #include "core/queries/history.hpp"
 #include "tests/core/deliveries/deliveries_fixture.hpp"
+#include "tests/core/machine/machine_fixture.hpp"
 
 namespace hive::core {
 
@@ -90,6 +91,15 @@ TEST_CASE_METHOD(deliveries_fixture, "a random key of 32 hex digits counts as ch
   CHECK(class_for("3f2b8c1d9e7a4b60a5c4d3e2f1a09b87") == history_class::with_live_key);
   CHECK(class_for("3f2b8c1d9e7a4b60a5c4-10000000007") == history_class::completed);
   CHECK(class_for("3f2b8c1d9e7a4b60a5c4000000000007") == history_class::completed);
+}
+
+TEST_CASE_METHOD(machine_fixture, "the rules of level 21 accept a queue with any fallback_attempts, like 1.2.0") {
+  REQUIRE(is_ok(raise_rules(21).status()));
+  v1::Command command;
+  v1::Queue& queue = *command.mutable_set_queue()->mutable_queue();
+  queue.set_name("night");
+  queue.mutable_retry()->set_fallback_attempts(1'001);
+  CHECK(is_ok(apply(command).status()));
 }
 
 }  // namespace hive::core
