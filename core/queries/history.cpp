@@ -94,6 +94,7 @@ bool has_live_key(const table_reader& tables, std::uint64_t id, const v1::TaskSt
     const auto until_unix_ms = static_cast<std::int64_t>(read_u64(*holder, 8));
     if (read_u64(*holder, 0) == id && (until_unix_ms == 0 || until_unix_ms > unix_ms)) return true;
   }
+  if (status.has_merged_keys()) return true;
   const auto plan = status.is_plan_parent() ? views::read_plan(tables, id) : std::nullopt;
   return is_chosen_key(spec.idempotency_key()) || (plan && is_chosen_key(plan->idempotency_key()));
 }

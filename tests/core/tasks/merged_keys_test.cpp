@@ -3,6 +3,7 @@
 #include <string>
 
 #include "core/checker/check.hpp"
+#include "core/queries/history.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 
 namespace hive::core {
@@ -60,6 +61,16 @@ TEST_CASE_METHOD(merged_keys_fixture, "a purge frees all merged keys at once, an
   CHECK(tables.size(table::last_holder) == 1);
   tables.erase(table::idempotency, task_idempotency_key("798"));
   CHECK(violations() == 1);
+}
+
+TEST_CASE_METHOD(merged_keys_fixture, "a task with a merged key is among the last to be purged for room") {
+  REQUIRE(is_ok(raise_rules().status()));
+  const bool keeps_key = GENERATE(false, true);
+  const auto holder = submit("").id();
+  submit("second", keeps_key);
+  REQUIRE(is_ok(cancel(holder).status()));
+  const auto [kind, ended, bytes] = read_finished_task(tables, holder, now).value();
+  CHECK(kind == (keeps_key ? history_class::with_live_key : history_class::completed));
 }
 
 }  // namespace hive::core
