@@ -1,7 +1,6 @@
 #include "core/bulk/bulk_changes.hpp"
 
 #include <algorithm>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -189,40 +188,26 @@ bool is_replaced_work(const context& on, task_id id) {
   return false;
 }
 
-/// The unique keys that the retries of a dry run would have taken in this tick, with their tasks.
-using retaken_keys = std::map<std::string, task_id>;
-
-std::optional<error> try_key_retake(const context& on, task_id id, retaken_keys& keys) {
-  const auto status = load_status(on, id);
-  if (!status || !is_final(status->state()) || status->unique_while() == v1::Unique::WHILE_UNSPECIFIED)
-    return std::nullopt;
-  const v1::Unique unique = require_spec_without_payload(on, id).unique();
-  if (auto taken = check_key_retake(on, id, unique)) return taken;
-  if (keys.try_emplace(unique.key(), id).first->second == id) return std::nullopt;
-  return error{errc::already_exists, "another of these tasks would take the key " + in_quotes(unique.key()), "task_id"};
-}
-
 v1::Outcome outcome_of_check(const std::optional<error>& failure) { return failure ? refuse(*failure) : v1::Outcome{}; }
 
-v1::Outcome try_retry(const context& on, task_id id, const v1::TaskStatus& status, retaken_keys& keys) {
+v1::Outcome try_retry(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
   if (status.journal().has_parking()) {
     v1::Outcome outcome;
     outcome.set_is_replay(status.state() == v1::TASK_STATE_QUEUED || is_held(status.state()));
     return outcome;
   }
   const auto failure = status.is_plan_parent() ? check_plan_retry(on, id, status) : check_any_retry(on, id, status);
-  return outcome_of_check(failure ? failure : try_key_retake(on, whole_of(on, id, status), keys));
+  return outcome_of_check(failure ? failure : try_key_retake(on, whole_of(on, id, status), change.id()));
 }
 
 /// Predicts the outcome of change_task().
-v1::Outcome try_task(const context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status,
-                     retaken_keys& keys) {
+v1::Outcome try_task(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
   if (!on.has(feature::checked_dry_runs)) return try_task_at_level_21(on, change, id, status);
   switch (change.action()) {
     case v1::BulkChange::ACTION_CANCEL:
       return outcome_of_check(check_task_cancel(on, id, status));
     case v1::BulkChange::ACTION_RETRY:
-      return try_retry(on, id, status, keys);
+      return try_retry(on, change, id, status);
     case v1::BulkChange::ACTION_PURGE:
       return outcome_of_check(check_task_purge(on, id, status));
     default:
@@ -230,8 +215,7 @@ v1::Outcome try_task(const context& on, const v1::BulkChange& change, task_id id
   }
 }
 
-v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status,
-                          retaken_keys& keys) {
+v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
   const auto& states = change.filter().states();
   const bool is_found_by_items = status.is_array() && status.state() == v1::TASK_STATE_RUNNING &&
                                  std::find(states.begin(), states.end(), v1::TASK_STATE_RUNNING) == states.end();
@@ -246,7 +230,7 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
       is_replaced_work(on, id))
     return refuse(errc::failed_precondition, "a newer task has replaced it: to run it anyway, retry it by its id",
                   "change.filter");
-  return change.is_dry_run() ? try_task(on, change, id, status, keys) : change_task(on, change, id, status);
+  return change.is_dry_run() ? try_task(on, change, id, status) : change_task(on, change, id, status);
 }
 
 /// Refusals are counted together if they have the same code: the same error for the same kind of task, with the same
@@ -294,7 +278,6 @@ void go_on(context& on, v1::BulkChange& change) {
   const std::vector<found_task> found = select_tasks(on, asked, change);
   // Whoever asked for it is who does it.
   const std::string_view by = std::exchange(on.by, asked.created_by());
-  retaken_keys keys;
   std::size_t done = 0;
   for (; done < found.size(); ++done) {
     const task_id id = found[done].id;
@@ -306,7 +289,7 @@ void go_on(context& on, v1::BulkChange& change) {
     const auto status = load_status(on, id);
     if (!status) continue;  // one of the others has taken it along
     const working_on next{on, asked.action() == v1::BulkChange::ACTION_CANCEL ? id : task_id{}};
-    const v1::Outcome outcome = change_or_try(on, asked, id, *status, keys);
+    const v1::Outcome outcome = change_or_try(on, asked, id, *status);
     // An item that the retry of its array is about to start.
     if (outcome.is_replay() && asked.action() == v1::BulkChange::ACTION_RETRY) continue;
     if (is_ok(outcome.status())) {

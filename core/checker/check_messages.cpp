@@ -142,8 +142,9 @@ void check_key_terms(check_run& run) {
   run.for_each_row(table::last_holder, [&](std::string_view at, std::string_view row) {
     const auto part = static_cast<key_term_part>(at.front());
     if (part == key_term_part::merged) return check_merged_key(run, at);
-    if (part == key_term_part::newest || part == key_term_part::replaced || part == key_term_part::moved) {
-      const std::uint64_t task = part == key_term_part::newest ? read_u64(row, 0) : read_u64(at, 1);
+    const bool is_of_key = part == key_term_part::newest || part == key_term_part::tried;
+    if (is_of_key || part == key_term_part::replaced || part == key_term_part::moved) {
+      const std::uint64_t task = is_of_key ? read_u64(row, 0) : read_u64(at, 1);
       run.expect(read_status(run.tables, task).has_value(), check_run::row_name(table::last_holder, at),
                  "names no task");
       return;

@@ -28,6 +28,7 @@ struct key_term {
 
 /// Each key of table::last_holder is this letter, and what the comment says.
 enum class key_term_part : std::uint8_t {
+  tried = 'd',     // unique key -> the task whose retry would take it | the last dry run that found this
   merged = 'i',    // task | the row in table::idempotency of another request that leads to it -> nothing
   by_key = 'k',    // unique key | 0 | order -> task | stream offset | previous order
   moved = 'm',     // an unfinished run of a schedule -> the event number at which it was last given a queue
@@ -40,6 +41,10 @@ std::string key_term_row(std::string_view unique_key, std::uint64_t order);
 /// A task's row in a part whose keys begin with a task, or the prefix of its rows.
 inline key row_of_task(key_term_part part, std::uint64_t task) {
   return key{}.u8(static_cast<std::uint8_t>(part)).u64(task);
+}
+/// A unique key's row in the part `tried` or `newest`. Its value begins with a task, and it is erased with that task.
+inline std::string row_of_unique_key(key_term_part part, const std::string& unique_key) {
+  return static_cast<char>(part) + unique_key;
 }
 inline key task_terms_prefix(std::uint64_t task) { return row_of_task(key_term_part::by_task, task); }
 /// Reads a row of the part `by_key`.

@@ -10,12 +10,8 @@ namespace {
 
 key replaced_task_row(task_id id) { return row_of_task(key_term_part::replaced, id.value); }
 
-std::string newest_task_row(const v1::Unique& unique) {
-  return static_cast<char>(key_term_part::newest) + unique.key();
-}
-
-task_id find_newest_task(const context& on, const v1::Unique& unique) {
-  return task_id{read_u64(on.tables.get(table::last_holder, newest_task_row(unique)).value_or(""), 0)};
+task_id read_task_of_key(const context& on, const std::string& row) {
+  return task_id{read_u64(on.tables.get(table::last_holder, row).value_or(""), 0)};
 }
 
 }  // namespace
@@ -29,8 +25,9 @@ void mark_replaced(context& on, task_id id) {
 void replace_previous_task(context& on, task_id id, const v1::Unique& unique) {
   const bool newest_wins = unique.on_conflict() == v1::Unique::REPLACE || unique.on_conflict() == v1::Unique::RESTART;
   if (!newest_wins || !on.has(feature::replaced_tasks)) return;
-  if (const task_id previous = find_newest_task(on, unique); previous.is_set()) mark_replaced(on, previous);
-  on.tables.put(table::last_holder, newest_task_row(unique), key{}.u64(id.value));
+  const std::string newest = row_of_unique_key(key_term_part::newest, unique.key());
+  if (const task_id previous = read_task_of_key(on, newest); previous.is_set()) mark_replaced(on, previous);
+  on.tables.put(table::last_holder, newest, key{}.u64(id.value));
 }
 
 bool is_replaced_task(const context& on, task_id id) {
@@ -43,7 +40,10 @@ void erase_replacement_rows(context& on, task_id id, const v1::TaskStatus& statu
   if (is_replaced_task(on, id)) on.tables.erase(table::last_holder, replaced_task_row(id));
   if (!has_key) return;
   const v1::Unique unique = require_spec_without_payload(on, id).unique();
-  if (find_newest_task(on, unique) == id) on.tables.erase(table::last_holder, newest_task_row(unique));
+  for (const key_term_part part : {key_term_part::newest, key_term_part::tried}) {
+    const std::string row = row_of_unique_key(part, unique.key());
+    if (read_task_of_key(on, row) == id) on.tables.erase(table::last_holder, row);
+  }
 }
 
 }  // namespace hive::core

@@ -17,6 +17,13 @@ void put_holder(context& on, task_id id, const v1::Unique& unique, std::int64_t 
   on.out.key_news.push_back(unique.key());
 }
 
+std::optional<error> check_key_retake(const context& on, task_id id, const v1::Unique& unique) {
+  const auto holder = find_unique_holder(on, unique.key());
+  if (!holder || *holder == id) return std::nullopt;
+  if (auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "task_id")) return foreign;
+  return key_is_held(unique, *holder, load_status(on, *holder).value_or(v1::TaskStatus{}), "task_id");
+}
+
 }  // namespace
 
 error key_is_held(const v1::Unique& unique, task_id holder, const v1::TaskStatus& status, const char* field) {
@@ -43,11 +50,19 @@ void take_unique_key(context& on, task_id id, v1::TaskStatus& status, const v1::
   replace_previous_task(on, id, spec.unique());
 }
 
-std::optional<error> check_key_retake(const context& on, task_id id, const v1::Unique& unique) {
-  const auto holder = find_unique_holder(on, unique.key());
-  if (!holder || *holder == id) return std::nullopt;
-  if (auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "task_id")) return foreign;
-  return key_is_held(unique, *holder, load_status(on, *holder).value_or(v1::TaskStatus{}), "task_id");
+std::optional<error> try_key_retake(context& on, task_id id, std::uint64_t bulk_change_id) {
+  const auto status = load_status(on, id);
+  if (!status || !is_final(status->state()) || status->unique_while() == v1::Unique::WHILE_UNSPECIFIED)
+    return std::nullopt;
+  const v1::Unique unique = require_spec_without_payload(on, id).unique();
+  if (auto taken = check_key_retake(on, id, unique)) return taken;
+  const std::string row = row_of_unique_key(key_term_part::tried, unique.key());
+  const auto tried = on.tables.get(table::last_holder, row);
+  if (tried && read_u64(*tried, 0) != id.value && read_u64(*tried, 8) == bulk_change_id)
+    return error{errc::already_exists, "another of these tasks would take the key " + in_quotes(unique.key()),
+                 "task_id"};
+  on.tables.put(table::last_holder, row, key{}.u64(id.value).u64(bulk_change_id));
+  return std::nullopt;
 }
 
 std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& status) {

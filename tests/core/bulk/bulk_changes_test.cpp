@@ -239,6 +239,19 @@ TEST_CASE("the dry run of a bulk retry gives a unique key to only one task") {
   CHECK(hive.run_as_promised(bulk_fixture::change(v1::BulkChange::ACTION_RETRY)).changed() == 0);
 }
 
+TEST_CASE("a dry run remembers a unique key from one tick to the next, and a purge erases that note") {
+  constexpr int tasks_per_tick = 500;
+  bulk_fixture hive;
+  for (int i = 0; i <= tasks_per_tick; ++i) hive.cancel(hive.created_with_key(v1::Unique::RETURN));
+  auto wanted = bulk_fixture::change(v1::BulkChange::ACTION_RETRY);
+  wanted.set_is_dry_run(true);
+  CHECK(hive.run(wanted).changed() == 1);
+  CHECK(hive.run(wanted).changed() == 1);
+  hive.check_tables();
+  hive.run(bulk_fixture::change(v1::BulkChange::ACTION_PURGE));
+  CHECK(hive.tables.size(table::last_holder) == 0);
+}
+
 TEST_CASE("a bulk retry does not revive a task that a newer one has replaced") {
   const auto on_conflict = GENERATE(v1::Unique::REPLACE, v1::Unique::RESTART);
   const bool had_failed = GENERATE(false, true);
