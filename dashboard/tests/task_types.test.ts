@@ -1,6 +1,7 @@
 // What the dashboard tells about a deployment that has broken four task types.
 import type { Browser, Locator, Page, Route } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import type { GetTypeStatsResponse } from "../src/api/schema_types";
 import { launch, open } from "./browser";
 import { broken, deploy, errors, healthy, tasksPerType } from "./deployment_example";
 import { checkLooks } from "./looks";
@@ -53,12 +54,13 @@ async function override(path: string, fields: object): Promise<void> {
 }
 
 test("all four regressions are on the first screen, and no healthy type needs attention", async () => {
-  await finding(broken.failing).getByText("failed 100% of its attempts since version v2.").waitFor();
-  await finding(broken.flaky).getByText("failed 67% of its attempts since version v2.").waitFor();
-  await finding(broken.slower).getByText(/took [\d.]+ m?s instead of [\d.]+ m?s since version v2/).waitFor();
+  await finding(broken.failing).getByText(/failed 100% of its attempts in the last .+ \(before v2: 0%\). 6 tasks failed for good/).waitFor();
+  await finding(broken.flaky).getByText(/failed 67% of its attempts in the last .+ \(before v2: 0%\)/).waitFor();
+  await finding(broken.slower).getByText(/took [\d.]+ m?s in the last .+ \(before v2: [\d.]+ m?s\)/).waitFor();
   await finding(broken.retrying).getByText("6 tasks are waiting for a retry.").waitFor();
   for (const [type, error] of Object.entries(errors)) await finding(type).getByText(error).waitFor();
   expect(await attention().textContent()).not.toMatch(new RegExp(healthy.join("|")));
+  expect(await attention().getByRole("listitem").filter({ hasText: broken.failing }).count()).toBe(1);
 
   for (const screen of [{ width: 390, height: 844 }, { width: 1280, height: 720 }]) {
     await page.setViewportSize(screen);
@@ -144,6 +146,15 @@ test("the page says what the node's figures leave out", async () => {
   await page.getByText("recorded once all members run release 1.3.0 or later").waitFor();
   await page.getByText("leaves out 7 attempts of other types").waitFor();
   await finding(broken.retrying).getByText("At least 6 tasks").waitFor();
+});
+
+test("the page of a rare type without versions names both periods, and lists the tasks of the longer one", async () => {
+  const [stats] = (await system.node.api<GetTypeStatsResponse>("GET", `/type-stats?type=${broken.slower}`)).types;
+  const current = { ...stats.current, begin_at: "2027-01-01T17:00:00Z", covered_ms: 3.5 * 3_600_000 };
+  await override("/type-stats", { types: [{ ...stats, current, previous: { ...stats.previous, begin_at: "2027-01-01T00:00:00Z" }, since_version: undefined }] });
+  await show(`/types/${broken.slower}`);
+  await page.getByText(/took .+ in the last 3 h \(20 h ago: /).waitFor();
+  expect(await link("Show more").getAttribute("href")).toContain("finished_after=4h");
 });
 
 test("the overview works while an older leader refuses the figures", async () => {

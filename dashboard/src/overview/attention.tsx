@@ -4,7 +4,7 @@ import { cluster } from "../api/live";
 import { type Query, useQuery, useRead } from "../api/query";
 import { queryOf } from "../api/request";
 import { type Found, scan, taskPages } from "../api/scan";
-import type { ErrorGroup, GetDemandResponse, GetTypeStatsResponse, ListHoldsResponse, ListPlansResponse } from "../api/schema_types";
+import type { ErrorGroup, GetDemandResponse, GetTypeStatsResponse, ListHoldsResponse, ListPlansResponse, TypeStats } from "../api/schema_types";
 import type { Hold, Plan, Status, Task } from "../api/types";
 import { FailedPlans, taskPath } from "../parts/links";
 import { TaskName } from "../parts/task_name";
@@ -86,46 +86,18 @@ const approvalItem = (task: Task, plan?: Plan): Item => ({
   ),
 });
 
-/** One item for each task type and error. */
-function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
-  const byError = new Map<string, Task[]>();
-  for (const task of tasks) {
-    const key = JSON.stringify([task.spec.type, task.status.journal?.parking?.message]);
-    byError.set(key, [...(byError.get(key) ?? []), task]);
-  }
-  return [...byError.values()].map(([first, ...others]) => ({
-    key: `parked ${first.id}`,
-    kind: "Parked",
-    tone: "failed",
-    at: [first, ...others].map((one) => one.status.journal?.parking?.since_at).sort()[0],
-    text: (
-      <>
-        {others.length === 0 ? (
-          <>
-            <a href={taskPath(first)}><TaskName task={first} prefersStep /></a> is parked.
-          </>
-        ) : (
-          <>
-            {hasMore && "At least "}
-            <a href={`tasks${queryOf({ is_parked: true, type: first.spec.type })}`}>{plural(others.length + 1, `${first.spec.type} run`)}</a> are parked.
-          </>
-        )}
-        <small>{first.status.journal?.parking?.message}</small>
-        {first.status.journal?.parking?.cause === "attempts" && <small>Needs an operator's retry or cancel</small>}
-      </>
-    ),
-  }));
-}
+/** Whether the item of a type stands for this group too. Lost work always has an item of its own. */
+const coversGroup = (stats: TypeStats, group: ErrorGroup): boolean => stats.is_failing && stats.type === group.type && stateOfGroup(group) === "failed";
 
-/** One item for each task type that keeps failing, has become slower, or has tasks that wait for a retry. */
-function typeItems({ types, is_retrying_partial }: GetTypeStatsResponse): Item[] {
-  const flagged = types.filter(urgencyOf).sort((left, right) => urgencyOf(right) - urgencyOf(left));
-  return flagged.map((stats) => ({
+/** For a task type that keeps failing, has become slower, or has tasks that wait for a retry. */
+function typeItem(stats: TypeStats, errors: ErrorGroup[], isPartial = false): Item {
+  const failed = errors.filter((group) => coversGroup(stats, group)).reduce((sum, group) => sum + group.count, 0);
+  return {
     key: `type ${stats.type}`,
     kind: flagsOf(stats)[0].replace(/^./, (letter) => letter.toUpperCase()),
     tone: "failed",
-    text: <Findings stats={stats} subject={<TypeLink type={stats.type} />} isPartial={is_retrying_partial} />,
-  }));
+    text: <Findings stats={stats} subject={<TypeLink type={stats.type} />} isPartial={isPartial} failed={failed} />,
+  };
 }
 
 const unmatchedItem = (group: GetDemandResponse["unmatched"][number]): Item => ({
@@ -199,18 +171,20 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
   const holds = useQuery<ListHoldsResponse>(`/holds?limit=${shownMax + 1}`);
   const failures = useRead("failures", readFailures);
   const hasMorePlans = failures.data?.hasMore ?? false;
-  const flagged = stats.data ? typeItems(stats.data) : [];
+  const flagged = stats.data?.types.filter(urgencyOf).sort((left, right) => urgencyOf(right) - urgencyOf(left)) ?? [];
+  const errors = failures.data?.errors ?? [];
+  const otherErrors = errors.filter((group) => !flagged.slice(0, shownMax).some((one) => coversGroup(one, group)));
   const items = [
     ...nodeItems(status),
     ...noticeItems(status),
     ...limited(parkedItems(parked.data?.items ?? [], hasMoreParked), "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
-    ...limited(flagged, `${location.pathname}${location.search}#types`, `All ${plural(flagged.length, "affected type")}`),
+    ...limited(flagged.map((one) => typeItem(one, errors, stats.data?.is_retrying_partial)), `${location.pathname}${location.search}#types`, `All ${plural(flagged.length, "affected type")}`),
     ...limited(asking.map((task) => approvalItem(task, active?.plans.find((one) => one.id === task.status.plan_id))), `tasks${queryOf(approvalFilter)}`, "All approvals"),
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),
     ...limited(holds.data?.holds.map(holdItem) ?? [], "queues", "All holds"),
     ...limited(webhookItems(status), "events?view=webhooks", "All webhooks"),
     ...limited(planItems(failures.data?.open ?? [], hasMorePlans), "plans?state=failed", "All failed plans", hasMorePlans),
-    ...limited(failures.data?.errors.map(errorItem) ?? [], "tasks?view=errors&finished_after=1h", "All errors"),
+    ...limited(otherErrors.map(errorItem), "tasks?view=errors&finished_after=1h", "All errors"),
   ];
   const unread = [approvals, parked, stats, demand, holds, failures].filter((one) => !one.data);
   return (

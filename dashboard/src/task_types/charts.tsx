@@ -37,7 +37,7 @@ export function TypeCharts({ stats: { series, versions }, now }: { stats: TypeSt
             span={span}
             unit={lines[0][2].format}
             least={least}
-            summary={`${title} in this period and the one before${marked}`}
+            summary={`${title} over time${marked}`}
           />
         </section>
       ))}

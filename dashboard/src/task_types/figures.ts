@@ -64,6 +64,21 @@ export function textOf(figure: Figure, span?: TypeFigures): string | undefined {
   return value === null ? undefined : figure.format(value);
 }
 
+/** "3 h". */
+function roughly(ms: number): string {
+  const unitMs = [3_600_000, 60_000].find((one) => ms >= 2 * one) ?? 1_000;
+  return duration(Math.floor(ms / unitMs) * unitMs);
+}
+
+/** The time that a type's current figures cover: "last 15 m". */
+export const periodOf = ({ current }: TypeStats): string => `last ${roughly(current.covered_ms)}`;
+
+/** The time that they are compared with: "before v2" or "5 h ago". */
+export function baselineOf({ current, previous, since_version }: TypeStats): string {
+  if (since_version) return `before ${since_version}`;
+  return `${roughly(Date.parse(current.begin_at) + current.covered_ms - Date.parse(previous.begin_at))} ago`;
+}
+
 /** What is wrong with a type, worst first. Each word is also a class of the style sheet. */
 export function flagsOf(stats?: TypeStats): string[] {
   const flags = { failing: stats?.is_failing, slower: stats?.is_slower, retrying: stats?.retrying };

@@ -6,8 +6,7 @@ import type { TypeStats } from "../api/schema_types";
 import type { TaskList } from "../api/types";
 import { plural } from "../parts/text";
 import { lastErrorOf, retryFilter } from "../task/retries";
-import { figures, textOf } from "./figures";
-import { usePeriod } from "./period";
+import { baselineOf, type Figure, figures, periodOf, textOf } from "./figures";
 
 /** Finding the error can take the node a long scan. */
 const errorRefreshMs = 30_000;
@@ -18,27 +17,34 @@ function NewestError({ stats: { type, is_failing } }: { stats: TypeStats }) {
   return task ? <small>{lastErrorOf(task)}</small> : null;
 }
 
-function regressionText({ current, previous, is_failing, is_slower }: TypeStats): string {
-  const before = previous.attempts_failed ? ` (before: ${textOf(figures.failed, previous)})` : "";
-  const failing = `failed ${textOf(figures.failed, current)} of its attempts${before}`;
-  const slower = `took ${textOf(figures.run_p50, current)} instead of ${textOf(figures.run_p50, previous)}`;
-  // A type also counts as failing while all its tasks wait out a long backoff.
-  return [is_failing && current.attempts_failed && failing, is_slower && slower].filter(Boolean).join(" and ");
+function regressionText(stats: TypeStats): string {
+  const claims: [Figure, string][] = [
+    [figures.failed, `failed ${textOf(figures.failed, stats.current)} of its attempts`],
+    [figures.run_p50, `took ${textOf(figures.run_p50, stats.current)}`],
+  ];
+  const made = claims.filter(([figure]) => figure.isBad?.(stats));
+  if (made.length === 0) return "";
+  const before = made.flatMap(([figure]) => textOf(figure, stats.previous) ?? []).join(" and ");
+  return `${made.map(([, text]) => text).join(" and ")} in the ${periodOf(stats)}${before && ` (${baselineOf(stats)}: ${before})`}`;
 }
 
-/** `subject` begins the sentence. With `isPartial`, the node has not counted all tasks that wait for a retry. */
-export function Findings({ stats, subject, isPartial }: { stats: TypeStats; subject: ComponentChildren; isPartial: boolean }) {
-  const { type, retrying, since_version } = stats;
-  const period = usePeriod();
+interface FindingsProps {
+  stats: TypeStats;
+  /** Begins the first sentence. */
+  subject: ComponentChildren;
+  /** The node has not counted all tasks that wait for a retry. */
+  isPartial: boolean;
+  /** How many of the type's tasks have failed for good in the last hour. */
+  failed?: number;
+}
+
+export function Findings({ stats, subject, isPartial, failed = 0 }: FindingsProps) {
+  const { type, retrying } = stats;
   const regression = regressionText(stats);
   return (
     <>
-      {regression && (
-        <>
-          {subject} {regression} {since_version ? `since version ${since_version}` : `in the last ${period.name}`}.
-          <br />
-        </>
-      )}
+      {regression && <>{subject} {regression}. </>}
+      {failed > 0 && <><a href={`tasks${queryOf({ type, view: "errors", finished_after: "1h" })}`}>{plural(failed, "task")}</a> failed for good. </>}
       {retrying > 0 && (
         <>
           {isPartial && "At least "}

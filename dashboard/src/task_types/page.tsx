@@ -1,8 +1,8 @@
 // One task type: its figures and charts, its errors, and its slowest tasks.
 import { mayNot } from "../api/caller";
-import { useQuery } from "../api/query";
+import { type Query, useQuery } from "../api/query";
 import { queryOf } from "../api/request";
-import type { TypeStats } from "../api/schema_types";
+import type { GetTypeStatsResponse, TypeStats } from "../api/schema_types";
 import type { Task, TaskList } from "../api/types";
 import { taskPath } from "../parts/links";
 import { Page } from "../parts/page";
@@ -16,9 +16,9 @@ import { Errors } from "../task/errors";
 import { shownState } from "../task/parking";
 import { TypeCharts } from "./charts";
 import { Comparison } from "./comparison";
-import { figures, flagsOf } from "./figures";
+import { baselineOf, figures, flagsOf, periodOf } from "./figures";
 import { Findings } from "./findings";
-import { PeriodChoice, usePeriod, useTypeStats } from "./period";
+import { PeriodChoice, useFilterPeriod, useTypeStats } from "./period";
 
 const slowestMax = 10;
 
@@ -58,12 +58,11 @@ function Versions({ stats: { type, versions } }: { stats: TypeStats }) {
   );
 }
 
-function History({ type }: { type: string }) {
-  const { data, problem } = useTypeStats(type);
+function History({ query: { data, problem } }: { query: Query<GetTypeStatsResponse> }) {
   if (mayNot("GetTypeStats")) return <p class="empty">Figures and charts cover all queues, so they need a login without a scope.</p>;
   if (!data) return <MissingUntilUpgrade what="The figures" problem={problem} />;
   const [stats] = data.types;
-  if (!stats) return <p class="empty">This type has no recorded attempts in this period or the one before.</p>;
+  if (!stats) return <p class="empty">This type has no recorded attempts in the last day.</p>;
   return (
     <>
       {flagsOf(stats).length > 0 && (
@@ -78,7 +77,11 @@ function History({ type }: { type: string }) {
           </li>
         ))}
       </ul>
-      {stats.since_version && <p class="quiet note">These figures begin with version {stats.since_version}, and “was” is the period before it.</p>}
+      {stats.current.covered_ms > 0 && (
+        <p class="quiet note">
+          These figures cover the {periodOf(stats)}.{stats.previous.covered_ms > 0 && ` “Was” is from ${baselineOf(stats)}.`}
+        </p>
+      )}
       <TypeCharts stats={stats} now={data.now_at} />
       <Versions stats={stats} />
     </>
@@ -86,7 +89,8 @@ function History({ type }: { type: string }) {
 }
 
 export function TypePage({ type }: { type: string }) {
-  const filter = { type, finished_after: usePeriod().key };
+  const history = useTypeStats(type);
+  const filter = { type, finished_after: useFilterPeriod(history.data?.types[0]) };
   const actions = (
     <>
       <a class="spaced" href={`tasks${queryOf({ type })}`}>All tasks</a>
@@ -96,11 +100,11 @@ export function TypePage({ type }: { type: string }) {
   return (
     <Page title={`Type ${type}`} name={type} actions={actions}>
       <UpgradeNote />
-      <History type={type} />
+      <History query={history} />
       <div class="columns">
         <section aria-label="Errors">
           <h2>Errors</h2>
-          <Errors fields={{ ...filter, with_retried: "true" }} empty="No stored task has failed an attempt in this period." />
+          <Errors fields={{ ...filter, with_retried: "true" }} empty="No stored task has failed an attempt in this period. A workflow's journal shows the tries of its steps." />
         </section>
         <section>
           <h2>Slowest tasks</h2>

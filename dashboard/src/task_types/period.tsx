@@ -2,7 +2,7 @@
 import { may } from "../api/caller";
 import { type Query, usePolled } from "../api/query";
 import { queryOf } from "../api/request";
-import type { GetTypeStatsResponse } from "../api/schema_types";
+import type { GetTypeStatsResponse, TypeStats } from "../api/schema_types";
 import { useFields } from "../parts/address";
 import { typePath } from "../parts/links";
 
@@ -13,8 +13,11 @@ const periods = [
   { key: "12h", name: "12 hours", ms: 43_200_000 },
 ];
 const refreshMs = 4_000;
+const hourMs = 3_600_000;
+/** The node rounds these periods up by less than this factor. */
+const roundingMax = 1.05;
 
-export function usePeriod(): (typeof periods)[number] {
+function usePeriod(): (typeof periods)[number] {
   const [fields] = useFields();
   return periods.find((one) => one.key === fields.get("period")) ?? periods[0];
 }
@@ -23,6 +26,13 @@ export function usePeriod(): (typeof periods)[number] {
 export function useTypeStats(type?: string): Query<GetTypeStatsResponse> {
   const path = `/type-stats${queryOf({ type, period_ms: usePeriod().ms })}`;
   return usePolled(may("GetTypeStats") ? path : null, refreshMs);
+}
+
+/** The chosen period as a filter of the task list, or enough hours to cover one that the node has extended. */
+export function useFilterPeriod(stats?: TypeStats): string {
+  const { key, ms } = usePeriod();
+  const coveredMs = stats?.current.covered_ms ?? 0;
+  return coveredMs > ms * roundingMax ? `${Math.ceil(coveredMs / hourMs)}h` : key;
 }
 
 export function PeriodChoice() {

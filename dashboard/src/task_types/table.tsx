@@ -10,7 +10,7 @@ import { plural, short } from "../parts/text";
 import { MissingUntilUpgrade, UpgradeNote } from "../parts/upgrade";
 import { retryFilter } from "../task/retries";
 import { Comparison } from "./comparison";
-import { figures, flagsOf, urgencyOf } from "./figures";
+import { figures, flagsOf, periodOf, urgencyOf } from "./figures";
 import { PeriodChoice, TypeLink } from "./period";
 
 interface Row {
@@ -38,7 +38,7 @@ const TypeName = ({ type, stats }: Row) => (
     <TypeLink type={type} />
     <small>
       {flagsOf(stats).map((flag) => <State key={flag} state={flag} />)}
-      {stats?.since_version && `since ${stats.since_version}`}
+      {stats && stats.current.covered_ms > 0 && periodOf(stats)}
     </small>
   </span>
 );
@@ -100,7 +100,7 @@ export function TypeTable({ stats: { data, problem }, status }: { stats: Query<G
       {data ? <SortedTable columns={columnsOf(data.is_retrying_partial)} rows={rowsOf(data.types, status)} /> : <MissingUntilUpgrade what="The figures" problem={problem} />}
       {data && data.types.length > 0 && (
         <p class="quiet note">
-          “Failed” is the share of attempts that failed, and “was” is the period before.
+          “Failed” is the share of attempts that failed. “Was” is from before a new worker version, or else from up to a day ago.
           {data.untracked_attempts > 0 && ` The history is full, and leaves out ${plural(data.untracked_attempts, "attempt")} of other types.`}
         </p>
       )}
