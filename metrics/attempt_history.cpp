@@ -43,7 +43,7 @@ void attempt_history::span::add(const span& other) {
 
 void attempt_history::add(const v1::TaskEvent& event, std::int64_t unix_ms) {
   constexpr std::int64_t step_ms = resolutions.front().step_ms;
-  const bool is_start = !event.has_ran_ms();
+  const bool is_start = !event.has_ran_ms() && !event.is_attempt_failed();
   const bool is_deployment = is_start && versions_.note_attempt(event.worker_version(), unix_ms);
   if (spans_.empty() || is_deployment || unix_ms / step_ms != last_unix_ms() / step_ms) {
     merge_old_spans(unix_ms);
@@ -81,9 +81,37 @@ std::vector<attempt_history::span>::const_iterator attempt_history::first_from(s
   return std::ranges::lower_bound(spans_, unix_ms, {}, &span::begin_unix_ms);
 }
 
-std::optional<std::int64_t> attempt_history::deployed_unix_ms() const {
-  const auto first = versions_.all().empty() ? spans_.end() : first_from(versions_.all().back().unix_ms);
+std::optional<std::int64_t> attempt_history::next_unix_ms(std::int64_t from_unix_ms) const {
+  const auto first = first_from(from_unix_ms);
   return first == spans_.end() ? std::nullopt : std::optional{first->begin_unix_ms};
+}
+
+std::optional<std::int64_t> attempt_history::deployed_unix_ms() const {
+  return versions_.all().empty() ? std::nullopt : next_unix_ms(versions_.all().back().unix_ms);
+}
+
+std::int64_t attempt_history::extend_back(std::int64_t from_unix_ms, std::int64_t limit_unix_ms,
+                                          sample_test is_enough) const {
+  std::int64_t begin = std::max(from_unix_ms, limit_unix_ms);
+  std::uint64_t runs = 0;
+  std::uint64_t failed = 0;
+  for (auto one = spans_.rbegin(); one != spans_.rend() && one->begin_unix_ms >= limit_unix_ms; ++one) {
+    if (one->begin_unix_ms < begin && is_enough(runs, failed)) break;
+    begin = std::min(begin, one->begin_unix_ms);
+    runs += one->runs.total();
+    failed += one->failed;
+  }
+  return begin;
+}
+
+std::optional<std::int64_t> attempt_history::extend_forward(std::int64_t from_unix_ms, std::int64_t to_unix_ms,
+                                                            std::uint64_t runs_min) const {
+  std::uint64_t runs = 0;
+  for (auto one = first_from(from_unix_ms); one != spans_.end(); ++one) {
+    if (one->begin_unix_ms >= to_unix_ms && runs >= runs_min) return one->begin_unix_ms;
+    runs += one->runs.total();
+  }
+  return std::nullopt;
 }
 
 v1::TypeFigures attempt_history::sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const {

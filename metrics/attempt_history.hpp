@@ -17,14 +17,26 @@ class attempt_history {
  public:
   static constexpr std::int64_t period_ms_max = 43'200'000;
 
+  /// Whether so many attempts that did not fail, and so many that did, are enough to judge a period.
+  using sample_test = bool (*)(std::uint64_t runs, std::uint64_t failed);
+
   /// The resolution at which the last two periods of this length are kept.
   static std::int64_t step_ms_of(std::int64_t period_ms);
 
-  /// Counts an event that begins or ends an attempt. `unix_ms` must not go back.
+  /// Counts an event that begins or ends an attempt, or reports a failed try. `unix_ms` must not go back.
   void add(const v1::TaskEvent& event, std::int64_t unix_ms);
 
   /// The counts and percentiles of the spans that begin in [from, to).
   [[nodiscard]] v1::TypeFigures sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const;
+  /// Moves the start of the period that ends now back from `from` until `is_enough`, but not beyond `limit`.
+  [[nodiscard]] std::int64_t extend_back(std::int64_t from_unix_ms, std::int64_t limit_unix_ms,
+                                         sample_test is_enough) const;
+  /// Moves the end of [from, to) forward to the start of a span, so that the period has `runs_min` run times. Not set
+  /// if that takes all spans.
+  [[nodiscard]] std::optional<std::int64_t> extend_forward(std::int64_t from_unix_ms, std::int64_t to_unix_ms,
+                                                           std::uint64_t runs_min) const;
+  /// When the first span from this time on began.
+  [[nodiscard]] std::optional<std::int64_t> next_unix_ms(std::int64_t from_unix_ms) const;
   /// When the newest span began; 0 if there is none.
   [[nodiscard]] std::int64_t last_unix_ms() const { return spans_.empty() ? 0 : spans_.back().begin_unix_ms; }
   /// When the first span after the newest version mark began.

@@ -16,25 +16,31 @@ namespace {
 constexpr std::int64_t evicted_idle_ms = 3'600'000;
 /// So that the first attempts of a period do not give a huge rate.
 constexpr std::int64_t covered_ms_min = 1'000;
+constexpr std::int64_t history_ms = 2 * attempt_history::period_ms_max;
+/// Leaves room for types that have no history, but tasks that wait for a retry.
+constexpr std::size_t listed_types_max = 2 * names::types_max;
 
 // docs/operate/monitoring.md states these thresholds.
 constexpr std::uint64_t judged_attempts_min = 5;
+constexpr std::uint64_t baseline_runs_min = 10;
 constexpr std::uint64_t all_failed_attempts_min = 3;
 constexpr std::uint64_t failing_percent_min = 20;
 constexpr std::int64_t slower_factor_min = 3;
 constexpr std::int64_t slower_ms_min = 100;
 
-bool is_failing(const v1::TypeStats& stats) {
-  const std::uint64_t ended = stats.current().attempts_ended();
-  const std::uint64_t failed = stats.current().attempts_failed();
-  if (ended == 0) return stats.retrying() >= judged_attempts_min;  // a backoff can outlast the period
-  if (failed == ended) return failed >= all_failed_attempts_min || stats.retrying() >= judged_attempts_min;
-  return failed >= judged_attempts_min && failed * 100 >= ended * failing_percent_min;
+std::uint64_t runs_in(const v1::TypeFigures& figures) { return figures.attempts_ended() - figures.attempts_failed(); }
+
+bool fails_often(std::uint64_t runs, std::uint64_t failed) {
+  if (runs == 0) return failed >= all_failed_attempts_min;
+  return failed >= judged_attempts_min && failed * 100 >= (runs + failed) * failing_percent_min;
+}
+
+bool can_be_judged(std::uint64_t runs, std::uint64_t failed) {
+  return runs >= judged_attempts_min || fails_often(runs, failed);
 }
 
 bool is_slower(const v1::TypeFigures& current, const v1::TypeFigures& previous) {
-  const auto runs = [](const v1::TypeFigures& one) { return one.attempts_ended() - one.attempts_failed(); };
-  if (std::min(runs(current), runs(previous)) < judged_attempts_min) return false;
+  if (std::min(runs_in(current), runs_in(previous)) < judged_attempts_min) return false;
   const std::int64_t before_ms = previous.run_p50_ms();
   return current.run_p50_ms() >= std::max(before_ms * slower_factor_min, before_ms + slower_ms_min);
 }
@@ -47,12 +53,33 @@ std::int64_t begin_of_period(std::int64_t end_unix_ms, std::int64_t period_ms) {
   return (end_unix_ms - period_ms) / step_ms * step_ms;
 }
 
+/// The times, in Unix milliseconds, that divide a type's history. The current period ends now.
+struct compared_periods {
+  std::int64_t baseline_begin = 0;
+  std::int64_t baseline_end = 0;
+  std::int64_t current_begin = 0;
+  bool is_split_by_version = false;
+};
+
+/// The baseline is the oldest part of the history, so that a regression takes a day to become the norm. Neither period
+/// crosses the newest deployment, or the good minutes before it would dilute the bad ones after it.
+compared_periods choose_periods(const attempt_history& history, std::int64_t period_ms, std::int64_t now_unix_ms) {
+  const std::int64_t day_ago = begin_of_period(now_unix_ms, history_ms);
+  const std::int64_t asked = begin_of_period(now_unix_ms, period_ms);
+  const std::int64_t oldest = history.next_unix_ms(day_ago).value_or(asked);
+  if (const auto deployed = history.deployed_unix_ms(); deployed && *deployed > oldest)
+    return {oldest, *deployed, history.extend_back(asked, *deployed, can_be_judged), true};
+  const std::int64_t current = history.extend_back(asked, day_ago, can_be_judged);
+  const std::int64_t end = history.extend_forward(oldest, oldest + period_ms, baseline_runs_min).value_or(current);
+  return {std::min(oldest, current), std::min(end, current), current, false};
+}
+
 }  // namespace
 
 void type_activity::add(const v1::TaskEvent& event, std::int64_t unix_ms) {
   if (first_unix_ms_ == 0) first_unix_ms_ = unix_ms;
   last_unix_ms_ = std::max(last_unix_ms_, unix_ms);  // under overload, events can overtake each other
-  if (event.has_ran_ms() || std::string_view{event.name()} == "task.leased")
+  if (event.has_ran_ms() || event.is_attempt_failed() || std::string_view{event.name()} == "task.leased")
     history_of(event.type()).add(event, last_unix_ms_);
 }
 
@@ -67,36 +94,39 @@ attempt_history& type_activity::history_of(const std::string& type) {
   return types_[type];
 }
 
+v1::TypeFigures type_activity::figures_of(const attempt_history& history, std::int64_t from_unix_ms,
+                                          std::int64_t to_unix_ms) const {
+  v1::TypeFigures figures = history.sum(from_unix_ms, to_unix_ms);
+  const std::int64_t covered_ms = to_unix_ms - std::max(from_unix_ms, first_unix_ms_);
+  if (history.last_unix_ms() != 0 && covered_ms > 0) figures.set_covered_ms(std::max(covered_ms, covered_ms_min));
+  return figures;
+}
+
 v1::TypeStats type_activity::describe(const attempt_history& history, const v1::GetTypeStatsRequest& request,
                                       std::int64_t now_unix_ms) const {
   const std::int64_t end = now_unix_ms + 1;
-  const auto figures_of = [&](std::int64_t from, std::int64_t to) {
-    v1::TypeFigures figures = history.sum(from, to);
-    const std::int64_t covered_ms = std::min(to, end) - std::max(from, first_unix_ms_);
-    if (history.last_unix_ms() != 0 && covered_ms > 0) figures.set_covered_ms(std::max(covered_ms, covered_ms_min));
-    return figures;
-  };
-  const auto period_before = [&](std::int64_t to) { return figures_of(begin_of_period(to, request.period_ms()), to); };
-
+  const compared_periods periods = choose_periods(history, request.period_ms(), now_unix_ms);
   v1::TypeStats stats;
-  std::int64_t begin = begin_of_period(now_unix_ms, request.period_ms());
-  // Otherwise the good minutes before a deployment would dilute the bad ones after it.
-  const std::int64_t deployed = history.deployed_unix_ms().value_or(begin);
-  if (deployed > begin && has_attempts(period_before(deployed))) {
-    begin = deployed;
-    stats.set_since_version(history.versions().all().back().version);
-  }
-  *stats.mutable_current() = figures_of(begin, end);
-  *stats.mutable_previous() = period_before(begin);
+  *stats.mutable_current() = figures_of(history, periods.current_begin, end);
+  *stats.mutable_previous() = figures_of(history, periods.baseline_begin, periods.baseline_end);
+  stats.set_is_failing(fails_often(runs_in(stats.current()), stats.current().attempts_failed()));
+  stats.set_is_slower(is_slower(stats.current(), stats.previous()));
+  if (periods.is_split_by_version) stats.set_since_version(history.versions().all().back().version);
   for (const version_marks::mark& one : history.versions().all()) {
     v1::VersionMark& mark = *stats.add_versions();
     mark.set_version(one.version);
     mark.set_first_seen_unix_ms(one.unix_ms);
   }
   if (request.type().empty()) return stats;
-  const std::int64_t step_ms = attempt_history::step_ms_of(request.period_ms());
-  for (std::int64_t from = stats.previous().begin_unix_ms(); from < end; from += step_ms) {
-    v1::TypeFigures point = figures_of(from, from + step_ms);
+
+  std::int64_t begin = std::min(now_unix_ms - 2 * request.period_ms(), periods.current_begin);
+  if (stats.is_slower()) {  // the chart must show the change, so up to half of it is from the baseline
+    const std::int64_t since_ms = now_unix_ms - periods.baseline_end;
+    begin = std::min(begin, std::max(periods.baseline_begin, periods.baseline_end - since_ms));
+  }
+  const std::int64_t step_ms = attempt_history::step_ms_of((now_unix_ms - begin) / 2);
+  for (std::int64_t from = begin / step_ms * step_ms; from < end; from += step_ms) {
+    v1::TypeFigures point = figures_of(history, from, std::min(from + step_ms, end));
     if (point.covered_ms() != 0) *stats.add_series() = std::move(point);
   }
   return stats;
@@ -108,14 +138,11 @@ v1::GetTypeStatsResponse type_activity::read(const v1::GetTypeStatsRequest& requ
   std::map<std::string, v1::TypeStats> listed;
   const auto list = [&](const std::string& type, const attempt_history& history) {
     const bool is_wanted = request.type().empty() || request.type() == type;
-    if (!is_wanted || listed.size() == names::types_max) return;
+    if (!is_wanted || listed.size() == listed_types_max) return;
     v1::TypeStats stats = describe(history, request, now);
     stats.set_type(type);
     if (const auto found = retrying.find(type); found != retrying.end()) stats.set_retrying(found->second);
-    stats.set_is_failing(is_failing(stats));
-    stats.set_is_slower(is_slower(stats.current(), stats.previous()));
-    if (has_attempts(stats.current()) || has_attempts(stats.previous()) || stats.retrying() != 0)
-      listed.emplace(type, std::move(stats));
+    if (has_attempts(stats.current()) || stats.retrying() != 0) listed.emplace(type, std::move(stats));
   };
   for (const auto& [type, history] : types_) list(type, history);
   for (const auto& [type, count] : retrying) {

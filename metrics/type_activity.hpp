@@ -17,7 +17,7 @@ class type_activity {
   static constexpr std::int64_t period_ms_min = 60'000;
   static constexpr std::int64_t period_ms_default = 900'000;
 
-  /// Call it for every event that the node emits about a task. It counts those that begin or end an attempt.
+  /// Call it for every event that the node emits about a task. It counts attempts, and steps' failed tries.
   void add(const v1::TaskEvent& event, std::int64_t unix_ms);
 
   /// The request's period must be set and in range. `retrying` has the number of tasks that wait for a retry, by type.
@@ -30,6 +30,8 @@ class type_activity {
 
  private:
   attempt_history& history_of(const std::string& type);
+  [[nodiscard]] v1::TypeFigures figures_of(const attempt_history& history, std::int64_t from_unix_ms,
+                                           std::int64_t to_unix_ms) const;
   [[nodiscard]] v1::TypeStats describe(const attempt_history& history, const v1::GetTypeStatsRequest& request,
                                        std::int64_t now_unix_ms) const;
 

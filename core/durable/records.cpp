@@ -215,6 +215,7 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   entry.set_is_persistent(step.is_persistent());
   write_entry(journal, entry, before);
   emit_recorded(journal, entry);
+  if (on.has(feature::attempt_versions)) on.out.events.back().mutable_task()->set_is_attempt_failed(true);
   if (step.is_persistent()) park_for_step(journal, entry);
 }
 

@@ -3,6 +3,7 @@
 import json
 import re
 from contextlib import closing
+from datetime import datetime, timedelta
 
 import pytest
 from api_document import Connection
@@ -80,11 +81,8 @@ def test_a_bad_deployment_shows_in_the_api_and_in_top_and_after_a_restart():
         deploy_a_bug(node)
         check_the_bug_shows(node)
         assert re.search(
-            r"\nmail +\d+/\w+ +100% .* - +-  FAILING  5 retrying\n  before v2 .* 0% ", hivectl(node, "top")
+            r"\nmail +\d+/\w+ +100% .* - +-  FAILING  5 retrying  \(last .+\)\n  before v2 .* 0% ", hivectl(node, "top")
         )
-        (shown,) = json.loads(hivectl(node, "top", "--period", "12h", "-o", "json"))["type_stats"]["types"]
-        assert counts(shown["current"]) == (5, 5, 5, 0)
-        assert shown["previous"]["begin_at"][15:19] == "0:00"
         node.stop()
         check_the_bug_shows(node.start())
 
@@ -114,6 +112,27 @@ def test_each_waking_of_a_workflow_is_an_attempt_and_parking_is_a_failure(node, 
     worker.claim()
     worker.report(completed={})
     assert not stats_of(node, "flow", (4, 4, 1, 1))["is_failing"]
+
+
+def test_a_workflow_whose_step_needs_three_tries_is_failing(node, api):
+    worker = Session(api, "flaky", journal_level=21)
+    step = entry_key("step", "charge")
+    for _ in range(3):
+        worker.begin()
+        for number in (1, 2):
+            worker.record(step, step={"outcome": "failed", "is_retryable": True, "try_number": number})
+        worker.record(step, step={"outcome": "completed", "try_number": 3})
+        worker.record(entry_key("step", "caught"), step={"outcome": "failed"})
+        worker.report(completed={})
+    assert stats_of(node, "flaky", (3, 9, 6, 3))["is_failing"]
+
+
+def test_top_asks_for_the_given_period(node, api):
+    Session(api, "long").begin()
+    stats_of(node, "long", (1, 0, 0, 0))
+    stats = json.loads(hivectl(node, "top", "--period", "12h", "-o", "json"))["type_stats"]
+    begin, now = (datetime.fromisoformat(at[:19]) for at in (stats["types"][0]["current"]["begin_at"], stats["now_at"]))
+    assert now - begin >= timedelta(hours=12)
 
 
 def test_each_round_of_a_step_is_an_attempt(node, api):

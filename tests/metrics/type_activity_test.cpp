@@ -106,7 +106,8 @@ TEST_CASE_METHOD(type_history_fixture, "old spans merge without changing any per
   for (const std::int64_t period : {minute, 5 * minute, 5 * minute + 1, 15 * minute, hour, hour + 1, 12 * hour}) {
     CAPTURE(period);
     v1::TypeStats found = stats(period);
-    CHECK(std::min(found.current().covered_ms(), found.previous().covered_ms()) >= period);
+    CHECK(found.current().covered_ms() >= period);
+    CHECK(found.previous().covered_ms() >= std::min(period, 12 * hour - 97'000));  // it begins with an attempt
     *found.add_series() = found.current();
     *found.add_series() = found.previous();
     for (const v1::TypeFigures& one : found.series()) {
@@ -134,15 +135,59 @@ TEST_CASE_METHOD(type_history_fixture, "a type is failing if enough of its attem
   CHECK(stats().is_failing() == expected);
 }
 
-TEST_CASE_METHOD(type_history_fixture, "a type stays failing through a long backoff, until an attempt succeeds") {
-  retrying[type] = 90;
+TEST_CASE_METHOD(type_history_fixture, "a type stays failing while it is idle, until five attempts succeed") {
+  run(1'000, 10);
+  now += hour;
+  run(90, fails);
+  now += 3 * hour;
   CHECK(stats().is_failing());
-  CHECK(stats().current().covered_ms() == 0);
-  run(1, fails);
+  CHECK(stats().current().attempts_ended() == 90);
+  run(4, 10);
   CHECK(stats().is_failing());
   run(1, 10);
   CHECK_FALSE(stats().is_failing());
-  CHECK(stats().retrying() == 90);
+  now += 25 * hour;
+  CHECK(read().types().empty());
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a rare type that needs three attempts for each task is failing") {
+  run(10, 10, hour);
+  for (int task = 0; task < 3; ++task) {
+    now += hour;
+    run(2, fails);
+    run(1, 10);
+  }
+  CHECK(stats().is_failing());
+  CHECK(stats().current().attempts_failed() == 6);
+  CHECK(stats().previous().attempts_failed() == 0);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a slowdown shows for a day or until it is repaired, however rare the runs") {
+  const std::string next = GENERATE("v2", "");
+  const int per_hour = GENERATE(2, 12, 60);
+  const int good_hours = GENERATE(3, 30);
+  CAPTURE(next, per_hour, good_hours);
+  run(good_hours * per_hour, 20, hour / per_hour);
+  for (const int hours : {3, 15}) {
+    run_on(next, hours * per_hour, 500, hour / per_hour);
+    const v1::TypeStats found = stats();
+    CHECK(found.is_slower());
+    CHECK(found.since_version() == next);
+    CHECK(found.current().run_p50_ms() == 516);
+    CHECK(found.previous().run_p50_ms() == 22);
+    CHECK(std::ranges::count(found.series(), 22, &v1::TypeFigures::run_p50_ms) > 0);
+    CHECK(found.series_size() <= 146);
+  }
+  SECTION("a repair") { run(20, 20, minute); }
+  SECTION("a day") { run(7 * per_hour, 500, hour / per_hour); }
+  CHECK_FALSE(stats().is_slower());
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a deployment that does not repair a slowdown does not hide it") {
+  run_on("v1", 120, 20, minute);
+  run_on("v2", 30, 500, minute);
+  run_on("v3", 30, 500, minute);
+  CHECK(stats().is_slower());
 }
 
 TEST_CASE_METHOD(type_history_fixture, "a type without versions is slower if its median has grown enough") {
@@ -162,7 +207,6 @@ TEST_CASE_METHOD(type_history_fixture, "the current period begins exactly at a n
   CHECK(stats().since_version() == "v2");
   CHECK(stats().is_slower());
   run(1, 500, 3 * hour);
-  CHECK(stats().since_version().empty());
   CHECK(stats(12 * hour).previous().started() == 100);
   CHECK(stats(12 * hour).current().started() == 6);
 }
@@ -198,9 +242,12 @@ TEST_CASE_METHOD(type_history_fixture, "a type beyond the hundredth is untracked
   }
   CHECK(read().types_size() == 100);
   CHECK(read().untracked_attempts() == 2);
+  retrying[type] = 90;
+  CHECK(read().types_size() == 101);
+  CHECK(stats().retrying() == 90);
   run(1, 10, hour);
   CHECK(stats().current().started() == 1);
-  CHECK(read().types_size() == 1);
+  CHECK(read().types_size() == 100);
   CHECK(read("0", 12 * hour).types().empty());
   CHECK(read("1", 12 * hour).types_size() == 1);
 }

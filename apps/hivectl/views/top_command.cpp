@@ -177,8 +177,7 @@ void add_view_commands(CLI::App& app, session& context) {
   auto options = std::make_shared<top_options>();
   auto* top = app.add_subcommand("top", "Show a live view of throughput, queue latency, workers, plans and failures.");
   top->add_option("--interval", options->interval, "Refresh interval, such as 500ms")->capture_default_str();
-  top->add_option("--period", options->period,
-                  "Compare each task type over this period with the one before, from 1m to 12h")
+  top->add_option("--period", options->period, "The period of each task type's current figures, from 1m to 12h")
       ->capture_default_str();
   top->add_flag("--once", options->is_once, "Print once and exit (the default when the output is not a terminal)");
   top->callback([&context, options] {

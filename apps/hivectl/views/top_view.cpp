@@ -161,7 +161,7 @@ std::string describe_figures(const std::string& name, const v1::TypeFigures& fig
          cell(has_runs, figures.run_p50_ms(), 8) + cell(has_runs, figures.run_p95_ms(), 7);
 }
 
-/// A row for each type, and below it one for the period before. Types that need attention come first, then busy ones.
+/// A row for each type, and below it one for its baseline. Types that need attention come first, then busy ones.
 list describe_attempts(const v1::GetTypeStatsResponse& stats) {
   list made{padded("ATTEMPTS", 24) + "     RATE FAILED WAIT P50    P95 RUN P50    P95", {}};
   std::vector<const v1::TypeStats*> types;
@@ -177,9 +177,12 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
     if (type->is_slower()) row += "  SLOWER";
     if (type->retrying() != 0)
       row += "  " + std::to_string(type->retrying()) + (stats.is_retrying_partial() ? "+" : "") + " retrying";
+    if (type->current().covered_ms() != 0) row += "  (last " + format_duration_ms(type->current().covered_ms()) + ")";
     made.rows.push_back(std::move(row));
-    if (type->previous().covered_ms() != 0)
-      made.rows.push_back(describe_figures("  before " + type->since_version(), type->previous()));
+    if (type->previous().covered_ms() == 0) continue;
+    const std::string age = format_duration_ms(stats.now_unix_ms() - type->previous().begin_unix_ms());
+    const std::string when = type->since_version().empty() ? age + " ago" : "before " + type->since_version();
+    made.rows.push_back(describe_figures("  " + when, type->previous()));
   }
   if (stats.untracked_attempts() != 0)
     made.rows.push_back("attempts of other types: " + std::to_string(stats.untracked_attempts()));

@@ -262,7 +262,7 @@ export class Client {
   }
 
   /**
-   * Each task type's attempts, failures, and wait and run times, beside the period before, as in `hivectl top`. `period`
+   * Each task type's attempts, failures, and wait and run times, beside an earlier period, as in `hivectl top`. `period`
    * is 1 minute to 12 hours, and 15 minutes by default. With `type`, the response has only that type, and its series.
    */
   async getTypeStats({ period, type }: { period?: Duration; type?: string } = {}): Promise<Api.GetTypeStatsResponse> {
