@@ -77,11 +77,20 @@ def test_the_outbox_refuses_a_hooks_long_label_before_the_commit(tmp_path):
 
 @pytest.mark.parametrize("user", [None, 7])
 def test_the_outbox_refuses_a_label_that_is_no_string_before_the_commit(tmp_path, user):
-    app = Hive("shop", edition=2027)
-    app.on_submit(lambda submission: submission.labels.update(user=user))
+    function = Hive("shop", edition=2027).task(labels={"user": user})(read_labels)
     refusal = pytest.raises(InvalidArgumentError, match=rf"must be a string, got {user} \(field: labels\.user")
     with Database("sqlite", tmp_path).transaction() as connection, refusal:
-        outbox.submit(connection, app.task(read_labels), 1)
+        outbox.submit(connection, function, 1)
+
+
+def test_a_hooks_label_is_a_string_or_is_omitted():
+    app = Hive("shop", edition=2027)
+    app.on_submit(lambda submission: submission.labels.update(user=submission.payload["number"] or None))
+    function = app.task(read_labels)
+    with eager():
+        assert function.submit(0).result() == {}
+        with pytest.raises(InvalidArgumentError, match=r"must be a string, got 7 \(field: labels\.user"):
+            function.submit(7)
 
 
 def test_a_submit_hook_that_returns_a_coroutine_stops_the_submit():

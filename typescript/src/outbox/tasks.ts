@@ -53,6 +53,12 @@ function startOf({ delay_ms, not_before_at }: Api.TaskSpec, nowMs: number): stri
   return new Date(Math.max(nowMs + delay_ms, not_before_at ? Date.parse(not_before_at) : 0)).toISOString();
 }
 
+function checkLabel(value: unknown, field: string): void {
+  const sent: unknown = Object(value).toJSON?.() ?? value;
+  if (typeof sent !== "string") throw invalid(field, `must be a string, got a value of the type ${typeof sent}`);
+  if (Buffer.byteLength(sent) > LABEL_BYTES_MAX) throw invalid(field, `must be at most ${LABEL_BYTES_MAX} bytes`);
+}
+
 function requestOf(task: TaskRef, spec: Api.TaskSpec, key: string, nowMs: number): string {
   const labels = { ...spec.labels, [KEY_LABEL]: key };
   const allLabels = Object.entries({ ...spec.context_labels, ...labels });
@@ -60,13 +66,11 @@ function requestOf(task: TaskRef, spec: Api.TaskSpec, key: string, nowMs: number
     throw invalid("labels", `must be at most ${LABELS_MAX - 1}, because the outbox adds one`);
   }
   for (const [name, value] of allLabels) {
-    // Objects are left to the node, because some become strings in JSON.
+    // Outside an app, objects are left to the node, because some become strings in JSON.
     if (value === null || ["number", "bigint", "boolean"].includes(typeof value)) {
       throw invalid(`labels.${name}`, `must be a string, got ${value}`);
     }
-    if (hasEdition(task) && Buffer.byteLength(String(value)) > LABEL_BYTES_MAX) {
-      throw invalid(`labels.${name}`, `must be at most ${LABEL_BYTES_MAX} bytes`);
-    }
+    if (hasEdition(task) && value !== undefined) checkLabel(value, `labels.${name}`);
   }
   const start = { delay_ms: undefined, not_before_at: startOf(spec, nowMs) };
   const request = stringify({ ...spec, ...start, idempotency_key: key, labels }, "options");

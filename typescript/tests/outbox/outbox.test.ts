@@ -68,6 +68,11 @@ describe("submit", () => {
     expect(pool.idleCount).toBe(pool.totalCount);
   });
 
+  test("an app's label that is an object is refused before the commit", async () => {
+    const ship = newApp().task("ship", { labels: { user: { id: 7 } as never } });
+    await expect(transaction((db) => outbox.submit(db, ship, undefined))).rejects.toThrow("labels.user: must be a");
+  });
+
   test("a directly submitted task is not found by its idempotency key", async () => {
     await double.submit(1, { idempotencyKey: "direct" });
     await expect(outbox.find(pool, "direct")).rejects.toMatchObject({ code: "not_found" });

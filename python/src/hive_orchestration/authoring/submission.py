@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Callable
 
 from ..errors import InvalidArgumentError
+from ..messages.specs import check_label_values
 
 
 @dataclass(frozen=True)
@@ -18,8 +19,8 @@ class Submission:
     """The function's type, such as ``shop.ship``."""
     payload: Any
     """The encoded arguments, by name. Do not change them."""
-    labels: dict[str, str]
-    """The task's labels. A hook can change them, and the task reads them as ``ctx.labels``."""
+    labels: dict[str, str | None]
+    """The task's labels. A hook can change them, and the task reads them as ``ctx.labels``. None omits a label."""
 
 
 SubmitHook = Callable[[Submission], object]
@@ -48,6 +49,8 @@ def run_hooks(hooks: Sequence[SubmitHook], task_type: str, payload: Any, options
         if inspect.iscoroutine(returned := hook(submission)):  # a decorator has hidden its async def
             returned.close()
             raise _not_plain()
-    labels = {name: value for name, value in submission.labels.items() if name in given}
-    added = {name: value for name, value in submission.labels.items() if name not in given}
+    chosen = {name: value for name, value in submission.labels.items() if value is not None}
+    check_label_values(chosen)
+    labels = {name: value for name, value in chosen.items() if name in given}
+    added = {name: value for name, value in chosen.items() if name not in given}
     return {**options, "labels": labels, "_context_labels": added}

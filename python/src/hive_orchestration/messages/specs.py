@@ -29,6 +29,7 @@ Retention = Union[Duration, Mapping[str, Duration]]
 """How long a finished task is kept: one duration, or a dict with any of ``completed``, ``failed`` and ``canceled``."""
 
 _OUTCOMES = ("completed", "failed", "canceled")
+_LABEL_BYTES_MAX = 256
 
 _Take = Callable[[str, Any], Any]
 """Removes an option and returns its value, or the given default."""
@@ -72,6 +73,15 @@ def _put_retry(spec: Spec, take: _Take) -> None:
         spec["retry"] = _retry(max_attempts, *backoff)
     if fallback := take("_fallback_attempts", 0):
         spec.setdefault("retry", {})["fallback_attempts"] = fallback
+
+
+def check_label_values(labels: Mapping[str, object]) -> None:
+    """Refuses the values that a node would refuse. They often come from a web request."""
+    for name, value in labels.items():
+        if not isinstance(value, str):
+            raise InvalidArgumentError(f"must be a string, got {value!r:.200}", field=f"labels.{name}")
+        if len(value.encode(errors="replace")) > _LABEL_BYTES_MAX:
+            raise InvalidArgumentError(f"must be at most {_LABEL_BYTES_MAX} bytes", field=f"labels.{name}")
 
 
 def _put_context_labels(spec: Spec, take: _Take) -> None:

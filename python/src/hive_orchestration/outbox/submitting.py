@@ -15,7 +15,7 @@ from ..base.time_limit import time_limit
 from ..client.creating import Creation
 from ..client.submit_timeout import or_default
 from ..errors import InvalidArgumentError
-from ..messages.specs import Spec
+from ..messages.specs import Spec, check_label_values
 from .connections import Sql, execute, execute_async
 from .table import KEY_BYTES_MAX, KEY_LABEL, REQUEST_BYTES_MAX, now_ms
 
@@ -29,7 +29,6 @@ _log = logging.getLogger("hive_orchestration.outbox")
 _ORDER_ADVICE = 'set lasting to "waiting" instead, and let the task read the current data'
 _WARNINGS_MAX = 1000
 _LABELS_MAX = 31  # the key takes the last of the node's 32
-_LABEL_BYTES_MAX = 256
 _DELAY_MS_MAX = 3650 * 86_400_000
 _CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f\ud800-\udfff]")
 
@@ -129,13 +128,8 @@ def _check_labels(labels: dict[str, object], has_edition: bool) -> None:
         raise InvalidArgumentError(
             f"can have at most {_LABELS_MAX} entries, and none named {KEY_LABEL}, which the outbox adds", field="labels"
         )
-    if not has_edition:
-        return
-    for name, value in labels.items():  # a hook may have copied it from a web request
-        if not isinstance(value, str):
-            raise InvalidArgumentError(f"must be a string, got {value!r:.200}", field=f"labels.{name}")
-        if len(value.encode(errors="replace")) > _LABEL_BYTES_MAX:
-            raise InvalidArgumentError(f"must be at most {_LABEL_BYTES_MAX} bytes", field=f"labels.{name}")
+    if has_edition:
+        check_label_values(labels)
 
 
 def _check_on_conflict(spec: Spec, has_edition: bool) -> None:
