@@ -42,7 +42,13 @@ def test_one_duration_covers_all_outcomes_and_a_step_stays_with_its_plan():
 
 @pytest.mark.parametrize(
     ("retention", "field"),
-    [(0, "retention"), ("soon", "retention"), ({"failed": 0.5}, "retention.failed"), ({"done": 5}, "retention.done")],
+    [
+        (0, "retention"),
+        (True, "retention"),
+        ("soon", "retention"),
+        ({"failed": 0.5}, "retention.failed"),
+        ({"done": 5}, "retention.done"),
+    ],
 )
 def test_a_wrong_retention_is_named(retention, field):
     with pytest.raises(InvalidArgumentError) as refusal:

@@ -121,6 +121,8 @@ def retention_fields(retention: Retention) -> Dict[str, int]:
         field = f"retention.{outcome}" if by_outcome is retention else "retention"
         if outcome not in _OUTCOMES:
             raise InvalidArgumentError("unknown outcome", field=field, next_step=f"use {', '.join(_OUTCOMES)}")
+        if isinstance(duration, bool):
+            raise InvalidArgumentError(f'must be a duration such as "1h", got {duration}', field=field)
         if (duration_ms := milliseconds(duration, field)) < 1000:
             raise InvalidArgumentError("must be at least 1 second", field=field, next_step="omit it for the default")
         fields[f"{outcome}_ms"] = duration_ms
