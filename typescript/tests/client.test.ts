@@ -76,6 +76,12 @@ test("a node's refusal names a nested field once", async () => {
   await expect(client.submit("a", 1, { unique: "a\nb" })).rejects.toThrow("unique.key: must not contain control");
 });
 
+test("a queue gives its tasks their retries and timeouts", async () => {
+  await client.setQueue("patient", { maxAttempts: 7, backoff: "2s", runTimeout: "1m" });
+  const { spec } = await (await client.submit("a", 1, { queue: "patient" })).get();
+  expect(spec).toMatchObject({ retry: { max_attempts: 7, backoff_initial_ms: 2000 }, timeouts: { run_ms: 60_000 } });
+});
+
 test("an option of another task queue is translated", async () => {
   await expect(client.submit("a", 1, { attempts: 3 } as object)).rejects.toThrow("hive calls it maxAttempts");
 });

@@ -146,6 +146,17 @@ export function splitRetry<Options extends RetryOptions>(options: Options) {
   return [retry, rest] as const;
 }
 
+export type TimeoutOptions = Pick<TaskOptions, "queueTimeout" | "runTimeout" | "totalTimeout">;
+
+/** The timeouts of a task or queue as the API takes them. */
+export function timeoutsOf({ queueTimeout, runTimeout, totalTimeout }: TimeoutOptions): Api.TaskSpec["timeouts"] {
+  return ifAny({
+    queue_ms: milliseconds(queueTimeout, "queueTimeout"),
+    run_ms: milliseconds(runTimeout, "runTimeout"),
+    total_ms: milliseconds(totalTimeout, "totalTimeout"),
+  });
+}
+
 /** Amounts and lists of items as the API takes them. The node checks the texts. */
 export function amountTexts(amounts: Record<string, number | string | readonly (number | string)[]>) {
   const textOf = (name: string, amount: number | string | readonly (number | string)[]) => {
@@ -208,7 +219,7 @@ function optionFields(options: TaskOptions): OptionFields {
   refuseUnknown(options, TASK_OPTIONS);
   const [retry, others] = splitRetry(options);
   const { title, description, priority, queue, labels, delay, startAt, idempotencyKey, unique } = others;
-  const { queueTimeout, runTimeout, totalTimeout, limits, fairKey, fairWeight, traceParent } = others;
+  const { limits, fairKey, fairWeight, traceParent } = others;
   const { requiredCapabilities, workerSelector, prefer, resources, resourceVariants } = others;
   const { files, outputs, contentType, retention } = others;
   return {
@@ -221,11 +232,7 @@ function optionFields(options: TaskOptions): OptionFields {
     prefer,
     delay_ms: milliseconds(delay, "delay"),
     not_before_at: startAt && timeText(startAt, "startAt"),
-    timeouts: ifAny({
-      queue_ms: milliseconds(queueTimeout, "queueTimeout"),
-      run_ms: milliseconds(runTimeout, "runTimeout"),
-      total_ms: milliseconds(totalTimeout, "totalTimeout"),
-    }),
+    timeouts: timeoutsOf(others),
     retention: retention === undefined ? undefined : retentionSpec(retention),
     idempotency_key: idempotencyKey,
     unique: typeof unique === "string" ? { key: unique } : unique,

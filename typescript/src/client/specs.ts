@@ -3,7 +3,14 @@ import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { isBareSetting } from "../base/hazards.js";
 import type * as Api from "../generated/api.js";
-import { timeText } from "../base/options.js";
+import {
+  RETRY_OPTIONS,
+  type RetryOptions,
+  splitRetry,
+  type TimeoutOptions,
+  timeoutsOf,
+  timeText,
+} from "../base/options.js";
 import { isByOutcome, type Retention, retentionSpec } from "../base/retention.js";
 
 /** When a schedule fires. Give `cron` or `every`. */
@@ -71,7 +78,8 @@ export interface LimitOptions extends Throttle {
   reserveAfter?: Duration;
 }
 
-export interface QueueOptions extends Throttle {
+/** The retry options and timeouts are defaults for the queue's tasks. */
+export interface QueueOptions extends Throttle, RetryOptions, TimeoutOptions {
   /** Creates are refused above this many waiting tasks. */
   maxQueued?: number;
   /** The queue's share of workers that serve several queues. */
@@ -94,7 +102,10 @@ export const LIMIT_OPTIONS = optionsOf<LimitOptions>()(
   { ...THROTTLE_OPTIONS, maps: { keys: THROTTLE_OPTIONS } },
 );
 export const QUEUE_OPTIONS = optionsOf<QueueOptions>()(
-  [...THROTTLE_OPTIONS.names, "maxQueued", "weight", "aging", "retention", "reserveAfter"],
+  [
+    ...THROTTLE_OPTIONS.names, "maxQueued", "weight", "aging", "retention", "reserveAfter", ...RETRY_OPTIONS.names,
+    "queueTimeout", "runTimeout", "totalTimeout",
+  ],
   THROTTLE_OPTIONS,
 );
 
@@ -114,10 +125,12 @@ export function limitSpec(name: string, { keys = {}, total, reserveAfter, ...res
 }
 
 export function queueSpec(name: string, options: QueueOptions): Api.Queue {
-  const { maxQueued, weight, aging, retention, reserveAfter, ...rest } = options;
+  const [retry, { maxQueued, weight, aging, retention, reserveAfter, ...rest }] = splitRetry(options);
   return {
     name,
     weight,
+    retry,
+    timeouts: timeoutsOf(rest),
     max_queued: maxQueued,
     aging_ms: milliseconds(aging, "aging"),
     retention_ms: isByOutcome(retention) ? undefined : milliseconds(retention, "retention"),
