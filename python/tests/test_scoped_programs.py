@@ -137,6 +137,7 @@ def test_declared_schedules_need_no_list_of_workers(
         with worker_with(cron):
             await_cron(cron)
     assert "the node refuses a declared schedule name=mail.clean" in caplog.text
+    assert "the submitter token must cover its type and queue" in caplog.text
     with worker_with(old):
         await_cron(old)
 

@@ -77,6 +77,8 @@ class Reconciler:
                 raise  # otherwise only this schedule lies outside the token's scope
             if refusal.field != "expected_revision":
                 details = f"{refusal}; it is declared by {declaration.mark.origin}"
+                if isinstance(refusal, PermissionDeniedError):
+                    details += "; the submitter token must cover its type and queue, and after a move also the old ones"
                 self._log_once(logging.ERROR, "the node refuses a declared schedule", name, details)
 
     def retire_removed(self, declarations: Sequence[Declaration]) -> bool:
