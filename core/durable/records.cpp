@@ -176,6 +176,20 @@ void park_for_step(const open_journal& journal, const v1::JournalEntry& step) {
               {.message = message_of(parking), .due_unix_ms = step.due_unix_ms()});
 }
 
+/// Call it after the try's event. The figures of types and the searches for errors do not read journals.
+void note_failed_try(const open_journal& journal, const v1::JournalEntry& step) {
+  constexpr std::size_t text_bytes_max = 256;
+  context& on = journal.on;
+  on.out.events.back().mutable_task()->set_is_attempt_failed(true);
+  v1::PastAttempt& failed = *journal.status.mutable_failed_try();
+  failed.set_attempt(step.attempt());
+  failed.set_ended_unix_ms(on.now);
+  failed.set_reason(v1::REASON_HANDLER_ERROR);
+  set_text(failed, user_text(step.message()).cut(text_bytes_max));
+  failed.set_worker_version(journal.status.worker_version());
+  failed.set_error_group(views::error_grouping{on.tables}.group_of_try(journal.status, step));
+}
+
 void record_step(const open_journal& journal, const v1::JournalRecord& record, v1::JournalEntry& entry,
                  const v1::JournalEntry* before) {
   context& on = journal.on;
@@ -215,7 +229,7 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   entry.set_is_persistent(step.is_persistent());
   write_entry(journal, entry, before);
   emit_recorded(journal, entry);
-  if (on.has(feature::attempt_versions)) on.out.events.back().mutable_task()->set_is_attempt_failed(true);
+  if (on.has(feature::attempt_versions)) note_failed_try(journal, entry);
   if (step.is_persistent()) park_for_step(journal, entry);
 }
 

@@ -105,9 +105,16 @@ bool has_attempt_failed(const v1::PastAttempt& past) {
 std::optional<listed_failure> retried_failure_of(const v1::TaskStatus& status) {
   if (is_final_state(status.state()) && status.state() != v1::TASK_STATE_COMPLETED) return std::nullopt;
   const auto& attempts = status.past_attempts();
-  const auto last = std::find_if(attempts.rbegin(), attempts.rend(), has_attempt_failed);
-  if (last == attempts.rend() || last->attempt() <= status.rerun().after_attempt()) return std::nullopt;
-  return listed_failure{last->reason(), core::text_of(*last), last->ended_unix_ms(), &*last};
+  const auto found = std::find_if(attempts.rbegin(), attempts.rend(), has_attempt_failed);
+  const bool is_attempt_last = found != attempts.rend() && found->attempt() >= status.failed_try().attempt();
+  const v1::PastAttempt& last = is_attempt_last ? *found : status.failed_try();
+  if (last.attempt() <= status.rerun().after_attempt()) return std::nullopt;  // also if there is neither
+  return listed_failure{last.reason(), core::text_of(last), last.ended_unix_ms(), &last};
+}
+
+/// Empty unless the latest attempt has raised an exception.
+std::string latest_traceback(const v1::TaskStatus& status) {
+  return status.error().attempt() == status.attempt() ? status.error().traceback() : std::string{};
 }
 
 }  // namespace
@@ -131,6 +138,7 @@ bool has_error_text(const v1::TaskStatus& status, std::string_view part) {
   if (status.state() == v1::TASK_STATE_FAILED && has_part(reason_text_of(status))) return true;
   if (contains_text(status.error().type(), part) || has_part(failure_text_of(status))) return true;
   if (has_part(message_of(status.lost_work())) || has_part(message_of(status.journal().parking()))) return true;
+  if (has_part(core::text_of(status.failed_try()))) return true;
   return std::ranges::any_of(status.past_attempts(), [&](const v1::PastAttempt& past) {
     return has_attempt_failed(past) && has_part(core::text_of(past));
   });
@@ -147,24 +155,29 @@ std::string error_grouping::group_of(const v1::TaskStatus& status, bool with_ret
   const auto failure = listed_failure_of(status, with_retried);
   if (!failure) return {};
   if (failure->retried != nullptr && !failure->retried->error_group().empty()) return failure->retried->error_group();
-  return hash_failure(status, failure->reason, failure->text, failure->reason == status.reason());
+  const bool is_raised = failure->reason == status.reason();
+  return hash_failure(status, failure->reason, failure->text, is_raised ? latest_traceback(status) : std::string{});
 }
 
 void error_grouping::mark_past_attempt(v1::TaskStatus& status) {
   if (status.past_attempts().empty() || !has_feature(tables_, feature::attempt_filters)) return;
   v1::PastAttempt& past = *status.mutable_past_attempts()->rbegin();
-  past.set_error_group(hash_failure(status, past.reason(), reason_text_of(status), /*is_raised=*/true));
+  past.set_error_group(hash_failure(status, past.reason(), reason_text_of(status), latest_traceback(status)));
+}
+
+std::string error_grouping::group_of_try(const v1::TaskStatus& status, const v1::JournalEntry& step) {
+  return hash_failure(status, v1::REASON_HANDLER_ERROR, user_text(step.message()), step.error().traceback());
 }
 
 std::string error_grouping::hash_failure(const v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
-                                         bool is_raised) {
+                                         const std::string& traceback) {
   content_hash hash;
   hash.add(type_of(status));
   hash.add(std::to_string(reason));
   hash.add(error_pattern(text.user_part()));
   if (text.code()) hash.add(error_pattern(*text.code()));
-  if (is_raised && status.error().attempt() == status.attempt() && has_feature(tables_, feature::error_origins)) {
-    if (const std::string origin = error_origin(status.error().traceback()); !origin.empty()) hash.add(origin);
+  if (!traceback.empty() && has_feature(tables_, feature::error_origins)) {
+    if (const std::string origin = error_origin(traceback); !origin.empty()) hash.add(origin);
   }
   return to_hex(hash.value(), id_digits);
 }

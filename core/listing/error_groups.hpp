@@ -25,7 +25,7 @@ struct listed_failure {
 };
 
 /// The task's own failure or its lost work. If it has neither and is not canceled, `with_retried` gives its last failed
-/// attempt, unless a client has retried the task since.
+/// attempt or try of a step, unless a client has retried the task since.
 std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status, bool with_retried);
 
 /// Whether the exception's type, or a message of the task's recent failures, contains `part`, ignoring ASCII case.
@@ -44,10 +44,13 @@ class error_grouping {
   /// Call when a failed attempt has just become the task's last past attempt. That has no traceback and only the start
   /// of the message, so from level 22 it records its group.
   void mark_past_attempt(v1::TaskStatus& status);
+  /// The group of the failed try that this open step has just recorded.
+  std::string group_of_try(const v1::TaskStatus& status, const v1::JournalEntry& step);
   const std::string& type_of(const v1::TaskStatus& status);
 
  private:
-  std::string hash_failure(const v1::TaskStatus& status, v1::Reason reason, const stored_text& text, bool is_raised);
+  std::string hash_failure(const v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
+                           const std::string& traceback);
 
   const table_reader& tables_;
   std::map<std::uint32_t, std::string> types_;  // by signature

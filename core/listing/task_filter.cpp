@@ -49,7 +49,7 @@ bool has_run_on(const v1::TaskStatus& status, const std::string& version) {
 bool passes_attempt_filters(const v1::ListTasksRequest& request, const v1::TaskStatus& status) {
   const auto& reasons = request.reasons();
   if (!reasons.empty() && std::find(reasons.begin(), reasons.end(), status.reason()) == reasons.end()) return false;
-  if (status.failures() < request.min_failures()) return false;
+  if (status.failures() + (status.has_failed_try() ? 1U : 0U) < request.min_failures()) return false;
   if (!request.ran_on_version().empty() && !has_run_on(status, request.ran_on_version())) return false;
   return request.error_contains().empty() || has_error_text(status, request.error_contains());
 }

@@ -80,9 +80,8 @@ def test_a_bad_deployment_shows_in_the_api_and_in_top_and_after_a_restart():
     with Server(environment=SETTINGS) as node:
         deploy_a_bug(node)
         check_the_bug_shows(node)
-        assert re.search(
-            r"\nmail +\d+/\w+ +100% .* - +-  FAILING  5 retrying  \(last .+\)\n  before v2 .* 0% ", hivectl(node, "top")
-        )
+        row = r"mail +\d+/\w+ +100% .* - +-  FAILING  5 retrying  failed .+ ago  \(last .+\)"
+        assert re.search(rf"\n{row}\n  before v2 .* 0% ", hivectl(node, "top"))
         node.stop()
         check_the_bug_shows(node.start())
 
@@ -125,6 +124,28 @@ def test_a_workflow_whose_step_needs_three_tries_is_failing(node, api):
         worker.record(entry_key("step", "caught"), step={"outcome": "failed"})
         worker.report(completed={})
     assert stats_of(node, "flaky", (3, 9, 6, 3))["is_failing"]
+
+
+def test_a_run_is_found_by_the_error_of_a_step_that_is_retried(node, api):
+    worker = Session(api, "order", journal_level=21)
+    step = entry_key("step", "charge")
+    task = worker.begin()
+    worker.record(step, step={"outcome": "failed", "is_retryable": True, "message": "PSP is down " + "x" * 300})
+
+    def groups(**fields):
+        return api.ask("ListTasks", type="order", with_error_groups="true", **fields).get("error_groups", [])
+
+    (group,) = groups(with_retried="true")
+    assert (group["message"][:11], group["retrying"]) == ("PSP is down", 1)
+    assert groups() == []
+    worker.record(step, step={"outcome": "completed", "try_number": 2})
+    worker.report(completed={})
+    assert [(one["id"], one["recovered"]) for one in groups(with_retried="true")] == [(group["id"], 1)]
+    by_group = {"error_group": group["id"], "with_retried": "true"}
+    for fields in ({"error_contains": "psp"}, {"min_failures": 1}, by_group):
+        (found,) = api.ask("ListTasks", type="order", **fields)["tasks"]
+        assert found["id"] == task
+        assert len(found["status"]["failed_try"]["text"].encode()) <= 256
 
 
 def test_top_asks_for_the_given_period(node, api):
