@@ -30,7 +30,7 @@ class activity {
   /// included, except before the first event.
   void read(std::size_t count, std::int64_t now_unix_ms, google::protobuf::RepeatedPtrField<v1::ActivityPeriod>& to,
             std::chrono::milliseconds length = period);
-  /// A copy of the history of each task type, so that reading it holds up no event.
+  /// A copy of the history of each task type, so that events wait only for the copying.
   type_activity types();
 
   /// The whole history as text; empty before the first event.

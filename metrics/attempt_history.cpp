@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <istream>
+#include <iterator>
 #include <ostream>
 #include <utility>
 
@@ -44,7 +45,8 @@ void attempt_history::span::add(const span& other) {
 void attempt_history::add(const v1::TaskEvent& event, std::int64_t unix_ms) {
   constexpr std::int64_t step_ms = resolutions.front().step_ms;
   const bool is_start = !event.has_ran_ms() && !event.is_attempt_failed();
-  const bool is_deployment = is_start && versions_.note_attempt(event.worker_version(), unix_ms);
+  const bool is_deployment =
+      is_start && versions_.note_attempt(event.worker_version(), worker_id{event.worker_id()}, unix_ms);
   if (spans_.empty() || is_deployment || unix_ms / step_ms != last_unix_ms() / step_ms) {
     merge_old_spans(unix_ms);
     spans_.emplace_back().begin_unix_ms = unix_ms;
@@ -54,6 +56,7 @@ void attempt_history::add(const v1::TaskEvent& event, std::int64_t unix_ms) {
     newest.waits.add(event.wait_ms());
   } else if (event.is_attempt_failed()) {
     ++newest.failed;
+    last_failed_unix_ms_ = unix_ms;
   } else {
     newest.runs.add(event.ran_ms());
     if (event.state() == v1::TASK_STATE_COMPLETED) ++newest.completed;
@@ -61,14 +64,16 @@ void attempt_history::add(const v1::TaskEvent& event, std::int64_t unix_ms) {
 }
 
 void attempt_history::merge_old_spans(std::int64_t now_unix_ms) {
-  const auto deployed = deployed_unix_ms();
+  const auto next_mark = [this](const span& one) {
+    return std::ranges::upper_bound(versions_.all(), one.begin_unix_ms, {}, &version_marks::mark::unix_ms);
+  };
   std::vector<span> kept;
   kept.reserve(spans_.size() + 1);
   for (span& one : spans_) {
     const std::int64_t step_ms = step_ms_at_age(now_unix_ms - one.begin_unix_ms);
     if (step_ms == 0) continue;
     const bool shares_step = !kept.empty() && kept.back().begin_unix_ms / step_ms == one.begin_unix_ms / step_ms;
-    if (shares_step && one.begin_unix_ms != deployed) {
+    if (shares_step && next_mark(kept.back()) == next_mark(one)) {
       kept.back().add(one);
     } else {
       kept.push_back(std::move(one));
@@ -86,16 +91,13 @@ std::optional<std::int64_t> attempt_history::next_unix_ms(std::int64_t from_unix
   return first == spans_.end() ? std::nullopt : std::optional{first->begin_unix_ms};
 }
 
-std::optional<std::int64_t> attempt_history::deployed_unix_ms() const {
-  return versions_.all().empty() ? std::nullopt : next_unix_ms(versions_.all().back().unix_ms);
-}
-
-std::int64_t attempt_history::extend_back(std::int64_t from_unix_ms, std::int64_t limit_unix_ms,
-                                          sample_test is_enough) const {
+std::int64_t attempt_history::extend_back(std::int64_t from_unix_ms, std::int64_t to_unix_ms,
+                                          std::int64_t limit_unix_ms, sample_test is_enough) const {
   std::int64_t begin = std::max(from_unix_ms, limit_unix_ms);
   std::uint64_t runs = 0;
   std::uint64_t failed = 0;
-  for (auto one = spans_.rbegin(); one != spans_.rend() && one->begin_unix_ms >= limit_unix_ms; ++one) {
+  const auto last = std::make_reverse_iterator(first_from(to_unix_ms));
+  for (auto one = last; one != spans_.rend() && one->begin_unix_ms >= limit_unix_ms; ++one) {
     if (one->begin_unix_ms < begin && is_enough(runs, failed)) break;
     begin = std::min(begin, one->begin_unix_ms);
     runs += one->runs.total();
@@ -133,7 +135,7 @@ v1::TypeFigures attempt_history::sum(std::int64_t from_unix_ms, std::int64_t to_
 
 void attempt_history::save(std::ostream& out) const {
   versions_.save(out);
-  out << spans_.size() << '\n';
+  out << last_failed_unix_ms_ << ' ' << spans_.size() << '\n';
   for (const span& one : spans_) {
     out << one.begin_unix_ms << ' ' << one.completed << ' ' << one.failed;
     one.waits.save(out);
@@ -144,7 +146,7 @@ void attempt_history::save(std::ostream& out) const {
 
 bool attempt_history::load(std::istream& in) {
   std::size_t count = 0;
-  if (!versions_.load(in) || !(in >> count)) return false;
+  if (!versions_.load(in) || !(in >> last_failed_unix_ms_ >> count)) return false;
   for (; count > 0; --count) {
     span one;
     in >> one.begin_unix_ms >> one.completed >> one.failed;

@@ -28,8 +28,8 @@ class attempt_history {
 
   /// The counts and percentiles of the spans that begin in [from, to).
   [[nodiscard]] v1::TypeFigures sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const;
-  /// Moves the start of the period that ends now back from `from` until `is_enough`, but not beyond `limit`.
-  [[nodiscard]] std::int64_t extend_back(std::int64_t from_unix_ms, std::int64_t limit_unix_ms,
+  /// Moves the start of [from, to) back until `is_enough`, but not beyond `limit`.
+  [[nodiscard]] std::int64_t extend_back(std::int64_t from_unix_ms, std::int64_t to_unix_ms, std::int64_t limit_unix_ms,
                                          sample_test is_enough) const;
   /// Moves the end of [from, to) forward to the start of a span, so that the period has `runs_min` run times. Not set
   /// if that takes all spans.
@@ -39,8 +39,8 @@ class attempt_history {
   [[nodiscard]] std::optional<std::int64_t> next_unix_ms(std::int64_t from_unix_ms) const;
   /// When the newest span began; 0 if there is none.
   [[nodiscard]] std::int64_t last_unix_ms() const { return spans_.empty() ? 0 : spans_.back().begin_unix_ms; }
-  /// When the first span after the newest version mark began.
-  [[nodiscard]] std::optional<std::int64_t> deployed_unix_ms() const;
+  /// 0 if no attempt has failed.
+  [[nodiscard]] std::int64_t last_failed_unix_ms() const { return last_failed_unix_ms_; }
   [[nodiscard]] const version_marks& versions() const { return versions_; }
 
   void save(std::ostream& out) const;
@@ -63,6 +63,7 @@ class attempt_history {
 
   std::vector<span> spans_;  // oldest first
   version_marks versions_;
+  std::int64_t last_failed_unix_ms_ = 0;
 };
 
 }  // namespace hive::metrics

@@ -11,7 +11,8 @@
 
 namespace hive::metrics {
 
-/// The part of `activity` that is kept by task type, for up to names::types_max types. Not thread-safe.
+/// The part of `activity` that is kept by task type, for names::types_max types and as many more that fail. Not
+/// thread-safe.
 class type_activity {
  public:
   static constexpr std::int64_t period_ms_min = 60'000;
@@ -29,9 +30,11 @@ class type_activity {
   bool load(std::istream& in);
 
  private:
-  attempt_history& history_of(const std::string& type);
+  attempt_history& history_of(const std::string& type, bool has_failed);
   [[nodiscard]] v1::TypeFigures figures_of(const attempt_history& history, std::int64_t from_unix_ms,
                                            std::int64_t to_unix_ms) const;
+  [[nodiscard]] v1::TypeStats compare(const attempt_history& history, std::int64_t period_ms,
+                                      std::int64_t now_unix_ms) const;
   [[nodiscard]] v1::TypeStats describe(const attempt_history& history, const v1::GetTypeStatsRequest& request,
                                        std::int64_t now_unix_ms) const;
 

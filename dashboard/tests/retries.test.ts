@@ -44,7 +44,7 @@ test("tasks that wait for a retry need attention, and only they are run now", as
   const { page, faults } = await open(browser, system.node.http);
   await page.getByText("6 retrying").waitFor();
   const item = page.getByLabel("Needs attention").locator("li", { hasText: "5 tasks are waiting for a retry." });
-  expect(await item.locator("small").textContent()).toBe(message);
+  expect(await item.locator("small > span").textContent()).toBe(message);
   await page.getByLabel("Needs attention").getByText("1 mail task is waiting for a retry.").waitFor();
   await checkLooks(page, "retries-overview");
 

@@ -59,6 +59,7 @@ test("all four regressions are on the first screen, and no healthy type needs at
   await finding(broken.slower).getByText(/took [\d.]+ m?s in the last .+ \(before v2: [\d.]+ m?s\)/).waitFor();
   await finding(broken.retrying).getByText("6 tasks are waiting for a retry.").waitFor();
   for (const [type, error] of Object.entries(errors)) await finding(type).getByText(error).waitFor();
+  await finding(broken.flaky).getByText("Last failed").waitFor();
   expect(await attention().textContent()).not.toMatch(new RegExp(healthy.join("|")));
   expect(await attention().getByRole("listitem").filter({ hasText: broken.failing }).count()).toBe(1);
 
@@ -88,7 +89,7 @@ test.each([
 
 test("the table compares the versions, lists regressions first, and sorts by a column", async () => {
   await link("Overview").click();
-  await eventually(listedTypes).toEqual([...Object.values(broken), ...healthy]);
+  await eventually(listedTypes).toEqual([broken.flaky, broken.failing, broken.slower, broken.retrying, ...healthy]);
   expect(await cellsOf(broken.flaky)).toContain("67% was 0%");
   expect((await cellsOf(broken.retrying)).slice(-2)).toEqual(["6", ""]);
 
@@ -146,14 +147,17 @@ test("the page says what the node's figures leave out", async () => {
   await page.getByText("recorded once all members run release 1.3.0 or later").waitFor();
   await page.getByText("leaves out 7 attempts of other types").waitFor();
   await finding(broken.retrying).getByText("At least 6 tasks").waitFor();
+  await override("/type-stats", { untracked_attempts: 7, types: [] });
+  await show("/types/untracked");
+  await page.getByText("The history is full").waitFor();
 });
 
-test("the page of a rare type without versions names both periods, and lists the tasks of the longer one", async () => {
+test("the page of a type without versions names the slower percentile and both periods, and lists tasks of the extended one", async () => {
   const [stats] = (await system.node.api<GetTypeStatsResponse>("GET", `/type-stats?type=${broken.slower}`)).types;
-  const current = { ...stats.current, begin_at: "2027-01-01T17:00:00Z", covered_ms: 3.5 * 3_600_000 };
+  const current = { ...stats.current, begin_at: "2027-01-01T17:00:00Z", covered_ms: 3.5 * 3_600_000, run_p50_ms: stats.previous.run_p50_ms };
   await override("/type-stats", { types: [{ ...stats, current, previous: { ...stats.previous, begin_at: "2027-01-01T00:00:00Z" }, since_version: undefined }] });
   await show(`/types/${broken.slower}`);
-  await page.getByText(/took .+ in the last 3 h \(20 h ago: /).waitFor();
+  await page.getByText(/had a p95 of .+ in the last 3 h \(20 h ago: /).waitFor();
   expect(await link("Show more").getAttribute("href")).toContain("finished_after=4h");
 });
 

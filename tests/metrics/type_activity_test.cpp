@@ -23,6 +23,7 @@ struct type_history_fixture {
       event.set_time_unix_ms(now += every_ms);
       v1::TaskEvent& task = *event.mutable_task();
       task.set_type(type);
+      task.set_worker_id(worker);
       task.set_worker_version(version);
       task.set_name("task.leased");
       task.set_wait_ms(3);
@@ -67,6 +68,7 @@ struct type_history_fixture {
   std::int64_t now = 1'800'000'000'000;
   std::string type = "mail";
   std::string version;
+  std::uint64_t worker = 1;
 };
 
 TEST_CASE_METHOD(type_history_fixture, "a type's figures count attempts, and its run times leave out failures") {
@@ -188,6 +190,46 @@ TEST_CASE_METHOD(type_history_fixture, "a deployment that does not repair a slow
   run_on("v2", 30, 500, minute);
   run_on("v3", 30, 500, minute);
   CHECK(stats().is_slower());
+  CHECK(stats().since_version().empty());
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a version that a new worker brings back is compared with the one before") {
+  run_on("v1", 5, 10);
+  for (int round = 0; round < 2; ++round) {
+    ++worker;
+    run_on("v2", 50, fails);
+    CHECK(stats().since_version() == "v2");
+    CHECK(stats().is_failing());
+    CHECK(stats().previous().attempts_ended() == 5);
+    ++worker;
+    run_on("v1", 5, 10);
+    CHECK_FALSE(stats().is_failing());
+    CHECK(stats().last_failed_unix_ms() == now - 5);
+  }
+  run(1, 10, 3 * hour);
+  CHECK(marks() == "v1;v2;v1;v2;v1;");
+  CHECK(stats().previous().attempts_ended() == 50);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a slowdown in a minority of attempts shows once there are a hundred") {
+  run_on("v1", 100, 20);
+  run_on("v2", 66, 20);
+  run(33, 600);
+  CHECK_FALSE(stats().is_slower());
+  run(1, 600);
+  CHECK(stats().is_slower());
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a full history has room for a hundred more types that fail") {
+  for (int i = 0; i <= 200; ++i) {
+    type = std::to_string(i);
+    run(3, i < 100 ? 10 : fails, 1'000);
+  }
+  CHECK(read().types_size() == 200);
+  type = "199";
+  CHECK(stats().is_failing());
+  CHECK(stats().current().covered_ms() == 5'001);
+  CHECK(activity{}.load(history.save(), now));
 }
 
 TEST_CASE_METHOD(type_history_fixture, "a type without versions is slower if its median has grown enough") {

@@ -26,11 +26,14 @@ const rateOf = (name: string, key: "attempts_failed" | "started"): Figure => ({
   format: perMinute,
 });
 
+/** The percentile for which the node has marked a type as slower. The thresholds are those of metrics/type_activity.cpp. */
+const slowerKeyOf = ({ current, previous }: TypeStats): string => (current.run_p50_ms >= Math.max(3 * previous.run_p50_ms, previous.run_p50_ms + 100) ? "run_p50_ms" : "run_p95_ms");
+
 const runTime = (name: string, key: "run_p50_ms" | "run_p95_ms"): Figure => ({
   name,
   valueIn: (span) => (span && span.attempts_ended > span.attempts_failed ? span[key] : null),
   format: duration,
-  isBad: (stats) => stats.is_slower,
+  isBad: (stats) => stats.is_slower && slowerKeyOf(stats) === key,
 });
 
 const waitTime = (name: string, key: "wait_p50_ms" | "wait_p95_ms"): Figure => ({
@@ -85,8 +88,9 @@ export function flagsOf(stats?: TypeStats): string[] {
   return Object.entries(flags).flatMap(([word, applies]) => (applies ? word : []));
 }
 
-/** Higher for a type that needs attention sooner. An occasional retry is normal, so it counts least. */
+/** Higher for a type with more affected attempts. An occasional retry is normal, so it counts least. */
 export function urgencyOf(stats?: TypeStats): number {
-  if (stats?.is_failing || stats?.is_slower) return 2;
+  if (stats?.is_slower) return stats.current.attempts_ended;
+  if (stats?.is_failing) return stats.current.attempts_failed;
   return stats?.retrying ? 1 : 0;
 }

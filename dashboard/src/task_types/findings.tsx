@@ -5,22 +5,29 @@ import { queryOf } from "../api/request";
 import type { TypeStats } from "../api/schema_types";
 import type { TaskList } from "../api/types";
 import { plural } from "../parts/text";
+import { Ago } from "../parts/time";
 import { lastErrorOf, retryFilter } from "../task/retries";
 import { baselineOf, type Figure, figures, periodOf, textOf } from "./figures";
 
 /** Finding the error can take the node a long scan. */
 const errorRefreshMs = 30_000;
 
-function NewestError({ stats: { type, is_failing } }: { stats: TypeStats }) {
+function NewestError({ stats: { type, is_failing, last_failed_at } }: { stats: TypeStats }) {
   const filter = is_failing ? { min_failures: 1 } : retryFilter;
   const task = usePolled<TaskList>(`/tasks${queryOf({ ...filter, type, newest_first: true, limit: 1 })}`, errorRefreshMs).data?.tasks[0];
-  return task ? <small>{lastErrorOf(task)}</small> : null;
+  return (
+    <small>
+      {is_failing && <>Last failed <Ago at={last_failed_at} />. </>}
+      {task && <span>{lastErrorOf(task)}</span>}
+    </small>
+  );
 }
 
 function regressionText(stats: TypeStats): string {
   const claims: [Figure, string][] = [
     [figures.failed, `failed ${textOf(figures.failed, stats.current)} of its attempts`],
     [figures.run_p50, `took ${textOf(figures.run_p50, stats.current)}`],
+    [figures.run_p95, `had a p95 of ${textOf(figures.run_p95, stats.current)}`],
   ];
   const made = claims.filter(([figure]) => figure.isBad?.(stats));
   if (made.length === 0) return "";

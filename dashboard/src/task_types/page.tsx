@@ -51,7 +51,7 @@ function Versions({ stats: { type, versions } }: { stats: TypeStats }) {
       Tasks by worker version:
       {[...versions].reverse().map(({ version, first_seen_at }) => (
         <span key={`${version} ${first_seen_at}`}>
-          <a href={`tasks${queryOf({ type, ran_on_version: version })}`}>{version}</a> (first seen <Ago at={first_seen_at} />)
+          <a href={`tasks${queryOf({ type, ran_on_version: version })}`}>{version}</a> (deployed <Ago at={first_seen_at} />)
         </span>
       ))}
     </p>
@@ -62,7 +62,7 @@ function History({ query: { data, problem } }: { query: Query<GetTypeStatsRespon
   if (mayNot("GetTypeStats")) return <p class="empty">Figures and charts cover all queues, so they need a login without a scope.</p>;
   if (!data) return <MissingUntilUpgrade what="The figures" problem={problem} />;
   const [stats] = data.types;
-  if (!stats) return <p class="empty">This type has no recorded attempts in the last day.</p>;
+  if (!stats) return <p class="empty">This type has no recorded attempts in the last day.{data.untracked_attempts > 0 && " The history is full, so it may have left them out."}</p>;
   return (
     <>
       {flagsOf(stats).length > 0 && (
@@ -104,7 +104,7 @@ export function TypePage({ type }: { type: string }) {
       <div class="columns">
         <section aria-label="Errors">
           <h2>Errors</h2>
-          <Errors fields={{ ...filter, with_retried: "true" }} empty="No stored task has failed an attempt in this period. A workflow's journal shows the tries of its steps." />
+          <Errors fields={{ ...filter, with_retried: "true" }} empty="No stored task has failed an attempt in this period." />
         </section>
         <section>
           <h2>Slowest tasks</h2>
