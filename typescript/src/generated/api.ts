@@ -596,7 +596,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Get each task type's rate, failed attempts, and wait and run times, beside the period before. */
+        /** Get each task type's rate, failed attempts, and wait and run times, beside an earlier period. */
         get: operations["GetTypeStats"];
         put?: never;
         post?: never;
@@ -3558,6 +3558,8 @@ export interface components {
             delayed_message?: components["schemas"]["DelayedMessage"];
             /** @description The version of the worker that had the latest attempt. */
             worker_version?: string;
+            /** @description The latest try of a workflow's step that failed and was to be repeated. */
+            failed_try?: components["schemas"]["PastAttempt"];
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -5346,7 +5348,7 @@ export interface components {
             completed: number;
             /**
              * Format: uint64
-             * @description The number of attempts that ended.
+             * @description The number of attempts that ended, and of steps' tries that will be repeated.
              */
             attempts_ended: number;
             /**
@@ -5385,13 +5387,13 @@ export interface components {
              */
             first_seen_at: string;
         };
-        /** @description How one task type has done lately, beside the period before. */
+        /** @description How one task type has done lately, beside an earlier period. */
         TypeStats: {
             /** @description The task type. */
             type: string;
-            /** @description The period that ends now. */
+            /** @description The period that ends now. It is longer than asked if attempts are rare. */
             current: components["schemas"]["TypeFigures"];
-            /** @description The period before it. */
+            /** @description The baseline: the version before `since_version`, or else up to a day ago. */
             previous: components["schemas"]["TypeFigures"];
             /**
              * Format: uint64
@@ -5402,16 +5404,21 @@ export interface components {
             is_failing: boolean;
             /** @description True if it has become much slower. */
             is_slower: boolean;
-            /** @description If the request names the type: both periods in short spans, oldest first. */
+            /** @description If the request names the type: its history in short spans, oldest first. */
             series: components["schemas"]["TypeFigures"][];
             /** @description Its newest 16 worker versions, oldest first. */
             versions: components["schemas"]["VersionMark"][];
-            /** @description Set if `current` is shortened to begin when this worker version appeared. */
+            /** @description The newest worker version, if it appeared between `previous` and `current`. */
             since_version?: string;
+            /**
+             * Format: date-time
+             * @description When an attempt last failed.
+             */
+            last_failed_at?: string;
         };
-        /** @description The task types that have had attempts in either period, or have tasks that wait for a retry. */
+        /** @description The task types that have had attempts in the last day, or have tasks that wait for a retry. */
         GetTypeStatsResponse: {
-            /** @description Up to 100 types, sorted by name. */
+            /** @description Up to 300 types, sorted by name. */
             types: components["schemas"]["TypeStats"][];
             /**
              * Format: uint64
@@ -7743,7 +7750,7 @@ export interface components {
              * @description When a worker's attempt ends: how long it ran.
              */
             ran_ms?: number;
-            /** @description With `ran_ms`: true after an error, a timeout or the loss of the worker. */
+            /** @description With `ran_ms`: the attempt failed. For `task.recorded`: a step will be retried. */
             is_attempt_failed?: boolean;
         };
         /**
