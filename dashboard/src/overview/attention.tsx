@@ -86,6 +86,37 @@ const approvalItem = (task: Task, plan?: Plan): Item => ({
   ),
 });
 
+/** One item for each task type and error. */
+function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
+  const byError = new Map<string, Task[]>();
+  for (const task of tasks) {
+    const key = JSON.stringify([task.spec.type, task.status.journal?.parking?.message]);
+    byError.set(key, [...(byError.get(key) ?? []), task]);
+  }
+  return [...byError.values()].map(([first, ...others]) => ({
+    key: `parked ${first.id}`,
+    kind: "Parked",
+    tone: "failed",
+    at: [first, ...others].map((one) => one.status.journal?.parking?.since_at).sort()[0],
+    text: (
+      <>
+        {others.length === 0 ? (
+          <>
+            <a href={taskPath(first)}><TaskName task={first} prefersStep /></a> is parked.
+          </>
+        ) : (
+          <>
+            {hasMore && "At least "}
+            <a href={`tasks${queryOf({ is_parked: true, type: first.spec.type })}`}>{plural(others.length + 1, `${first.spec.type} run`)}</a> are parked.
+          </>
+        )}
+        <small>{first.status.journal?.parking?.message}</small>
+        {first.status.journal?.parking?.cause === "attempts" && <small>Needs an operator's retry or cancel</small>}
+      </>
+    ),
+  }));
+}
+
 /** Whether the item of a type stands for this group too. Lost work always has an item of its own. */
 const coversGroup = (stats: TypeStats, group: ErrorGroup): boolean => stats.is_failing && stats.type === group.type && stateOfGroup(group) === "failed";
 
