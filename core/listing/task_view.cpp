@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/spec_hints.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
 #include "core/views/array_views.hpp"
@@ -36,6 +37,7 @@ v1::Task make_task_view(const table_reader& tables, std::uint64_t id, v1::TaskSp
   }
   status.clear_seed_high();
   status.clear_seed_low();
+  clear_attempts_mark(spec);  // only assignments need it
   *task.mutable_spec() = std::move(spec);
   *task.mutable_status() = std::move(status);
   task.set_revision(revision_of(tables, table::task_status, key{}.u64(id)));

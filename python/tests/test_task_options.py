@@ -39,8 +39,6 @@ def test_backoff_start_time_timeouts_and_trace_reach_the_node(hive_server):
         "backoff_multiplier_permille": 1500,
         "backoff_max_ms": 30_000,
         "jitter_permille": 200,
-        "fallback_attempts": 0,
-        "has_default_attempts": True,
     }
     assert (spec["payload"], spec["content_type"]) == ("a,b", "text/csv")
     assert spec["not_before_at"] == "2100-01-02T00:00:00.000Z"

@@ -1,4 +1,5 @@
 // Setting a schedule again: a time that is due, traces, the defaults of its queue, and waiting runs.
+#include "core/records/record_reader.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 #include "tests/core/schedules/schedule_fixture.hpp"
 
@@ -278,7 +279,8 @@ TEST_CASE("a schedule's runs get its fallback attempts from level 22 on") {
   v1::Command command = on.setting(false, 3);
   command.mutable_set_schedule()->mutable_asked()->mutable_retry()->set_fallback_attempts(fallback);
   REQUIRE(is_ok(on.apply(command).status()));
-  const v1::RetryPolicy retry = on.fired_spec(false).retry();
+  const auto run = on.fire_by_hand(on.get().id(), on.now).id();
+  const v1::RetryPolicy retry = views::read_spec_without_payload(on.tables, run).value().retry();
   CHECK(retry.max_attempts() == (level == 22 && fallback != 0 ? 10 : 3));
   CHECK(retry.has_default_attempts() == (level == 22 && fallback == 0));
 }
