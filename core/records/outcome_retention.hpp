@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "core/records/record_reader.hpp"
@@ -17,15 +18,19 @@ inline bool is_kept_as_failed(const table_reader& tables, const v1::TaskStatus& 
   return array && array->failed() != 0;
 }
 
-/// The time for the task's outcome: its own, or else its queue's. 0 if neither has one.
+/// The time for the task's outcome: its own, or else its queue's. 0 if neither has one. It is never shorter than
+/// the `for_ms` of the task's unique key, which the purge would free.
 inline std::int64_t outcome_retention_ms(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status,
                                          const v1::Queue& queue) {
   if (!status.has_own_retention() && !queue.has_retention()) return 0;
   v1::Retention times = queue.retention();
-  if (const auto spec = status.has_own_retention() ? views::read_spec_without_payload(tables, id) : std::nullopt)
-    times.MergeFrom(spec->retention());
-  if (is_kept_as_failed(tables, status)) return times.failed_ms();
-  return status.state() == v1::TASK_STATE_COMPLETED ? times.completed_ms() : times.canceled_ms();
+  const bool keeps_key = status.unique_while() == v1::Unique::ALWAYS;
+  const auto spec =
+      status.has_own_retention() || keeps_key ? views::read_spec_without_payload(tables, id) : std::nullopt;
+  if (spec && status.has_own_retention()) times.MergeFrom(spec->retention());
+  std::int64_t ms = status.state() == v1::TASK_STATE_COMPLETED ? times.completed_ms() : times.canceled_ms();
+  if (is_kept_as_failed(tables, status)) ms = times.failed_ms();
+  return ms != 0 && keeps_key && spec ? std::max(ms, spec->unique().for_ms()) : ms;
 }
 
 /// That time, or else the general retention of the queue, or else the node's.

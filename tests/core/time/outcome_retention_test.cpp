@@ -97,6 +97,18 @@ TEST_CASE_METHOD(outcome_retention_fixture, "a time for an outcome is from a sec
   CHECK(set_default_queue(kept_for(v1::Queue{}, 0, 0, ms)).status().field() == "queue.retention.canceled_ms");
 }
 
+TEST_CASE_METHOD(outcome_retention_fixture, "a retention by outcome does not cut the time of a unique key short") {
+  set_default_queue(kept_for(v1::Queue{}, 1'000, 0));
+  v1::TaskSpec throttled = spec();
+  throttled.mutable_unique()->set_key("scan");
+  throttled.mutable_unique()->set_lasting(v1::Unique::ALWAYS);
+  throttled.mutable_unique()->set_on_conflict(v1::Unique::RETURN);
+  throttled.mutable_unique()->set_for_ms(60'000);
+  const auto id = created(throttled);
+  end_as(id, v1::TASK_STATE_COMPLETED);
+  check_purged_after(id, 60'000);
+}
+
 TEST_CASE("the rules of level 21 ignore a retention by outcome") {
   outcome_retention_fixture node{21};
   node.set_default_queue(kept_for(v1::Queue{}, 1'000, 0));
