@@ -19,6 +19,8 @@ namespace {
 
 constexpr std::int64_t schedules_max = 100'000;
 constexpr std::string_view schedules_counter = "c";
+/// Workers pause with this message, and resume only such a pause. So any other pause must replace it.
+constexpr std::string_view workers_pause_text = "no running worker declares it";
 
 v1::Outcome accept(const v1::Schedule& schedule, bool is_replay = false) {
   v1::Outcome outcome;
@@ -211,8 +213,9 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
   v1::ScheduleStatus& status = *schedule->mutable_status();
   if (const auto unexpected = check_expected_pause(on, command, status)) return refuse(*unexpected);
   const std::string_view why = cut_text(command.message(), on.state.limits.reason_text_bytes_max);
-  const bool has_new_message =
-      command.is_paused() && !why.empty() && why != status.pause_text() && on.has(feature::pause_messages);
+  const bool takes_over = status.pause_text() == workers_pause_text && on.has(feature::conditional_pauses);
+  const bool has_new_message = command.is_paused() && (!why.empty() || takes_over) && why != status.pause_text() &&
+                               on.has(feature::pause_messages);
   const bool is_repeat = status.is_paused() == command.is_paused();
   if (is_repeat && !has_new_message) return accept(*schedule, true);
   status.set_is_paused(command.is_paused());

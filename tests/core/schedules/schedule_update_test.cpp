@@ -284,3 +284,18 @@ TEST_CASE("a schedule's runs get its fallback attempts from level 22 on") {
   CHECK(retry.max_attempts() == (level == 22 && fallback != 0 ? 10 : 3));
   CHECK(retry.has_default_attempts() == (level == 22 && fallback == 0));
 }
+
+TEST_CASE("a pause without a message takes over only the pause of a worker") {
+  const std::uint32_t level = GENERATE(21U, 22U);
+  const std::string message = GENERATE("no running worker declares it", "holiday");
+  schedule_fixture hive{{}, level};
+  hive.made(hive.task_schedule("s"), 2'000'000);
+  v1::Command command;
+  command.mutable_pause_schedule()->set_name("s");
+  command.mutable_pause_schedule()->set_is_paused(true);
+  for (const std::string& text : {message, std::string{}}) {
+    command.mutable_pause_schedule()->set_message(text);
+    REQUIRE(is_ok(hive.apply(command).status()));
+  }
+  CHECK(hive.get().status().pause_text().empty() == (level == 22 && message != "holiday"));
+}
