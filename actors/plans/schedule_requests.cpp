@@ -92,6 +92,12 @@ std::vector<std::string> notes_of(const v1::ScheduleSpec& spec, const cron::cale
   return notes;
 }
 
+std::vector<std::string> warn_of_used_firings(const v1::ScheduleSpec& spec, const v1::ScheduleStatus& status) {
+  if (spec.max_firings() == 0 || status.firings() < spec.max_firings()) return {};
+  return {"the schedule will not fire again, because an update keeps its count of firings; raise max_firings above " +
+          std::to_string(status.firings()) + ", or delete the schedule first"};
+}
+
 std::vector<std::string> warn_of_work(const v1::ScheduleSpec& spec, const v1::CreatePlan& plan,
                                       const core::table_reader& tables, const core::core_limits& limits) {
   core::request_warnings requests{tables};
@@ -149,6 +155,7 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
   const auto stored = core::get_schedule(tables, command.spec().name());
   const std::string dropped = stored ? core::warn_of_schedule_update(stored->spec(), command) : "";
   if (!dropped.empty()) add_notes(v1::WarningCode::KIND_DROPPED_SETTINGS, {dropped});
+  if (stored) add_notes(v1::WarningCode::KIND_SCHEDULE_TIMES, warn_of_used_firings(command.spec(), stored->status()));
   return response;
 }
 

@@ -79,6 +79,11 @@ caf::result<v1::HoldLimitResponse> task_manager_state::serve(v1::HoldLimitReques
 }
 
 caf::result<v1::SetQueueResponse> task_manager_state::serve(v1::SetQueueRequest& request) {
+  if (request.queue().retry().fallback_attempts() != 0) {
+    return refuse(
+        *context, name,
+        {errc::invalid_argument, "applies only to tasks; set max_attempts instead", "queue.retry.fallback_attempts"});
+  }
   return change_one<v1::SetQueueResponse>(
       *this, request, false,
       [&](v1::Command& command) { *command.mutable_set_queue()->mutable_queue() = request.queue(); }, take_queue);

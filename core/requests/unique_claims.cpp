@@ -6,6 +6,7 @@
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/interrupted_holder.hpp"
+#include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tasks/predecessor.hpp"
 #include "core/tasks/replaced_tasks.hpp"
@@ -47,6 +48,20 @@ std::string warn_of_holder(const context& on, const v1::TaskSpec& spec, task_id 
   return "the unique key " + in_quotes(spec.unique().key()) + " belongs to " + to_string(holder) +
          ", which has the type " + in_quotes(type_of(on, status)) + ", not " + in_quotes(spec.type()) +
          "; give each type its own keys";
+}
+
+/// Empty unless the holder waits in another queue than the spec names, which may have no workers any more.
+std::string warn_of_holder_queue(const context& on, const v1::TaskSpec& spec, task_id holder,
+                                 const v1::TaskStatus& status) {
+  if (!on.has(feature::holder_types) || status.state() != v1::TASK_STATE_QUEUED) return {};
+  const auto named = [](const std::string& queue) {
+    return in_quotes(queue.empty() ? default_queue : std::string_view{queue});
+  };
+  const std::string& queue = on.state.signatures.at(status.signature_id()).record.queue();
+  if (queue_row(queue) == queue_row(spec.queue())) return {};
+  return "the unique key " + in_quotes(spec.unique().key()) + " belongs to " + to_string(holder) +
+         ", which waits in the queue " + named(queue) + ", not " + named(spec.queue()) +
+         "; if no worker takes it there, move it with hivectl task move";
 }
 
 /// The refusal for a new task that would take the key from `owner`, if that is a guarded entity.
@@ -128,7 +143,7 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rer
   if (unique.on_conflict() == v1::Unique::RETURN) {
     v1::Outcome outcome = accept(*holder, *status);
     outcome.set_is_replay(true);
-    outcome.set_warning(clash);
+    outcome.set_warning(clash.empty() ? warn_of_holder_queue(on, spec, *holder, *status) : clash);
     if (!clash.empty()) outcome.set_holder_type(type_of(on, *status));
     return {outcome, {}};
   }

@@ -289,7 +289,9 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   const auto stop = is_workflow ? std::optional{status.journal().stop()} : std::nullopt;
   transition(on, id, status, how.state, how.reason, how.text);
   const bool has_untaken = status.journal().untaken_signals() != 0;
-  if (has_untaken && how.text.empty()) note_left_signals(on, id, status);
+  // An entity that fails while it loads its first state must also say what it leaves.
+  if (has_untaken && (how.text.empty() || keeps_first_signals(on.tables, id, status)))
+    note_left_signals(on, id, status);
   if (status.has_journal()) name_unfinished_work(on, id, status);
   if (stop) note_workflow_end(on, id, status, *stop);
   if (was_undoing || status.journal().undo_entries() != 0) note_failed_cleanup(on, id, status, was_undoing);

@@ -95,8 +95,11 @@ bool is_cleanup_left(const context& on, const v1::TaskStatus& status, const retr
 }  // namespace
 
 void note_left_signals(const context& on, task_id id, v1::TaskStatus& status) {
-  if (const std::uint32_t left = count_left_signals(on.tables, id.value, status); left != 0)
-    set_reason_text(status, hive_text(on, "signals that it never took: " + std::to_string(left), "untaken"));
+  const std::uint32_t left = count_left_signals(on.tables, id.value, status);
+  if (left == 0) return;
+  const stored_text note = hive_text(on, "signals that it never took: " + std::to_string(left), "untaken");
+  if (status.reason_text().empty()) return set_reason_text(status, note);  // uncut, as below level 22
+  add_end_note(on, status, note);
 }
 
 void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status) {

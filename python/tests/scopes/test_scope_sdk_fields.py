@@ -115,3 +115,8 @@ def test_a_schedule_lists_only_its_own_declarations_of_live_workers(team: Team) 
     assert digests() == ["aaa", "bbb"]
     old.close()
     eventually(lambda: digests() == ["bbb"], "the closed worker no longer counts")
+
+
+def test_a_queue_cannot_have_fallback_attempts(team: Team) -> None:
+    answer = team.admin.send("SetQueue", {"name": team.queue, "retry": {"fallback_attempts": 3}})
+    assert "set max_attempts instead" in refused(answer, "invalid_argument")

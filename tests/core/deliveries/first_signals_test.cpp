@@ -115,4 +115,15 @@ TEST_CASE_METHOD(first_signals_fixture, "an ask waits for a receiver that keeps 
   CHECK(is_queued(asker));
 }
 
+TEST_CASE_METHOD(first_signals_fixture, "a task that raises before its first signal says so, and a retry gets it") {
+  const auto id = tell();
+  v1::TaskReport failure = record_of(id, step_named("load"));
+  failure.mutable_failed()->set_message("the bank is down");
+  failure.mutable_failed()->mutable_error()->set_type("BankError");
+  sent(id, failure);
+  CHECK_THAT(task(id).reason_text(), Catch::Contains("the bank is down") && Catch::Contains("never took: 1"));
+  retried(id);
+  CHECK(task(id).journal().untaken_signals() == 1);
+}
+
 }  // namespace hive::core

@@ -102,4 +102,16 @@ TEST_CASE_METHOD(machine_fixture, "the rules of level 21 accept a queue with any
   CHECK(is_ok(apply(command).status()));
 }
 
+TEST_CASE_METHOD(deliveries_fixture, "a create warns if the holder of its key waits in another queue") {
+  v1::Command command;
+  v1::TaskSpec& made = *command.mutable_create_task()->mutable_spec() = holder_spec();
+  made.mutable_unique()->set_on_conflict(v1::Unique::RETURN);
+  applied(command);
+  CHECK(applied(command).warning().empty());
+  made.set_queue("night");
+  CHECK_THAT(applied(command).warning(), Catch::Contains(R"(waits in the queue "default", not "night")"));
+  take();
+  CHECK(applied(command).warning().empty());
+}
+
 }  // namespace hive::core
