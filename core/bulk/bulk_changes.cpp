@@ -225,7 +225,8 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
   if (change.action() == v1::BulkChange::ACTION_PURGE && is_interrupted_entity(on.tables, id, status) &&
       is_kept_for_key(on.tables, id, status))
     return refuse(errc::failed_precondition,
-                  "the task is an entity that keeps its state: to reset it, purge it by its id", "change.filter");
+                  "the task keeps state or messages for its unique key: to reset it, purge it by its id",
+                  "change.filter");
   if (on.has(feature::replaced_tasks) && change.action() == v1::BulkChange::ACTION_RETRY && is_final(status.state()) &&
       is_replaced_work(on, id))
     return refuse(errc::failed_precondition, "a newer task has replaced it: to run it anyway, retry it by its id",

@@ -15,8 +15,9 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
 /// Fields that no user sets, or that a request keeps by leaving them out.
-constexpr std::array<std::string_view, 7> unlisted_settings{
-    "apply_set", "changed_by", "content_type", "fallback_attempts", "files", "trace_parent", "trace_state"};
+constexpr std::array<std::string_view, 8> unlisted_settings{"apply_set",         "changed_by", "content_type",
+                                                            "fallback_attempts", "files",      "trace_parent",
+                                                            "trace_state",       "type_module"};
 
 /// The keys of a JSON object, the texts of a list, or the names or keys of a list's messages.
 std::set<std::string> members_of_setting(const Message& settings, const FieldDescriptor& field) {

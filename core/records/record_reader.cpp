@@ -110,7 +110,9 @@ bool is_visible_task(const table_reader& tables, std::uint64_t id, const v1::Tas
   return !plan || plan->sweep() != v1::PlanStatus::SWEEP_PURGE;
 }
 
-error no_such_task(task_id id) { return {errc::not_found, to_string(id) + " does not exist", "task_id"}; }
+error no_such_task(task_id id) {
+  return {errc::not_found, to_string(id) + " does not exist, or its retention has ended", "task_id"};
+}
 
 error no_such_plan(plan_id id) {
   return {errc::not_found, "there is no plan with the parent " + to_string(id), "plan_id"};

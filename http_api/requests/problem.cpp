@@ -27,10 +27,12 @@ std::string next_step(const error& failure) {
       return "correct the request; /api/v1/openapi.json describes the valid fields";
     case errc::not_found:
       if (failure.field == "session_id") return "open a new session";
+      if (failure.field == "name") return "check the name";
       return failure.field.empty() ? "see /api/v1/ for the available routes"
                                    : "check the id or name; finished tasks are purged after their retention period";
     case errc::already_exists:
       if (failure.field == call_id_header) return "do not retry this call; make a new one only to repeat the change";
+      if (failure.field == "task_id") return "use the task that has the key, or try again when the key is free";
       return failure.field.ends_with("idempotency_key")
                  ? "use a different idempotency key, or use the existing resource"
                  : "choose a different name, or use the existing resource";

@@ -71,6 +71,7 @@ TEST_CASE("the update of a schedule names the arguments and options that it drop
     CHECK_THAT(warn_of_schedule_update(before, update), Catch::Contains("drops plan.arguments.source;"));
   }
   SECTION("of a task") {
+    before.mutable_task()->set_type_module("shop");
     before.mutable_task()->add_limits()->set_name("db");
     before.mutable_task()->mutable_retry()->set_max_attempts(9);
     update.mutable_spec()->mutable_task()->mutable_retry()->set_max_attempts(3);  // the default

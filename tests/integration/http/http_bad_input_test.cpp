@@ -25,6 +25,7 @@ std::string next_step(const bad_request& row) {
   if (row.code == "invalid_argument") return "correct the request; /api/v1/openapi.json describes the valid fields";
   if (row.code == "failed_precondition") return "check the resource's current state before you try again";
   if (row.field == "session_id") return "open a new session";
+  if (row.field == "name") return "check the name";
   return row.field.empty() ? "see /api/v1/ for the available routes"
                            : "check the id or name; finished tasks are purged after their retention period";
 }
