@@ -422,9 +422,9 @@ export interface components {
              * Format: uint32
              * @description The number of attempts if neither the task nor its queue sets `max_attempts`.
              */
-            fallback_attempts: number;
+            fallback_attempts?: number;
             /** @description Output only. True if `max_attempts` is the node's default, as nobody chose one. */
-            readonly has_default_attempts: boolean;
+            readonly has_default_attempts?: boolean;
         };
         /** @description The time limits of a task. 0 means no limit. */
         Timeouts: {
