@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/spec_hints.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/state/rules_level.hpp"
 
@@ -42,7 +43,9 @@ plan_life::plan_life(random_source& random, const random_plan& plan, bool is_dis
   on_.applied(std::move(command));
   story_.steps.resize(plan.steps.size());
   begun_ms_ = on_.now;
-  on_.create(plan.document());
+  v1::Command creation = core::plan_fixture::create_command(plan.document());
+  if (level < core::level_22) for_each_task_spec(creation, clear_attempts_mark);  // as the leader does
+  on_.adopt(on_.applied(std::move(creation)));
 }
 
 const plan_story& plan_life::run() {
