@@ -58,7 +58,8 @@ bool is_part(const std::string& name) {
         "GetTaskItem",   "TaskStatusUpdate", "PublishItem",         "PublishResultItem", "Leadership",
         "ClusterMember", "TaskCounts",       "ExplainedExpression", "ActivityPeriod",    "ErrorGroup",
         "StepColumns",   "WebhookSummary",   "HistoryDepth",        "OperatorNotice",    "UnmatchedTasks",
-        "ArrayColumns",  "BackupPiece",      "ReportAdvice"}) {
+        "ArrayColumns",  "BackupPiece",      "ReportAdvice",        "TypeStats",         "TypeFigures",
+        "VersionMark"}) {
     if (name == part) return true;
   }
   return false;
