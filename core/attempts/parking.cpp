@@ -50,14 +50,18 @@ void pause_for_bug(context& on, task_id id, v1::TaskStatus& status, const std::s
   admit_task(on, id, status);
 }
 
-/// [stores] Makes the next tries of the persistent steps due now. False if there was none among the next due entries.
+/// [stores] Makes the next tries of the steps due now; below level 22, only of the persistent ones. False if there was
+/// none among the next due entries.
 bool hurry_failing_steps(const open_journal& journal) {
   std::vector<v1::JournalKey> due;
   scan_index(journal.on.tables, journal.name(), journal_part::due, {}, [&](std::string_view at, std::string_view) {
     due.push_back(unpack_key(at.substr(8)));
     return due.size() < journal.on.state.limits.sweep_steps_max;
   });
-  std::erase_if(due, [&](const v1::JournalKey& one) { return !journal.require(one).is_persistent(); });
+  std::erase_if(due, [&](const v1::JournalKey& one) {
+    if (journal.on.has(feature::hurried_steps)) return one.kind() != v1::JournalKey::KIND_STEP;
+    return !journal.require(one).is_persistent();
+  });
   for (const v1::JournalKey& step : due) end_pause(journal, journal.require(step));
   if (!due.empty()) store_status(journal.on, journal.id, journal.status);
   return !due.empty();

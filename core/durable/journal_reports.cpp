@@ -96,6 +96,12 @@ void note_cache(const open_journal& journal, std::uint32_t number) {
   cached.set_number(number);
 }
 
+/// Such an attempt is no success, and the event of the step's try has reported the failure already.
+bool suspends_for_retry(const v1::TaskStatus& status, const v1::JournalSuspension& suspension) {
+  const auto is_step = [](const v1::JournalKey& one) { return one.kind() == v1::JournalKey::KIND_STEP; };
+  return status.failed_try().attempt() == status.attempt() && std::ranges::any_of(suspension.awaited(), is_step);
+}
+
 void suspend(const open_journal& journal, const v1::JournalSuspension& suspension) {
   note_position(journal, suspension);
   note_cache(journal, suspension.cached_number());
@@ -104,7 +110,7 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
   journal.summary().set_needed(needed);
   journal.summary().set_first_new_number(std::min(suspension.seen_number(), journal.summary().last_number()) + 1);
   emit_task(journal.on, "task.suspended", journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});
-  mark_attempt_end(journal.on, journal.status);
+  if (!suspends_for_retry(journal.status, suspension)) mark_attempt_end(journal.on, journal.status);
   if (needed == 0 || must_hear_of_drain(journal)) {
     wake(journal);
   } else if (is_cancel_pending(journal.status)) {

@@ -165,6 +165,10 @@ void change_start(context& on, task_id id, v1::TaskStatus& status, std::int64_t 
     status.set_due_unix_ms(not_before_unix_ms);
     return arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
   }
+  if (is_suspended(status) && !lies_ahead && on.has(feature::hurried_steps)) {
+    retry_parked(on, id, status);  // ends the backoff of its steps, whether or not they have parked it
+    return;
+  }
   const bool is_now = status.state() == v1::TASK_STATE_SCHEDULED;
   const bool is_later = status.state() == v1::TASK_STATE_QUEUED && lies_ahead;
   if (!is_now && !is_later) return;

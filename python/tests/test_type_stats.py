@@ -148,6 +148,54 @@ def test_a_run_is_found_by_the_error_of_a_step_that_is_retried(node, api):
         assert len(found["status"]["failed_try"]["text"].encode()) <= 256
 
 
+def suspend_for_a_retry(worker):
+    step = entry_key("step", "charge")
+    worker.record(step, step={"outcome": "failed", "is_retryable": True, "retry_after_ms": 3_600_000})
+    worker.report(suspended={"awaited": [step]})
+
+
+def test_an_attempt_that_suspends_for_the_retry_of_a_step_is_no_success(node, api):
+    worker = Session(api, "seal", journal_level=21)
+    worker.begin()
+    suspend_for_a_retry(worker)
+    worker.begin()
+    stats_of(node, "seal", (2, 1, 1, 0))
+    step = entry_key("step", "charge")
+    worker.record(step, step={"outcome": "failed", "is_retryable": True})
+    worker.record(step, step={"outcome": "completed", "try_number": 2})
+    worker.report(suspended={"awaited": [entry_key("signal", "go")]})
+    stats_of(node, "seal", (2, 3, 2, 0))
+
+
+def test_a_move_to_now_ends_the_backoff_of_a_step_but_no_sleep(node, api):
+    worker = Session(api, "hurried", journal_level=21)
+    task = worker.begin()
+    suspend_for_a_retry(worker)
+    assert "moved" in hivectl(node, "task", "move", task, "--delay", "1h")
+    assert api.ask("GetTasks", task_id=task)["status"]["reason"] == "suspended"
+    assert "moved" in hivectl(node, "task", "move", task, "--delay", "0s")
+    assert worker.claim()["task_id"] == task
+    sleep = entry_key("sleep", "rest")
+    worker.record(sleep, wait={"duration_ms": 3_600_000})
+    worker.report(suspended={"awaited": [sleep]})
+    assert "moved" in hivectl(node, "task", "move", task, "--delay", "0s")
+    assert api.ask("GetTasks", task_id=task)["status"]["reason"] == "suspended"
+
+
+def test_an_error_group_begins_with_the_first_attempt_that_had_its_error(node, api):
+    worker = Session(api, "hook")
+    task = worker.begin(retry={"max_attempts": 4, **LONG_BACKOFF})
+    for message in ("no such host", "unavailable"):
+        worker.report(failed={"is_retryable": True, "message": message})
+        hivectl(node, "task", "move", task, "--delay", "0s")
+        worker.claim()
+    worker.report(failed={"is_retryable": True, "message": "unavailable"})
+    found = api.ask("ListTasks", type="hook", with_error_groups="true", with_retried="true")
+    (group,) = found["error_groups"]
+    attempts = found["tasks"][0]["status"]["past_attempts"]
+    assert [group["first_at"], group["last_at"]] == [one["ended_at"] for one in attempts[1:]]
+
+
 def test_top_asks_for_the_given_period(node, api):
     Session(api, "long").begin()
     stats_of(node, "long", (1, 0, 0, 0))

@@ -309,6 +309,8 @@ expectation task_model::move_task(const v1::MoveTask& command) {
     arm(start, core::timer_kind::ready, id);
   } else if (task->state == v1::TASK_STATE_SCHEDULED || (task->state == v1::TASK_STATE_QUEUED && start > now_)) {
     requeue(id, v1::REASON_WAITS_FOR_WORKER);
+  } else if (task->reason == v1::REASON_SUSPENDED && start <= now_) {
+    retry_parked(id);
   }
   return accept(id);
 }

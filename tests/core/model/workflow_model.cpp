@@ -43,6 +43,19 @@ bool task_model::park(std::uint64_t id, const v1::TaskReport& report) {
 
 expectation task_model::retry_parked(std::uint64_t id) {
   model_task& task = tasks_.at(id);
+  if (rules_level_ >= 22 && task.reason == v1::REASON_SUSPENDED) {
+    std::set<std::pair<std::int64_t, model_entry_key>> due;
+    for (const auto& [key, entry] : task.journal.entries) {
+      if (entry.is_open() && entry.due != 0) due.emplace(entry.due, key);
+    }
+    while (due.size() > limits_.sweep_steps_max) due.erase(std::prev(due.end()));
+    std::erase_if(due, [](const auto& one) { return kind_of(one.second) != v1::JournalKey::KIND_STEP; });
+    for (const auto& [time, key] : due) {
+      task.journal.entries.at(key).due = 0;
+      arrive(id, key);
+    }
+    return accept(id, due.empty());
+  }
   if (task.state != v1::TASK_STATE_SCHEDULED || task.reason == v1::REASON_WAITS_TO_RUN_ALONE) return accept(id, true);
   task.spec.clear_not_before_unix_ms();
   task.spec.clear_delay_ms();
