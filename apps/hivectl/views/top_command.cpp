@@ -84,7 +84,7 @@ result<top_facts> read_facts(client& connection, std::int64_t period_ms) {
   if (auto stats = connection.type_stats(period)) {
     facts.type_stats = std::move(*stats);
   } else if (stats.failure().code != errc::failed_precondition) {  // an older node lacks the call
-    return stats.failure();
+    facts.type_stats_error = stats.failure().message;
   }
   v1::ListPlansRequest plans;
   for (const auto state : {v1::PLAN_STATE_RUNNING, v1::PLAN_STATE_PAUSED, v1::PLAN_STATE_FAILING,
@@ -140,7 +140,11 @@ void show(const session& context, const std::vector<top_line>& lines, bool is_wh
 int show_once(const session& context, client& connection, std::int64_t period_ms) {
   const auto facts = read_facts(connection, period_ms);
   if (!facts) return fail(context, facts.failure());
-  if (!context.out.is_table()) return print_data(context, facts_json(*facts));
+  if (!context.out.is_table()) {
+    if (!facts->type_stats_error.empty())
+      std::cerr << "warning: type_stats is unavailable: " << facts->type_stats_error << "\n";
+    return print_data(context, facts_json(*facts));
+  }
   constexpr std::size_t lines_max = 1'000;
   constexpr std::size_t columns_max = 200;
   show(context, draw_top(*facts, columns_max, lines_max), false);

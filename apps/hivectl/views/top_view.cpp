@@ -12,6 +12,7 @@
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/text_width.hpp"
 #include "base/duration.hpp"
+#include "base/text.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -100,6 +101,9 @@ std::vector<std::string> describe_all(const top_facts& facts) {
                   std::to_string(status.slots_total()) + "  workers " + std::to_string(status.workers_active()) +
                   " active, " + std::to_string(status.workers_draining()) + " draining, " +
                   std::to_string(status.workers_lost()) + " lost");
+  if (status.parked_tasks() != 0)
+    lines.push_back("PARKED   " + plural(status.parked_tasks(), "task") + "  (hivectl task list --parked)");
+  if (!facts.type_stats_error.empty()) lines.push_back("ATTEMPTS unavailable: " + facts.type_stats_error);
   if (status.is_storage_full()) lines.emplace_back("STORAGE  full: new work is refused");
   if (!status.files().trouble().empty()) lines.push_back("FILES    " + status.files().trouble());
   return lines;
@@ -180,8 +184,9 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
     if (type->is_failing())
       row += "  failed " + format_duration_ms(stats.now_unix_ms() - type->last_failed_unix_ms()) + " ago";
     if (type->current().covered_ms() != 0) row += "  (last " + format_duration_ms(type->current().covered_ms()) + ")";
-    made.rows.push_back(std::move(row));
-    if (type->previous().covered_ms() == 0) continue;
+    const bool has_baseline = type->previous().covered_ms() != 0;
+    made.rows.push_back(has_baseline ? row : row + "  no baseline yet");
+    if (!has_baseline) continue;
     const std::string age = format_duration_ms(stats.now_unix_ms() - type->previous().begin_unix_ms());
     const std::string when = type->since_version().empty() ? age + " ago" : "before " + type->since_version();
     made.rows.push_back(describe_figures("  " + when, type->previous()));
@@ -221,7 +226,7 @@ list describe_errors(const std::vector<v1::ErrorGroup>& errors) {
   list made{"FAILED IN THE LAST HOUR", {}};
   for (const v1::ErrorGroup& error : errors) {
     const std::string why = error.message().empty() ? name_of(error.reason()) : error.message();
-    made.rows.push_back(right(std::to_string(error.count()), 7) + "  " + padded(error.type(), 15) + "  " + why);
+    made.rows.push_back(right(std::to_string(error.count()), 7) + "  " + padded(error.type(), 24) + "  " + why);
   }
   return made;
 }
