@@ -64,8 +64,16 @@ test("parked runs need attention, and are filtered and retried", async () => {
   const { page, faults } = await show("/");
   const item = page.getByLabel("Needs attention").locator("li", { hasText: "3 order runs are parked." });
   expect(await item.locator("small").textContent()).toBe(bug);
+  await item.getByText(/failed \d+% of its attempts/).waitFor();
+  expect(await page.getByLabel("Needs attention").locator("li", { hasText: "of its attempts" }).count()).toBe(1);
   await checkLooks(page, "parked-overview");
-  await item.getByRole("link").click();
+
+  await Promise.all([page.waitForResponse(/error_group=.*reason=retry_backoff/), item.getByRole("link", { name: "order", exact: true }).click()]);
+  await page.getByText("3 being retried").waitFor();
+  await page.getByText("There is no baseline yet").waitFor();
+  expect(await button(page, "Run retries now").count()).toBe(0);
+  await page.goBack();
+  await item.getByRole("link", { name: "3 order runs" }).click();
   await page.getByText("3 tasks loaded").waitFor();
   expect(await rowOf(page, "Tasks", "order 1").textContent()).toContain(`parkedorder${bug}`);
   await checkLooks(page, "parked-list");

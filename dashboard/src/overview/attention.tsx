@@ -13,7 +13,7 @@ import { Ago } from "../parts/time";
 import { MissingUntilUpgrade } from "../parts/upgrade";
 import { failureOf, stateOfGroup } from "../task/lost_work";
 import { flagsOf, urgencyOf } from "../task_types/figures";
-import { Findings } from "../task_types/findings";
+import { Findings, regressionText } from "../task_types/findings";
 import { TypeLink } from "../task_types/period";
 import { readFailures } from "./failures";
 
@@ -24,6 +24,8 @@ interface Item {
   tone: "failed" | "waiting";
   text: ComponentChildren;
   at?: string;
+  /** The type whose regression the text includes. */
+  covers?: TypeStats;
 }
 
 const shownMax = 5;
@@ -87,13 +89,15 @@ const approvalItem = (task: Task, plan?: Plan): Item => ({
 });
 
 /** One item for each task type and error. */
-function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
+function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Item[] {
   const byError = new Map<string, Task[]>();
   for (const task of tasks) {
     const key = JSON.stringify([task.spec.type, task.status.journal?.parking?.message]);
     byError.set(key, [...(byError.get(key) ?? []), task]);
   }
-  return [...byError.values()].map(([first, ...others]) => ({
+  const groups = [...byError.values()].map(([first, ...others]) => ({ first, others, covers: flagged.find((one) => one.type === first.spec.type && !one.retrying) }));
+  return groups.map(({ first, others, covers }) => ({
+    covers,
     key: `parked ${first.id}`,
     kind: "Parked",
     tone: "failed",
@@ -110,6 +114,7 @@ function parkedItems(tasks: Task[], hasMore: boolean): Item[] {
             <a href={`tasks${queryOf({ is_parked: true, type: first.spec.type })}`}>{plural(others.length + 1, `${first.spec.type} run`)}</a> are parked.
           </>
         )}
+        {covers && <> <TypeLink type={covers.type} /> {regressionText(covers)}.</>}
         <small>{first.status.journal?.parking?.message}</small>
         {first.status.journal?.parking?.cause === "attempts" && <small>Needs an operator's retry or cancel</small>}
       </>
@@ -203,13 +208,15 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
   const failures = useRead("failures", readFailures);
   const hasMorePlans = failures.data?.hasMore ?? false;
   const flagged = stats.data?.types.filter(urgencyOf).sort((left, right) => urgencyOf(right) - urgencyOf(left)) ?? [];
+  const parkedRuns = parkedItems(parked.data?.items ?? [], hasMoreParked, flagged);
+  const otherTypes = flagged.filter((one) => !parkedRuns.slice(0, shownMax).some((item) => item.covers === one));
   const errors = failures.data?.errors ?? [];
-  const otherErrors = errors.filter((group) => !flagged.slice(0, shownMax).some((one) => coversGroup(one, group)));
+  const otherErrors = errors.filter((group) => !otherTypes.slice(0, shownMax).some((one) => coversGroup(one, group)));
   const items = [
     ...nodeItems(status),
     ...noticeItems(status),
-    ...limited(parkedItems(parked.data?.items ?? [], hasMoreParked), "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
-    ...limited(flagged.map((one) => typeItem(one, errors, stats.data?.is_retrying_partial)), `${location.pathname}${location.search}#types`, `All ${plural(flagged.length, "affected type")}`),
+    ...limited(parkedRuns, "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
+    ...limited(otherTypes.map((one) => typeItem(one, errors, stats.data?.is_retrying_partial)), `${location.pathname}${location.search}#types`, `All ${plural(flagged.length, "affected type")}`),
     ...limited(asking.map((task) => approvalItem(task, active?.plans.find((one) => one.id === task.status.plan_id))), `tasks${queryOf(approvalFilter)}`, "All approvals"),
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),
     ...limited(holds.data?.holds.map(holdItem) ?? [], "queues", "All holds"),

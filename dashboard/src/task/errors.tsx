@@ -8,6 +8,7 @@ import { count, plural, short, words } from "../parts/text";
 import { Ago } from "../parts/time";
 import { MissingUntilUpgrade } from "../parts/upgrade";
 import { stateOfGroup } from "./lost_work";
+import { retryFilter } from "./retries";
 import { RunRetriesButton } from "./run_now";
 
 type Filter = Record<string, string>;
@@ -19,6 +20,9 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
   const all: Filter = { ...fields, error_group: group.id };
   // A purge must not take the tasks that have completed since.
   const { with_retried, ...onlyFailed } = all;
+  // The count includes tasks that the button does not select: running, parked and suspended ones.
+  const inBackoff = useQuery<TaskList>(retrying > 0 ? `/tasks${queryOf({ ...all, ...retryFilter, limit: 1 })}` : null).data;
+  const canRunRetries = Boolean(inBackoff?.tasks.length || inBackoff?.next_page_token);
   return (
     <li>
       <b>{short(group.count)}</b>
@@ -37,7 +41,7 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
         <p class="actions">
           <a href={`tasks${queryOf({ ...all, state: with_retried ? undefined : stateOfGroup(group) })}`}>Show {group.count === 1 ? "task" : `all ${count(group.count)}`}</a>
           <TaskLink id={group.task_id}>Newest</TaskLink>
-          {retrying > 0 && <RunRetriesButton filter={all} />}
+          {canRunRetries && <RunRetriesButton filter={all} />}
           {failed > 0 && <BulkActions filter={onlyFailed} actions={["retry", "purge"]} isOne={failed === 1} what={`${plural(failed, failed < group.count ? "failed task" : "task")} with this error`} />}
         </p>
       </div>

@@ -23,7 +23,8 @@ function NewestError({ stats: { type, is_failing, last_failed_at } }: { stats: T
   );
 }
 
-function regressionText(stats: TypeStats): string {
+/** "failed 67% of its attempts in the last 15 m". Empty unless the type is failing or slower. */
+export function regressionText(stats: TypeStats): string {
   const claims: [Figure, string][] = [
     [figures.failed, `failed ${textOf(figures.failed, stats.current)} of its attempts`],
     [figures.run_p50, `took ${textOf(figures.run_p50, stats.current)}`],
