@@ -205,7 +205,7 @@ def test_with_an_edition_the_worker_waits_for_a_node_to_check_its_rights(project
     assert "HIVE_SUBMITTER_TOKEN" in project.log()
 
 
-APP = """
+SMALL_APP = """
 from hive_orchestration import Hive
 
 app = Hive("store", edition=2027)
@@ -225,7 +225,7 @@ def test_a_schedule_is_paused_when_its_app_leaves_the_installed_ones(project, hi
         with project.worker():
             wait_for(lambda: [one.is_paused for one in hive_server.client.list_schedules()] == [is_paused])
 
-    project.append("shop/tasks.py", APP)
+    project.append("shop/tasks.py", SMALL_APP)
     (project.folder / "reminders").mkdir()
     project.append("reminders/tasks.py", PERIODIC)
     project.append("settings.py", "INSTALLED_APPS.append('reminders')")
