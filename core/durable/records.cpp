@@ -10,6 +10,7 @@
 #include "core/durable/questions.hpp"
 #include "core/durable/replies.hpp"
 #include "core/durable/sends.hpp"
+#include "core/listing/error_groups.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/lost_work.hpp"
