@@ -122,3 +122,30 @@ def test_a_plan_has_one_retention_which_its_rerun_keeps(node: Server, tmp_path: 
     refusal = ask(node, "POST", "/plans", {"document": {"steps": [step]}})
     assert refusal.status == 400
     assert refusal.json()["field"].endswith("steps[0].task.retention")
+
+
+def test_each_command_stores_the_time_of_each_outcome(node: Server, tmp_path: Path) -> None:
+    def stored_by(command: str, *more: str) -> list[int]:
+        answer = data(node, *command.split(), *more)
+        if command.startswith("schedule"):
+            holder = ask(node, "GET", "/schedules/kept").json()["schedule"]["spec"]["task"]
+        elif command.startswith("queue"):
+            holder = answer.get("queue", answer)
+        else:
+            holder = ask(node, "GET", f"/tasks/{answer.get('task_id') or answer['plan_id']}").json()["spec"]
+        return [holder["retention"][f"{outcome}_ms"] // HOUR_MS for outcome in ("completed", "failed", "canceled")]
+
+    file = tmp_path / "kept.yaml"
+    file.write_text("steps: [{name: a}]")
+    data(node, "apply", "-f", str(file))
+    assert stored_by("plan submit --keep-completed 1h --keep-failed 2h --keep-canceled 3h", str(file)) == [1, 2, 3]
+    for command in (
+        "plan run kept --keep-completed 1h --keep-failed 2h --keep-canceled 3h",
+        "task create --type idle --keep-completed 1h --keep-failed 2h --keep-canceled 3h",
+        "queue create kept --keep-completed 1h --keep-failed 2h --keep-canceled 3h",
+        "schedule create kept --every 24h --type idle --keep-completed 1h --keep-failed 2h --keep-canceled 3h",
+    ):
+        assert stored_by(command) == [1, 2, 3], command
+    assert stored_by("queue update kept --keep-failed 5h") == [1, 5, 3]
+    update = "schedule update kept --type idle --keep-completed 4h --keep-failed 5h --keep-canceled 6h"
+    assert stored_by(update) == [4, 5, 6]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import uuid
 from collections.abc import Iterator
 from typing import Any
 
@@ -117,3 +118,52 @@ def test_a_bulk_change_refuses_the_filters_of_lists(node: Server, field: str, va
 )
 def test_hivectl_explains_a_wrong_filter(node: Server, words: str, message: str) -> None:
     assert message in hivectl(node, "task", *words.split())
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "task cancel --reason retry_backoff --error-contains refused --ran-on-version v2 --min-failures 1",
+        "task move --delay 2h --state scheduled --error-contains refused --ran-on-version v2 --min-failures 1",
+        "task reprioritize --priority 5 --state scheduled --reason retry_backoff",
+        "task reprioritize --priority 5 --error-contains refused --ran-on-version v2 --min-failures 1",
+        "task retry --state failed --reason handler_error",
+        "task retry --error-contains refused --ran-on-version v2 --min-failures 1",
+        "task purge --reason handler_error --error-contains refused --ran-on-version v2 --min-failures 1",
+        "task failures --reason handler_error --error-contains refused --ran-on-version v2 --min-failures 1",
+        "task list --reason retry_backoff --with-retried --error-group GROUP --unique KEY",
+        "task list --key KEY",
+    ],
+)
+def test_each_filter_of_a_command_decides_whether_a_task_is_selected(node: Server, command: str) -> None:
+    case, action = uuid.uuid4().hex, command.split()[1]
+    attempts = 1 if action in ("retry", "purge", "failures") else 2
+    task_id = node.client.create_task(
+        "flaky", {}, max_attempts=attempts, backoff=3600, labels={"case": case}, unique=case, idempotency_key=case
+    )
+    [group] = eventually(
+        lambda: listed(node, f"label=case={case}&with_error_groups&with_retried")["error_groups"], "the task fails"
+    )
+    words = [*command.replace("GROUP", group["id"]).replace("KEY", case).split(), "--label", f"case={case}"]
+    unfitting = {
+        "--state": "canceled" if attempts == 1 else "queued",
+        "--reason": "not_before",
+        "--error-contains": "timeout",
+        "--ran-on-version": "v1",
+        "--min-failures": "2",
+        "--error-group": "0" * 16,
+        "--unique": "other",
+        "--key": "other",
+    }
+
+    def count(arguments: list[str]) -> int:
+        if action in ("list", "failures"):
+            return int(task_id in json.dumps(json.loads(hivectl(node, *arguments, "-o", "json"))))
+        return int(hivectl(node, *arguments, "--dry-run").split()[0])
+
+    assert count(words) == 1
+    for i, word in enumerate(words):
+        if word in unfitting:
+            assert count([*words[: i + 1], unfitting[word], *words[i + 2 :]]) == 0, word
+    if attempts == 2:
+        node.client.cancel_task(task_id)  # another test counts all tasks that wait for a retry
