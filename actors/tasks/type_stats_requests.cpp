@@ -19,7 +19,6 @@ result<v1::GetTypeStatsResponse> read_type_stats(const service_context& node, co
   const core::retrying_tasks retrying = core::count_retrying_tasks(tables);
   const auto types = node.probe != nullptr ? node.probe->history().types() : metrics::type_activity{};
   v1::GetTypeStatsResponse response = types.read(request, log_now_unix_ms(node), retrying.by_type);
-  response.set_is_retrying_partial(retrying.is_partial);
   return response;
 }
 

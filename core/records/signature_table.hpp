@@ -37,6 +37,8 @@ bool is_in_scope_of(const v1::Worker& worker, const v1::Signature& signature);
 
 /// The name of the counter of a type's array items that a worker could take now. Kept from rules level 20 on.
 inline std::string items_counter(std::string_view type) { return "i" + std::string{type}; }
+/// The name of the counter of a type's tasks with TaskStatus.is_retrying.
+inline std::string retrying_counter(std::string_view type) { return "y" + std::string{type}; }
 
 /// The interned signatures: what must be there for a task to start, as a small number. Ids are dense from 1. A
 /// signature without tasks stays, so that it need not be matched with the workers again, until its number is needed for

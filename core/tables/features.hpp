@@ -75,10 +75,12 @@ enum class feature : std::uint32_t {
   replaced_plans = 21,        // a plan cannot be retried once a rerun has repeated one of its workflows
   replaced_tasks = 22,        // a retry by filter leaves out tasks that newer ones have replaced
   reported_links = 21,        // foreach over a folder logs the links that it skips, or fails in a strict plan
+  reported_run_times = 22,    // a worker can say how long an attempt ran
   requests = 21,              // a function replies to a signal whose sender waits
   restart_drops_files = 21,   // a restarted function drops the files that its new payload does not name
   restore_holds = 21,         // one hold pauses a whole restored cluster
   restored_generations = 21,  // a current piece may have a higher generation than a restored cluster's count
+  retry_counts = 22,          // the tasks that wait for a retry are marked, and counted by type
   room_reports = 22,          // every member reports when it reaches its reserve; no command depends on this
   row_checksums = 22,         // the store adds a checksum to each row that it writes; no command depends on this
   row_file_holds = 21,        // a row holds the files that it names, without the help of a rule

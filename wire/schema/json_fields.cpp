@@ -14,14 +14,39 @@ namespace {
 
 using google::protobuf::FieldDescriptor;
 
-constexpr std::array<std::string_view, 32> hidden = {
-    "call_identity",   "signature_id",      "has_timeouts",         "created_seq",   "path_ms",
-    "sweep",           "path_need_plus_1",  "incarnation",          "sweep_next",    "on_behalf_of",
-    "has_rules",       "has_good_need",     "has_passed_over_need", "has_place",     "finally_steps_final",
-    "is_finishing",    "steps_under_way",   "schedule_id",          "aged_priority", "next_task_id",
-    "last_task_id",    "successor_task_id", "retry_until_unix_ms",  "seed_high",     "seed_low",
-    "has_key_prefix",  "lineage",           "tracks_lineage",       "questions",     "has_own_retention",
-    "has_merged_keys", "routed_seq"};
+constexpr std::array<std::string_view, 33> hidden = {"call_identity",
+                                                     "signature_id",
+                                                     "has_timeouts",
+                                                     "created_seq",
+                                                     "path_ms",
+                                                     "sweep",
+                                                     "path_need_plus_1",
+                                                     "incarnation",
+                                                     "sweep_next",
+                                                     "on_behalf_of",
+                                                     "has_rules",
+                                                     "has_good_need",
+                                                     "has_passed_over_need",
+                                                     "has_place",
+                                                     "finally_steps_final",
+                                                     "is_finishing",
+                                                     "steps_under_way",
+                                                     "schedule_id",
+                                                     "aged_priority",
+                                                     "next_task_id",
+                                                     "last_task_id",
+                                                     "successor_task_id",
+                                                     "retry_until_unix_ms",
+                                                     "seed_high",
+                                                     "seed_low",
+                                                     "has_key_prefix",
+                                                     "lineage",
+                                                     "tracks_lineage",
+                                                     "questions",
+                                                     "has_own_retention",
+                                                     "has_merged_keys",
+                                                     "first_failures",
+                                                     "routed_seq"};
 constexpr std::array<std::string_view, 4> time_bounds = {"created_after_unix_ms", "created_before_unix_ms",
                                                          "finished_after_unix_ms", "finished_before_unix_ms"};
 constexpr std::string_view time_ending = "_unix_ms";

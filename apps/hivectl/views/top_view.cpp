@@ -179,8 +179,7 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
     std::string row = describe_figures(type->type(), type->current());
     if (type->is_failing()) row += "  FAILING";
     if (type->is_slower()) row += "  SLOWER";
-    if (type->retrying() != 0)
-      row += "  " + std::to_string(type->retrying()) + (stats.is_retrying_partial() ? "+" : "") + " retrying";
+    if (type->retrying() != 0) row += "  " + std::to_string(type->retrying()) + " retrying";
     if (type->is_failing())
       row += "  failed " + format_duration_ms(stats.now_unix_ms() - type->last_failed_unix_ms()) + " ago";
     if (type->current().covered_ms() != 0) row += "  (last " + format_duration_ms(type->current().covered_ms()) + ")";
