@@ -62,6 +62,8 @@ bool needs_level_22(const google::protobuf::FieldDescriptor& field) {
       "hive.v1.ListTasksRequest.slowest_first",
       "hive.v1.ListTasksRequest.unique_key",
       "hive.v1.ListTasksRequest.with_retried",
+      "hive.v1.PlanDocument.has_guarded_steps",
+      "hive.v1.PlanDocument.has_hermetic_cache",
       "hive.v1.Queue.retention",
       "hive.v1.TaskSpec.retention",
       // clang-format on

@@ -26,6 +26,10 @@ class packed_plan {
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
   std::vector<std::string>& warnings() { return warnings_; }
 
+  /// Whether the plan's file, or a sub-plan in it, has shell code but neither `edition` nor `strict`.
+  [[nodiscard]] bool has_unchecked_shell_code() const { return has_unchecked_shell_code_; }
+  void note_unchecked_shell_code() { has_unchecked_shell_code_ = true; }
+
   void add(const v1::PlanStepSpec& step);
   [[nodiscard]] std::size_t size() const { return steps_.size(); }
   /// As they go into a message, without the bytes around each.
@@ -45,6 +49,7 @@ class packed_plan {
 
   v1::PlanDocument head_;
   std::vector<std::string> warnings_;
+  bool has_unchecked_shell_code_ = false;
   std::deque<std::string_view> steps_;  // in the blocks
   std::vector<std::unique_ptr<char[]>> blocks_;
   std::size_t left_ = 0;  // in the last block

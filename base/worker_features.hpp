@@ -15,6 +15,8 @@ namespace worker_feature {
 /// A process task that lists this ends only when the processes that it has left in the background have ended.
 inline constexpr std::string_view background_wait = "background_wait";
 inline constexpr std::string_view folder_parts = "folder_parts";
+/// A process task that lists this runs in a folder of its own, and fails if it reads an incomplete input.
+inline constexpr std::string_view guarded_steps = "guarded_steps";
 inline constexpr std::string_view output_globs = "output_globs";
 /// No task needs this by itself. A memory request gets a warning if its workers lack it.
 inline constexpr std::string_view memory_limits = "memory_limits";

@@ -27,6 +27,9 @@ class scope {
   /// so is steps['build'].json.x. What reading costs is taken from `cost` here. not_found says that there is no such
   /// name or field: has() is then false; any other error makes has() fail as well.
   virtual result<found> find(std::span<const std::string> path, budget& cost) = 0;
+
+  /// Whether comparing a string with a number or a boolean is an error. Otherwise they are unequal.
+  [[nodiscard]] virtual bool checks_comparisons() const { return false; }
 };
 
 }  // namespace hive::expr

@@ -50,6 +50,7 @@ class plan_scope : public expr::scope {
   }
 
   result<found> find(std::span<const std::string> path, expr::budget& cost) override;
+  [[nodiscard]] bool checks_comparisons() const override { return plan_.spec.has_guarded_steps(); }
 
  private:
   result<found> find_parameter(std::span<const std::string> path, expr::budget& cost);
