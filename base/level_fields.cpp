@@ -54,6 +54,10 @@ bool needs_level_21(const google::protobuf::FieldDescriptor& field) {
 bool needs_level_22(const google::protobuf::FieldDescriptor& field) {
   static const auto* const names = new std::set<std::string_view>{
       // clang-format off
+      "hive.v1.FanOut.group_by",
+      "hive.v1.FanOut.order_by",
+      "hive.v1.FileInput.is_derived",
+      "hive.v1.FileInput.keeps_name",
       "hive.v1.ListTasksRequest.error_contains",
       "hive.v1.ListTasksRequest.idempotency_key",
       "hive.v1.ListTasksRequest.min_failures",
@@ -62,6 +66,7 @@ bool needs_level_22(const google::protobuf::FieldDescriptor& field) {
       "hive.v1.ListTasksRequest.slowest_first",
       "hive.v1.ListTasksRequest.unique_key",
       "hive.v1.ListTasksRequest.with_retried",
+      "hive.v1.NamedFile.file_name",
       "hive.v1.PlanDocument.has_guarded_steps",
       "hive.v1.PlanDocument.has_hermetic_cache",
       "hive.v1.Queue.retention",

@@ -28,6 +28,9 @@ class scope {
   /// name or field: has() is then false; any other error makes has() fail as well.
   virtual result<found> find(std::span<const std::string> path, budget& cost) = 0;
 
+  /// Called for a value that is about to become text. The scope of a command replaces each file in it by its path.
+  virtual result<value> with_paths(const value& what, budget& /*cost*/) { return what; }
+
   /// Whether comparing a string with a number or a boolean is an error. Otherwise they are unequal.
   [[nodiscard]] virtual bool checks_comparisons() const { return false; }
 };
