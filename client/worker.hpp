@@ -115,6 +115,9 @@ class task_context {
   [[nodiscard]] std::uint32_t item_index() const;
   /// How many items the array has; 0 for all other tasks.
   [[nodiscard]] std::uint32_t item_count() const;
+  /// For a cached step: the variables, such as HIVE_ITEM_INDEX, that its key does not cover. Its result must not depend
+  /// on their values. Empty unless the plan has `has_hermetic_cache`.
+  [[nodiscard]] const google::protobuf::RepeatedPtrField<std::string>& withheld_variables() const;
   /// What came with the assignment of the results of the steps that this one needs, in the order of the needs: at most
   /// 10,000, with 256 KiB of results together. What is larger has is_truncated and no payload. read_inputs() reads all.
   [[nodiscard]] const google::protobuf::RepeatedPtrField<v1::StepInput>& inputs() const;

@@ -40,6 +40,10 @@ const std::string& task_context::item_text() const { return task_->assignment.it
 std::uint32_t task_context::item_index() const { return task_->assignment.item_index(); }
 std::uint32_t task_context::item_count() const { return task_->assignment.item_count(); }
 
+const google::protobuf::RepeatedPtrField<std::string>& task_context::withheld_variables() const {
+  return task_->assignment.withheld_variables();
+}
+
 const google::protobuf::RepeatedPtrField<v1::StepInput>& task_context::inputs() const {
   return task_->assignment.inputs();
 }
