@@ -56,6 +56,8 @@ bool needs_level_22(const google::protobuf::FieldDescriptor& field) {
       // clang-format off
       "hive.v1.FanOut.group_by",
       "hive.v1.FanOut.order_by",
+      "hive.v1.FileInput.external",
+      "hive.v1.FileInput.fingerprint",
       "hive.v1.FileInput.is_derived",
       "hive.v1.FileInput.keeps_name",
       "hive.v1.ListTasksRequest.error_contains",
@@ -67,9 +69,12 @@ bool needs_level_22(const google::protobuf::FieldDescriptor& field) {
       "hive.v1.ListTasksRequest.unique_key",
       "hive.v1.ListTasksRequest.with_retried",
       "hive.v1.NamedFile.file_name",
+      "hive.v1.ParameterColumn.external",
       "hive.v1.PlanDocument.has_guarded_steps",
       "hive.v1.PlanDocument.has_hermetic_cache",
+      "hive.v1.PlanParameter.external",
       "hive.v1.Queue.retention",
+      "hive.v1.TaskSpec.checked_inputs",
       "hive.v1.TaskSpec.retention",
       // clang-format on
   };

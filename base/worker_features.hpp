@@ -14,6 +14,8 @@ namespace hive {
 namespace worker_feature {
 /// A process task that lists this ends only when the processes that it has left in the background have ended.
 inline constexpr std::string_view background_wait = "background_wait";
+/// The worker takes fingerprints of external inputs, links to them, and checks them after a cached command.
+inline constexpr std::string_view external_inputs = "external_inputs";
 inline constexpr std::string_view folder_parts = "folder_parts";
 /// A process task that lists this runs in a folder of its own, and fails if it reads an incomplete input.
 inline constexpr std::string_view guarded_steps = "guarded_steps";
