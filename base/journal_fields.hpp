@@ -35,6 +35,7 @@ inline std::string_view find_level_21_journal_field(const v1::TaskReport& report
 inline std::string_view find_level_22_journal_field(const v1::TaskReport& report) {
   const v1::JournalRecord& record = report.record();
   if (record.has_deliver()) return "record.deliver";
+  if (record.is_memo()) return "record.is_memo";
   if (record.has_undo()) return "record.undo";
   if (record.step().is_persistent()) return "record.step.is_persistent";
   if (!record.step().dropped_message().empty()) return "record.step.dropped_message";

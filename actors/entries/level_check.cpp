@@ -52,9 +52,6 @@ std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level) {
   }
   if (!has_feature(level, core::feature::guarded_runs) && has_guarded_workflows(command.register_worker().spec()))
     return error{errc::failed_precondition, too_old, guarded_workflows_field};
-  // An error in the field itself would mean that the condition does not hold.
-  if (!has_feature(level, core::feature::conditional_pauses) && command.pause_schedule().has_expected_pause_text())
-    return error{errc::failed_precondition, std::string{"expected_pause_text: "} + too_old, rules_level_field};
   if (!has_feature(level, core::feature::type_modules)) clear_type_modules(command);
   if (!has_feature(level, core::feature::fallback_attempts)) for_each_task_spec(command, clear_attempts_mark);
   // No command needs more than the highest level, and level_of() reads all of it.

@@ -256,13 +256,13 @@ result<v1::GetTreeResponse> file_operations::serve(v1::GetTaskTreeRequest& reque
 }
 
 result<v1::GetPieceResponse> file_operations::read_piece(const std::string& tree, const std::string& hash,
-                                                         const result<v1::PieceRecord>& piece,
-                                                         const v1::Caller& caller) {
+                                                         const result<v1::PieceRecord>& piece, const v1::Caller& caller,
+                                                         std::uint64_t task) {
   if (!piece) return piece.failure();
   if (!store_) return no_file_store();
   auto bytes = keeper_->read(hash, *piece);
   if (!bytes && bytes.failure().code == errc::data_loss)
-    return core::lost_piece(*context_->store->read(), tree, hash, caller);
+    return core::lost_piece(*context_->store->read(), tree, hash, caller, task);
   if (!bytes) return bytes.failure();
   v1::GetPieceResponse response;
   response.set_data(*std::move(bytes));
@@ -281,7 +281,7 @@ result<v1::GetPieceResponse> file_operations::serve(v1::GetTaskPieceRequest& req
     const auto allowed = core::check_task_may_read(tables, request.task_id(), request.attempt(), request.tree());
     return allowed ? core::find_piece(tables, request.tree(), request.hash()) : allowed.failure();
   });
-  return read_piece(request.tree(), request.hash(), piece, request.caller());
+  return read_piece(request.tree(), request.hash(), piece, request.caller(), request.task_id());
 }
 
 result<v1::CheckFilesResponse> file_operations::serve(v1::CheckFilesRequest& request) {

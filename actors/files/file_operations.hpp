@@ -51,7 +51,8 @@ class file_operations {
   /// Records that a caller with a scope has shown this piece, which is in the store.
   result<v1::PutPieceResponse> note_upload(const v1::PutPieceRequest& request);
   result<v1::GetPieceResponse> read_piece(const std::string& tree, const std::string& hash,
-                                          const result<v1::PieceRecord>& piece, const v1::Caller& caller);
+                                          const result<v1::PieceRecord>& piece, const v1::Caller& caller,
+                                          std::uint64_t task = 0);
 
   caf::actor_system& system_;
   const service_context_ptr context_;

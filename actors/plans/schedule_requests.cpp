@@ -209,7 +209,7 @@ result<v1::GetScheduleResponse> read_schedule_view(const core::table_reader& tab
   response.mutable_schedule()->Swap(&schedule->record);
   core::add_run_policies(tables, limits, *response.mutable_schedule());
   if (request.with_steps()) core::add_recent_runs(tables, response);
-  if (request.with_declarations()) core::add_declared_digests(tables, response);
+  if (!request.declaration().empty()) response.set_is_declared(core::is_declared(tables, request.declaration()));
   return response;
 }
 
@@ -309,7 +309,7 @@ caf::result<v1::GetScheduleResponse> plan_supervisor_state::serve(v1::GetSchedul
   const auto read = [limits = context->limits](const core::table_reader& tables, const v1::GetScheduleRequest& asked) {
     return read_schedule_view(tables, limits, asked);
   };
-  if (request.with_steps() || request.with_declarations()) return searches.answer(*this, request, read);
+  if (request.with_steps() || !request.declaration().empty()) return searches.answer(*this, request, read);
   auto response = read(*context->store->read(), request);
   if (!response) return refuse(*context, name, response.failure());
   return *std::move(response);
@@ -337,7 +337,7 @@ caf::result<v1::PauseScheduleResponse> plan_supervisor_state::serve(v1::PauseSch
   auto change = change_asked_by({self, *context, request});
   v1::PauseSchedule& pause = *change->commands.front().mutable_pause_schedule();
   pause.set_name(request.name());
-  if (request.has_expected_pause_text()) pause.set_expected_pause_text(request.expected_pause_text());
+  pause.set_is_automatic(request.is_automatic());
   pause.set_message(request.message());
   pause.set_is_paused(true);
   change->respond = answer_with_schedule<v1::PauseScheduleResponse>();
@@ -350,7 +350,7 @@ caf::result<v1::ResumeScheduleResponse> plan_supervisor_state::serve(v1::ResumeS
   auto change = change_asked_by({self, *context, request});
   v1::PauseSchedule& resume = *change->commands.front().mutable_pause_schedule();
   resume.set_name(request.name());
-  if (request.has_expected_pause_text()) resume.set_expected_pause_text(request.expected_pause_text());
+  resume.set_is_automatic(request.is_automatic());
   if (const auto next = schedule->times.next(log_now_unix_ms(*context))) {
     resume.set_next_fire_unix_ms(*next);
     resume.set_next_start_unix_ms(cron::start_of(schedule->record.spec(), schedule->times, *next));

@@ -108,15 +108,7 @@ result<void> adapt_caller(caf::message& request) {
   return {};
 }
 
-/// A node of release 1.2.0 would pause without the condition, or answer that no worker declares the schedule.
-bool depends_on_declarations(const Message* message) {
-  if (const auto* one = dynamic_cast<const v1::GetScheduleRequest*>(message)) return one->with_declarations();
-  if (const auto* one = dynamic_cast<const v1::PauseScheduleRequest*>(message)) return one->has_expected_pause_text();
-  const auto* const resume = dynamic_cast<const v1::ResumeScheduleRequest*>(message);
-  return resume != nullptr && resume->has_expected_pause_text();
-}
-
-/// Such a node would not heed the hints, but count them as the content of an idempotency key.
+/// A node of release 1.2.0 would not heed the hints, but count them as the content of an idempotency key.
 void adapt_spec_hints(caf::message& request) {
   const Message* const message = view_message(request);
   if (message == nullptr || !any_task_spec(*message, has_spec_hints)) return;
@@ -157,8 +149,6 @@ result<void> adapt_to_release_1_1(caf::message& request) {
 result<void> adapt_to_release_1_2(caf::message& request) {
   adapt_spec_hints(request);
   const Message* const message = view_message(request);
-  if (depends_on_declarations(message))
-    return error{node_is_too_old().code, node_is_too_old().message, rules_level_field};
   if (dynamic_cast<const v1::GetTypeStatsRequest*>(message) != nullptr) return node_is_too_old();
   if (const std::string field = message != nullptr ? find_level_22_field(*message) : ""; !field.empty())
     return error{node_is_too_old().code, node_is_too_old().message, field};

@@ -48,15 +48,16 @@ v1::Outcome with_request_warning(const context& on, v1::Outcome outcome) {
   return outcome;
 }
 
-std::string warn_of_call(const context& on, const v1::Command& command, const v1::JournalEntry& entry) {
+record_warning warn_of_call(const context& on, const v1::Command& command, const v1::JournalEntry& entry) {
   const v1::JournalRecord::Call& call = command.report().record().call();
   const task_id child{entry.child_task_id()};
   if (!child.is_set() || entry.key().count() != 1 || entry.outcome() != v1::JournalEntry::OUTCOME_UNSPECIFIED)
     return {};
   if (!entry.is_plan()) {
-    if (std::string unset = warn_of_unset_limits(on.tables, call.task().limits()); !unset.empty()) return unset;
     const auto status = asks_for_resources(call.task()) ? load_status(on, child) : std::nullopt;
-    return status ? warn_of_request(on, child, *status, &call.task()) : std::string{};
+    const std::string unheld = status ? warn_of_request(on, child, *status, &call.task()) : std::string{};
+    if (!unheld.empty()) return {unheld, /*can_start=*/false};
+    return {warn_of_unset_limits(on.tables, call.task().limits()), /*can_start=*/true};
   }
   request_warnings requests = warnings_for_command(on);
   std::vector<std::string> lines;
@@ -65,7 +66,8 @@ std::string warn_of_call(const context& on, const v1::Command& command, const v1
   } else if (const auto plan = views::read_plan(on.tables, child.value)) {
     lines = requests.of_definition(plan->definition(), plan->definition_version(), on.state.limits);
   }
-  return lines.empty() ? std::string{} : lines.front();
+  if (!requests.first_unheld_step().empty()) return {requests.first_unheld_step(), /*can_start=*/false};
+  return {lines.empty() ? std::string{} : lines.front(), /*can_start=*/true};
 }
 
 void add_warning(v1::Outcome& outcome, const std::string& warning) {

@@ -14,9 +14,14 @@ std::string warn_of_request(const context& on, task_id id, const v1::TaskStatus&
 /// Adds the warning to the outcome of a command that has retried or moved one task. Bulk changes report none.
 v1::Outcome with_request_warning(const context& on, v1::Outcome outcome);
 
-/// For the record of a durable function's first call of a name, with the entry that it has got. A plan gets its first
-/// warning.
-std::string warn_of_call(const context& on, const v1::Command& command, const v1::JournalEntry& entry);
+struct record_warning {
+  std::string text;
+  bool can_start = false;  // as in JournalAnswer
+};
+
+/// For the record of a durable function's first call of a name, with the entry that it has got. Of several
+/// warnings, one about resources comes first.
+record_warning warn_of_call(const context& on, const v1::Command& command, const v1::JournalEntry& entry);
 
 /// Appends a warning, which may be empty, to those that the outcome has.
 void add_warning(v1::Outcome& outcome, const std::string& warning);

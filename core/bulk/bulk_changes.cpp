@@ -263,6 +263,7 @@ void note_refusal(v1::BulkChange& change, task_id id, const stored_text& message
 
 void end_change(context& on, v1::BulkChange& change) {
   change.set_ended_unix_ms(on.now);
+  erase_tried_keys(on, change.id());
   arm_timer(on, due_after(on.now, kept_ms), timer_kind::bulk_change, change.id());
 }
 
@@ -404,8 +405,9 @@ v1::Outcome apply_stop_bulk_change(context& on, const v1::StopBulkChange& comman
 
 void on_bulk_timer(context& on, std::uint64_t id) {
   v1::BulkChange change;
-  if (!read_message(on.tables, table::bulk_change, key{}.u64(id), change)) return;
+  if (!read_message(on.tables, table::bulk_change, key{}.u64(id), change)) return erase_tried_keys(on, id);
   if (change.ended_unix_ms() == 0) return go_on(on, change);
+  erase_tried_keys(on, id);
   if (due_after(change.ended_unix_ms(), kept_ms) <= on.now) forget(on, change);
 }
 

@@ -60,6 +60,9 @@ bool collect_timer(check_run& run, std::string_view at, std::string_view value) 
     case timer_kind::array_gather:
       run.timers[{kind, read_u64(at, 9)}] = value;
       return true;
+    case timer_kind::purged_stream:
+      if (!value.empty() && run.has(table::purged_stream, value)) ++run.purged_stream_timers;
+      return true;
     case timer_kind::limit_key:
       run.key_timers.emplace(static_cast<std::int64_t>(read_u64(at, 0)), value);
       return true;
@@ -236,6 +239,7 @@ v1::CheckResponse check(const table_reader& tables) {
     check_sub_plans(run);
     check_tasks(run);
     check_task_rows(run);
+    check_key_rows(run);
     check_arrays(run);
     check_label_index(run);
     check_families(run);

@@ -124,32 +124,11 @@ void check_term_tombstone(const check_run& run, std::string_view at, const key_t
              check_run::row_name(table::last_holder, at), "is a purged term, but not the last of several");
 }
 
-void check_merged_key(check_run& run, std::string_view at) {
-  const std::uint64_t task = read_u64(at, 1);
-  const std::string name = check_run::row_name(table::last_holder, at);
-  const std::size_t prefix_bytes = row_of_task(key_term_part::merged, task).view().size();
-  if (at.size() <= prefix_bytes) return run.violate(name + ": cannot be parsed");
-  const auto status = read_status(run.tables, task);
-  const auto row = run.tables.get(table::idempotency, at.substr(prefix_bytes));
-  const bool holds =
-      status ? status->has_merged_keys() && row && read_u64(*row, 0) == task : run.journal_purge_timers.contains(task);
-  run.expect(holds, name, "is a merged idempotency key that does not lead to its task, or is never erased");
-}
-
 void check_key_terms(check_run& run) {
   constexpr std::size_t term_bytes = 24;
   std::int64_t unmatched = 0;
   run.for_each_row(table::last_holder, [&](std::string_view at, std::string_view row) {
-    const auto part = static_cast<key_term_part>(at.front());
-    if (part == key_term_part::merged) return check_merged_key(run, at);
-    const bool is_of_key = part == key_term_part::newest || part == key_term_part::tried;
-    if (is_of_key || part == key_term_part::replaced || part == key_term_part::moved) {
-      const std::uint64_t task = is_of_key ? read_u64(row, 0) : read_u64(at, 1);
-      run.expect(read_status(run.tables, task).has_value(), check_run::row_name(table::last_holder, at),
-                 "names no task");
-      return;
-    }
-    if (part == key_term_part::by_task) {
+    if (static_cast<key_term_part>(at.front()) == key_term_part::by_task) {
       --unmatched;
       return;
     }

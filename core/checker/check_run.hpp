@@ -32,6 +32,7 @@ struct check_run {
   timed_tasks journal_purge_timers{tables, timer_kind::journal_purge};
   // Of limits: when it fires, and the row of table::limit_key that it looks at.
   std::set<std::pair<std::int64_t, std::string>> key_timers = {};
+  std::uint64_t purged_stream_timers = 0;  // those whose row exists
   // The keys of the timers in table::timer_backlog, without their lanes.
   std::set<std::string, std::less<>> backlog = {};
   // Tasks that have a row in table::family_throttled.
@@ -80,6 +81,7 @@ void collect_throttled(check_run& run);
 void check_families(check_run& run);
 void check_tasks(check_run& run);
 void check_task_rows(check_run& run);
+void check_key_rows(check_run& run);
 void check_plans(check_run& run);
 void check_sub_plans(check_run& run);
 void check_arrays(check_run& run);

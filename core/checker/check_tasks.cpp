@@ -7,7 +7,6 @@
 #include "core/checker/check_run.hpp"
 #include "core/checker/check_sub_plans.hpp"
 #include "core/records/journal_use.hpp"
-#include "core/records/key_holder_rows.hpp"
 #include "core/records/log_row.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/records/step_limits.hpp"
@@ -365,21 +364,15 @@ void check_task_rows(check_run& run) {
   check_index_rows(run, table::plan_line, 4, [](std::string_view, const v1::TaskStatus& status) {
     return status.reason() == v1::REASON_PLAN_LIMITS;
   });
-  check_index_rows(run, table::schedule_run, 8, [](std::string_view at, const v1::TaskStatus& status) {
-    return status.schedule_id() == read_u64(at, 0) && !is_final_state(status.state());
+  const std::uint64_t next_event = read_u64(run.tables.get(table::meta, "next_event").value_or(""), 0);
+  check_index_rows(run, table::schedule_run, 8, [next_event](std::string_view at, const v1::TaskStatus& status) {
+    return status.schedule_id() == read_u64(at, 0) && !is_final_state(status.state()) &&
+           status.routed_seq() <= next_event;
+  });
+  check_index_rows(run, table::replaced, 0, [](std::string_view, const v1::TaskStatus& status) {
+    return status.unique_while() != v1::Unique::WHILE_UNSPECIFIED || status.schedule_id() != 0;
   });
   check_logs(run);
-  run.for_each_row(table::idempotency, [&](std::string_view at, std::string_view value) {
-    const auto id = read_u64(value, 0);
-    const bool is_task = !at.empty() && at[0] == 't';
-    const auto spec = is_task ? read_spec_without_payload(run.tables, id) : std::nullopt;
-    const bool holds =
-        is_task ? spec && spec->idempotency_key() == at.substr(1) : run.has(table::plan_status, key{}.u64(id));
-    if (!holds && run.has(table::last_holder, std::string{row_of_task(key_term_part::merged, id).view()}.append(at)))
-      return;
-    run.expect(holds, "idempotency key '" + std::string{at.substr(at.empty() ? 0 : 1)} + "'",
-               "does not point to the task or plan that it created");
-  });
 }
 
 }  // namespace hive::core::views

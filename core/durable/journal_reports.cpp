@@ -251,8 +251,13 @@ v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
   add_record(journal, command, answer);
   store_status(on, id, *status);
   v1::Outcome outcome = accept(id, *status);
-  if (report.record().has_call()) outcome.set_warning(warn_of_call(on, command, answer.entry()));
-  if (report.record().has_step()) outcome.set_warning(warn_of_attempts(on, report.record()));
+  const record_warning warning = report.record().has_call()
+                                     ? warn_of_call(on, command, answer.entry())
+                                     : record_warning{warn_of_attempts(on, report.record()), /*can_start=*/true};
+  if (!warning.text.empty()) {
+    outcome.set_warning(warning.text);
+    answer.set_can_start(warning.can_start);
+  }
   outcome.mutable_journal()->Swap(&answer);
   return outcome;
 }

@@ -88,6 +88,7 @@ std::optional<error> check_wait_record(const v1::JournalRecord::Wait& wait) {
 std::optional<error> check_record_flags(const v1::JournalRecord& record) {
   if (record.is_marker() && record.step().outcome() != v1::JournalEntry::OUTCOME_COMPLETED)
     return invalid("record.is_marker", "is only for a completed step");
+  if (record.is_memo() && !record.is_marker()) return invalid("record.is_memo", "needs is_marker");
   if (record.is_shielded() && record.step().outcome() == v1::JournalEntry::OUTCOME_CANCELED)
     return invalid("record.step.outcome", "is canceled, but the step is shielded");
   const auto checked = check_text(record.digest(), digest_bytes_max, "record.digest");
@@ -258,6 +259,7 @@ v1::JournalEntry entry_of_first_record(const open_journal& journal, const v1::Jo
   entry.set_digest(record.digest());
   entry.set_position(std::min(record.position(), journal.status.journal().last_number()));
   entry.set_is_marker(record.is_marker());
+  entry.set_is_memo(record.is_memo());
   entry.set_is_inserted(record.is_inserted());
   entry.set_is_shielded(record.is_shielded());
   if (record.has_undo()) entry.mutable_undo()->set_after_number(record.undo().after_number());

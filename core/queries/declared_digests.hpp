@@ -1,14 +1,13 @@
 #pragma once
 
+#include <string_view>
+
 #include "core/tables/table.hpp"
-#include "hive/v1/schedule.pb.h"
 
 namespace hive::core {
 
-/// Fills `declared_digests` for the response's schedule. Reads all workers.
-///
-/// A worker lists the digests of all its declarations in its labels `hive.schedules.N`. A schedule's own digests are
-/// those in its annotation `hive.declared`, so the answer shows nothing of other schedules.
-void add_declared_digests(const table_reader& tables, v1::GetScheduleResponse& response);
+/// Whether a live worker lists this digest of a schedule's declaration in its labels `hive.schedules.N`, as workers do
+/// since release 1.2.0. Reads all workers.
+bool is_declared(const table_reader& tables, std::string_view digest);
 
 }  // namespace hive::core

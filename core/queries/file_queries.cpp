@@ -21,15 +21,25 @@ bool has_piece(const v1::TreeEntry& entry, const std::string& hash) {
   return std::find(entry.pieces().begin(), entry.pieces().end(), hash) != entry.pieces().end();
 }
 
-/// `made_by` is a task's id, or a step's name with its id in parentheses. The scope of a purged task is not known.
-bool may_see_maker(const table_reader& tables, const v1::Caller& caller, std::string_view made_by) {
-  if (!caller.has_scope()) return true;
+/// `made_by` is a task's id, or a step's name with its id in parentheses. Returns 0 if it is empty.
+std::uint64_t id_of_maker(std::string_view made_by) {
   if (made_by.ends_with(')')) {
     made_by.remove_suffix(1);
     made_by.remove_prefix(made_by.rfind('(') + 1);
   }
   const auto id = parse_task_id(made_by);
-  return id && scope_view{tables, caller.scope()}.has_task(id->value);
+  return id ? id->value : 0;
+}
+
+/// The scope of a purged task is not known.
+bool may_see_maker(const table_reader& tables, const v1::Caller& caller, std::string_view made_by) {
+  return !caller.has_scope() || scope_view{tables, caller.scope()}.has_task(id_of_maker(made_by));
+}
+
+bool is_made_in_plan_of(const table_reader& tables, std::uint64_t task, std::string_view made_by) {
+  const auto reader = views::read_status(tables, task);
+  const auto maker = views::read_status(tables, id_of_maker(made_by));
+  return reader && maker && reader->plan_id() != 0 && reader->plan_id() == maker->plan_id();
 }
 
 }  // namespace
@@ -112,15 +122,17 @@ std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const
   return keys;
 }
 
-error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash,
-                 const v1::Caller& caller) {
+error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash, const v1::Caller& caller,
+                 std::uint64_t task) {
   const auto found = get_tree(tables, tree);
   if (!found) return found.failure();
   const auto entry = std::find_if(found->entries().begin(), found->entries().end(),
                                   [&](const v1::TreeEntry& one) { return has_piece(one, hash); });
   const bool has_path = entry != found->entries().end() && !entry->path().empty();
-  const std::string maker =
-      may_see_maker(tables, caller, found->made_by()) ? found->made_by() + ", which made it" : "the task that made it";
+  // The error becomes the task's message, whose readers may have a narrower scope than its worker.
+  const bool names_maker = may_see_maker(tables, caller, found->made_by()) &&
+                           (task == 0 || is_made_in_plan_of(tables, task, found->made_by()));
+  const std::string maker = names_maker ? found->made_by() + ", which made it" : "the task that made it";
   return {errc::data_loss,
           "a piece of " + (has_path ? in_quotes(entry->path()) + " in " : std::string{"file "}) + tree +
               " is missing or damaged in the file store: put it back from a copy of the store, or " +

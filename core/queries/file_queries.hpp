@@ -29,8 +29,9 @@ result<std::uint64_t> check_wanted(const table_reader& tables, const v1::WantPie
 /// The keys of the cache entries whose files have this piece.
 std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const std::string& hash);
 /// data_loss that names the file with this piece, and the step that made it, if that is in the caller's scope.
-error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash,
-                 const v1::Caller& caller);
+/// If a worker reads it for a `task`, the error names the maker only if both are in one plan.
+error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash, const v1::Caller& caller,
+                 std::uint64_t task = 0);
 /// Whether the plan, one of its steps or one of their results names the tree, which need not be stored.
 bool is_known_to_plan(const table_reader& tables, std::uint64_t plan, const v1::PlanSpec& spec,
                       const std::string& tree);

@@ -123,6 +123,8 @@ void request_warnings::check_step(const v1::PlannedStep& step, const std::string
   if (!checked_.empty() && checked_.contains(likeness())) return;
   const std::size_t before = comparisons_;
   std::string warning = of_task(task, 0, is_placed_later);
+  if (!warning.empty() && first_unheld_step_.empty())
+    first_unheld_step_ = "step " + step.step().name() + place + ": " + warning;
   // A caller with workers in memory reads too few records to tell.
   if (warning.empty() && !in_memory_ && !warned_.contains(unenforced_memory_warning) &&
       is_memory_unenforced(task, is_placed_later))

@@ -44,6 +44,8 @@ class request_warnings {
   }
   /// The same for a stored definition. Version 0 is the newest.
   std::vector<std::string> of_definition(const std::string& name, std::uint32_t version, const core_limits& limits);
+  /// The first of those warnings that is about a step which no worker can hold; empty if there is none.
+  [[nodiscard]] const std::string& first_unheld_step() const { return first_unheld_step_; }
 
  private:
   struct known_worker {
@@ -68,6 +70,7 @@ class request_warnings {
   std::set<std::string> checked_;      // requests and places that took many comparisons
   std::set<std::string> warned_;
   std::vector<std::string> lines_;
+  std::string first_unheld_step_;
 };
 
 /// Names the first of these limits that is not set, and so restricts nothing. Empty if there is none.

@@ -38,8 +38,7 @@ stream_place place_in_stream(const table_reader& tables, std::uint64_t task, con
   }
   if (place.mark != 0) return place;
   const auto spec = views::read_spec_without_payload(tables, task);
-  const auto last = spec ? last_key_term(tables, spec->unique().key()) : std::nullopt;
-  return {task, offset, stream_place_kind::between, last ? last->order : 0};
+  return {task, offset, stream_place_kind::between, spec ? last_key_order(tables, spec->unique().key()) : 0};
 }
 
 std::optional<error> check_task_or_key(std::uint64_t task, const std::string& unique_key) {

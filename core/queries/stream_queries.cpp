@@ -94,13 +94,13 @@ class key_stream_reader {
       read_stream_items(tables_, place_, end_offset_, page_);
       if (place_.offset < end_offset_ || is_term_open_) break;
       const auto next = next_key_term(tables_, key_, order_);
-      if (!next) {
+      const bool has_gap = has_gap_before(next);
+      if (!next && !has_gap) {
         end_or_wait();
         break;
       }
       if (!page_.items().empty()) break;
-      if (next->task == 0 || next->previous_order > order_)
-        return place_is_gone("a task that held the key after this place was purged");
+      if (has_gap) return place_is_gone("a task that held the key after this place was purged");
       if (auto failure = enter({next->task, next->stream_offset, stream_place_kind::in_term, next->order}))
         return *std::move(failure);
     }
@@ -113,10 +113,18 @@ class key_stream_reader {
   [[nodiscard]] stream_place first_place() const {
     const std::uint64_t task = find_latest_holder(tables_, key_);
     const auto status = views::read_status(tables_, task);
-    if (!status) return {0, 0, stream_place_kind::between, last_key_term(tables_, key_).value_or(key_term{}).order};
+    if (!status) return {0, 0, stream_place_kind::between, last_key_order(tables_, key_)};
     const std::vector<key_term> terms = read_task_terms(tables_, task);
     const std::uint64_t first = terms.empty() ? 0 : terms.back().stream_offset;
     return place_in_stream(tables_, task, *status, std::max(first, status->stream().removed_items()));
+  }
+
+  /// Whether a purge has taken something between the reader's place and the next term, if there is one.
+  [[nodiscard]] bool has_gap_before(const std::optional<key_term>& next) const {
+    if (next && (next->task == 0 || next->previous_order > order_)) return true;
+    const purged_stream purged = read_purged_stream(tables_, key_);
+    if (purged.order == order_) return purged.task == place_.task && purged.end_offset > place_.offset;
+    return purged.order > order_ && (!next || purged.order < next->order);
   }
 
   [[nodiscard]] bool has_key() const {

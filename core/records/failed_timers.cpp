@@ -50,6 +50,7 @@ task_id owner_of_timer(const table_reader& tables, std::string_view row, std::st
     case timer_kind::limit_key:
     case timer_kind::schedule_start:
     case timer_kind::hold_retention:
+    case timer_kind::purged_stream:
     case timer_kind::queue_sort:
     case timer_kind::plan_line:
     case timer_kind::bulk_change:

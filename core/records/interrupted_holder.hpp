@@ -29,7 +29,7 @@ inline bool is_guarded_entity(const table_reader& tables, task_id id, const v1::
 inline bool keeps_first_signals(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
   if (!status.has_keyed() || status.keyed().has_taken_signal() || status.journal().untaken_signals() == 0) return false;
   if (status.unique_while() != v1::Unique::ACTIVE || !has_feature(tables, feature::kept_signals)) return false;
-  if (tables.get(table::last_holder, row_of_task(key_term_part::replaced, id.value))) return false;
+  if (tables.get(table::replaced, key{}.u64(id.value))) return false;
   const auto asks = [](const std::optional<v1::TaskSpec>& spec) { return spec && spec->unique().keeps_signals(); };
   return status.run().is_guarded() || asks(views::read_spec_without_payload(tables, id.value)) ||
          asks(views::read_record<v1::TaskSpec>(tables, table::signal_start, key{}.u64(id.value)));

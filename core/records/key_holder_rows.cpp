@@ -1,5 +1,6 @@
 #include "core/records/key_holder_rows.hpp"
 
+#include <algorithm>
 #include <limits>
 
 #include "core/tables/scans.hpp"
@@ -58,6 +59,16 @@ std::vector<key_term> read_task_terms(const table_reader& tables, std::uint64_t 
     terms.push_back({read_u64(at, at.size() - 8), task, read_u64(row, 0), 0});
   });
   return terms;
+}
+
+purged_stream read_purged_stream(const table_reader& tables, std::string_view unique_key) {
+  const std::string_view row = tables.get(table::purged_stream, unique_key).value_or("");
+  return {read_u64(row, 0), read_u64(row, 8), read_u64(row, 16), static_cast<std::int64_t>(read_u64(row, 24))};
+}
+
+std::uint64_t last_key_order(const table_reader& tables, std::string_view unique_key) {
+  return std::max(last_key_term(tables, unique_key).value_or(key_term{}).order,
+                  read_purged_stream(tables, unique_key).order);
 }
 
 }  // namespace hive::core

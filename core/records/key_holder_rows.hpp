@@ -13,6 +13,10 @@
 /// Who holds a unique key (table::unique), and who held it before (table::last_holder).
 namespace hive::core {
 
+/// A holder keeps the idempotency keys of this many merged requests, so that one command can purge them. The newest
+/// stay, because their senders may still repeat them.
+inline constexpr std::uint64_t merged_keys_max = 1'000;
+
 /// The task that holds the key at this time.
 std::optional<task_id> read_unique_holder(const table_reader& tables, std::string_view unique_key,
                                           std::int64_t now_unix_ms);
@@ -28,25 +32,14 @@ struct key_term {
 
 /// Each key of table::last_holder is this letter, and what the comment says.
 enum class key_term_part : std::uint8_t {
-  tried = 'd',     // unique key -> the task whose retry would take it | the last dry run that found this
-  merged = 'i',    // task | the row in table::idempotency of another request that leads to it -> nothing
-  by_key = 'k',    // unique key | 0 | order -> task | stream offset | previous order
-  moved = 'm',     // an unfinished run of a schedule -> the event number at which it was last given a queue
-  newest = 'n',    // unique key -> the last task that was created with `replace` or `restart`
-  replaced = 'r',  // task -> nothing
-  by_task = 't',   // task | order -> stream offset
+  by_key = 'k',   // unique key | 0 | order -> task | stream offset | previous order
+  by_task = 't',  // task | order -> stream offset
 };
 
 std::string key_term_row(std::string_view unique_key, std::uint64_t order);
-/// A task's row in a part whose keys begin with a task, or the prefix of its rows.
-inline key row_of_task(key_term_part part, std::uint64_t task) {
-  return key{}.u8(static_cast<std::uint8_t>(part)).u64(task);
+inline key task_terms_prefix(std::uint64_t task) {
+  return key{}.u8(static_cast<std::uint8_t>(key_term_part::by_task)).u64(task);
 }
-/// A unique key's row in the part `tried` or `newest`. Its value begins with a task, and it is erased with that task.
-inline std::string row_of_unique_key(key_term_part part, const std::string& unique_key) {
-  return static_cast<char>(part) + unique_key;
-}
-inline key task_terms_prefix(std::uint64_t task) { return row_of_task(key_term_part::by_task, task); }
 /// Reads a row of the part `by_key`.
 key_term key_term_of(std::string_view at, std::string_view row);
 
@@ -55,5 +48,20 @@ std::optional<key_term> last_key_term(const table_reader& tables, std::string_vi
 std::optional<key_term> next_key_term(const table_reader& tables, std::string_view unique_key, std::uint64_t order);
 /// A task's terms in order, without `previous_order`.
 std::vector<key_term> read_task_terms(const table_reader& tables, std::uint64_t task);
+
+/// A row of table::purged_stream: the end of the newest purged term of a key that had items. Any reader before this
+/// place has missed some.
+struct purged_stream {
+  std::uint64_t order = 0;  // of the term; 0: the key has no such row
+  std::uint64_t task = 0;
+  std::uint64_t end_offset = 0;
+  std::int64_t expiry_unix_ms = 0;
+
+  [[nodiscard]] key row() const { return key{}.u64(order).u64(task).u64(end_offset).time(expiry_unix_ms); }
+};
+
+purged_stream read_purged_stream(const table_reader& tables, std::string_view unique_key);
+/// The order of the newest term that the key is known to have had, or 0.
+std::uint64_t last_key_order(const table_reader& tables, std::string_view unique_key);
 
 }  // namespace hive::core

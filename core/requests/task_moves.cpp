@@ -11,7 +11,6 @@
 #include "core/admission/wakings.hpp"
 #include "core/attempts/parking.hpp"
 #include "core/listing/scope_view.hpp"
-#include "core/records/key_holder_rows.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
@@ -176,10 +175,10 @@ void change_start(context& on, task_id id, v1::TaskStatus& status, std::int64_t 
 }
 
 /// The run of a schedule stays in the queue that a move names, until the schedule gets another queue or function.
-void note_moved_run(context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+void note_moved_run(context& on, const v1::MoveTask& command, v1::TaskStatus& status) {
   if (status.schedule_id() == 0 || command.queue().empty() || !on.has(feature::moved_runs)) return;
-  on.tables.put(table::last_holder, row_of_task(key_term_part::moved, command.task_id()),
-                key{}.u64(on.state.meta.next_event));
+  status.set_routed_seq(on.state.meta.next_event);
+  store_status(on, task_id{command.task_id()}, status);
 }
 
 std::string describe(const context& on, const v1::MoveTask& command) {

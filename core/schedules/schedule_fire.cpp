@@ -9,7 +9,6 @@
 #include "core/journal/journal_rows.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/queries/scoped_files.hpp"
-#include "core/records/key_holder_rows.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/records/schedule_runs.hpp"
@@ -291,8 +290,7 @@ bool is_same_function(const v1::TaskSpec& one, const v1::TaskSpec& other) {
 bool follows_schedule(const context& on, const v1::Schedule& schedule, task_id id, const v1::TaskStatus& status) {
   if (!on.has(feature::moved_runs) || !schedule.spec().has_task()) return false;
   if (is_final(status.state()) || status.is_plan_parent() || status.has_rerun()) return false;
-  const auto moved = on.tables.get(table::last_holder, row_of_task(key_term_part::moved, id.value));
-  if ((moved ? read_u64(*moved, 0) : status.created_seq()) >= schedule.status().routed_seq()) return false;
+  if (std::max(status.created_seq(), status.routed_seq()) >= schedule.status().routed_seq()) return false;
   const v1::TaskScope* const scope = scope_in(schedule.status());
   return scope == nullptr || scope_view{on.tables, *scope}.has_task(id.value, status);
 }
@@ -385,8 +383,6 @@ void note_run(context& on, task_id id, const v1::TaskStatus& status, v1::TaskSta
   if (is_open)
     return on.tables.put(table::schedule_run, row, status.reason() == v1::REASON_BACKFILL ? waiting_run_mark : "");
   on.tables.erase(table::schedule_run, row);
-  if (const key moved = row_of_task(key_term_part::moved, id.value); on.tables.get(table::last_holder, moved))
-    on.tables.erase(table::last_holder, moved);
   if (first_run(on, schedule_id).is_set()) return;
   const auto schedule = load_schedule(on, schedule_id);
   if ((schedule && !schedule->status().waiting().empty()) || first_waiting_run(on, schedule_id).is_set())

@@ -19,8 +19,6 @@ namespace {
 
 constexpr std::int64_t schedules_max = 100'000;
 constexpr std::string_view schedules_counter = "c";
-/// Workers pause with this message, and resume only such a pause. So any other pause must replace it.
-constexpr std::string_view workers_pause_text = "no running worker declares it";
 
 v1::Outcome accept(const v1::Schedule& schedule, bool is_replay = false) {
   v1::Outcome outcome;
@@ -120,15 +118,13 @@ void update_next(context& on, v1::Schedule& schedule, const v1::ScheduleSpec& be
   take_next(on, schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
 }
 
-std::optional<error> check_expected_pause(const context& on, const v1::PauseSchedule& command,
-                                          const v1::ScheduleStatus& status) {
-  if (!command.has_expected_pause_text() || !on.has(feature::conditional_pauses)) return std::nullopt;
-  const std::string& expected = command.expected_pause_text();
-  const bool expects_pause = !command.is_paused() || !expected.empty();
-  if (status.is_paused() == expects_pause && status.pause_text() == expected) return std::nullopt;
-  const std::string state =
-      status.is_paused() ? "paused with the message " + in_quotes(status.pause_text()) : "not paused";
-  return error{errc::failed_precondition, "the schedule is " + state + ": read it again", "expected_pause_text"};
+/// Whether the command pauses or resumes the schedule, or replaces its pause.
+bool changes_pause(const context& on, const v1::PauseSchedule& command, const v1::ScheduleStatus& status,
+                   std::string_view why) {
+  if (!status.is_paused()) return command.is_paused();
+  if (command.is_automatic()) return !command.is_paused() && status.is_paused_automatically();
+  if (!command.is_paused() || status.is_paused_automatically()) return true;
+  return !why.empty() && why != status.pause_text() && on.has(feature::pause_messages);
 }
 
 }  // namespace
@@ -211,13 +207,11 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
   if (command.next_fire_unix_ms() < 0 || command.next_start_unix_ms() < command.next_fire_unix_ms())
     return refuse(invalid("next_start_unix_ms", "is before next_fire_unix_ms"));
   v1::ScheduleStatus& status = *schedule->mutable_status();
-  if (const auto unexpected = check_expected_pause(on, command, status)) return refuse(*unexpected);
   const std::string_view why = cut_text(command.message(), on.state.limits.reason_text_bytes_max);
-  const bool takes_over = status.pause_text() == workers_pause_text && on.has(feature::conditional_pauses);
-  const bool has_new_message = command.is_paused() && (!why.empty() || takes_over) && why != status.pause_text() &&
-                               on.has(feature::pause_messages);
+  if (!changes_pause(on, command, status, why)) return accept(*schedule, true);
   const bool is_repeat = status.is_paused() == command.is_paused();
-  if (is_repeat && !has_new_message) return accept(*schedule, true);
+  status.set_is_paused_automatically(command.is_paused() && command.is_automatic() &&
+                                     on.has(feature::automatic_pauses));
   status.set_is_paused(command.is_paused());
   status.set_pause_text(command.is_paused() ? std::string{why} : "");
   status.set_paused_by(command.is_paused() ? std::string{on.by} : "");

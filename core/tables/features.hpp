@@ -17,6 +17,7 @@ enum class feature : std::uint32_t {
   attempt_filters = 22,       // a bulk change can select tasks by reason, error, version and failures
   attempt_versions = 22,      // an attempt records its worker's version, and its last event has its run time
   attempts_left = 21,         // a worker is told how many more attempts may fail
+  automatic_pauses = 22,      // a program can pause and resume a schedule without overriding anybody
   batched_gather = 21,        // an array gathers its items' output files within the row budget
   cached_item_counts = 21,    // an array counts the items that the cache has completed
   cached_journals = 21,       // a waking leaves out the entries that its worker has cached, and prefers that worker
@@ -26,7 +27,6 @@ enum class feature : std::uint32_t {
   checked_successors = 21,    // a replaced or retried task loses its place behind the holder of its unique key
   clamped_attempts = 22,      // a step that asks for too many attempts gets the limit
   completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
-  conditional_pauses = 22,    // a pause or resume of a schedule can depend on why it is paused
   deliveries = 22,            // a function sends to and asks any task, marks undos, and has persistent steps
   error_fields = 21,          // a failed step keeps its exception's arguments and fields
   error_origins = 22,         // an error group depends on where the exception was raised
@@ -67,6 +67,7 @@ enum class feature : std::uint32_t {
   parking = 21,               // a function that has met a bug is retried without limit
   pause_messages = 21,        // pausing a paused schedule replaces its message
   published_state = 21,       // a function publishes named values
+  purged_streams = 22,        // a unique key remembers where its purged stream items ended
   question_ids = 22,          // an answer can name exactly one approval, and ambiguous names are noticed
   recoverable_pieces = 21,    // a lost piece keeps its object's name, because the object may come back
   refused_step_places = 21,   // a refusal names a step by its position in the plan's document

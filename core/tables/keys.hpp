@@ -98,6 +98,7 @@ enum class timer_kind : std::uint8_t {
   label_sweep = 46,        // id 0: go on indexing the labels of tasks from before rules level 21
   ask_check = 47,          // task: fail the asks that it can no longer answer
   drain_sweep = 48,        // task: wake the idle entities of draining versions, from this id on
+  purged_stream = 49,      // value: a unique key: forget its row in table::purged_stream; id: a hash of it
 };
 
 /// A row of table::timer, in the order in which they are due.

@@ -93,9 +93,14 @@ enum class table : std::uint8_t {
   task_label,     // hash of a label | task -> ""; see core/records/label_rows.hpp
   ask,            // the functions that wait for replies; see core/records/ask_rows.hpp
   lost_work,      // task -> ""; exactly the tasks with TaskStatus.lost_work
+  replaced,       // task -> ""; the tasks that newer ones have replaced
+  newest_holder,  // unique key -> the last task that was created with `replace` or `restart`
+  merged_key,     // task | number -> the idempotency key of another request, which leads to this task
+  tried_key,      // bulk change | unique key -> the task whose retry would take the key; only during a dry run
+  purged_stream,  // unique key -> where its purged stream items ended; see core/records/key_holder_rows.hpp
 };
 
-constexpr std::size_t table_count = 78;
+constexpr std::size_t table_count = 83;
 
 /// Names as they stand in LMDB and in docs/internals/storage.md, in the order of `table`.
 constexpr std::array<std::string_view, table_count> table_names{"meta",
@@ -175,7 +180,12 @@ constexpr std::array<std::string_view, table_count> table_names{"meta",
                                                                 "file_uploader",
                                                                 "task_label",
                                                                 "ask",
-                                                                "lost_work"};
+                                                                "lost_work",
+                                                                "replaced",
+                                                                "newest_holder",
+                                                                "merged_key",
+                                                                "tried_key",
+                                                                "purged_stream"};
 
 /// Called for each entry of a scan, in key order; returns false to stop. Views are valid during the
 /// call only.

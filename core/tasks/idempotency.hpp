@@ -24,8 +24,8 @@ void put_key_holder(context& on, std::string_view row, std::uint64_t id, std::ui
 
 /// [stores] From now on, the idempotency key of a request that a unique key has answered leads to that key's holder.
 void keep_merged_key(context& on, const v1::CreateTask& request, task_id holder);
-/// The task is being erased, or has been: so are up to `count_max` such keys. A timer erases the rest.
-void purge_merged_keys(context& on, task_id id, std::size_t count_max);
+/// The task is being erased, and so are those keys.
+void purge_merged_keys(context& on, task_id id);
 
 /// already_exists: the key was used for something else. `what` is "task" or "plan".
 error key_is_taken(std::string_view name, const std::string& what, std::uint64_t holder, std::string field);

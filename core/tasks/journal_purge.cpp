@@ -6,7 +6,6 @@
 #include "core/records/journal_keys.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/tables/scans.hpp"
-#include "core/tasks/idempotency.hpp"
 #include "core/tasks/key_terms.hpp"
 #include "core/tasks/streams.hpp"
 
@@ -14,7 +13,6 @@ namespace hive::core {
 namespace {
 
 constexpr std::size_t purge_rows_per_tick = 2'000;
-constexpr std::size_t merged_keys_per_tick = 500;
 constexpr std::uint64_t purge_bytes_max = 8ULL << 20;
 
 /// Erases some of the task's rows that sort before `end`. True if none is left.
@@ -66,7 +64,6 @@ void on_purge_timer(context& on, task_id id) {
   const auto status = load_status(on, id);
   purge_before(on, id, status ? journal_prefix(journal_of(id.value, *status)) : key{}.u64(id.value + 1),
                purge_rows_per_tick);
-  if (!status) purge_merged_keys(on, id, merged_keys_per_tick);
 }
 
 }  // namespace hive::core

@@ -19,5 +19,7 @@ void begin_first_term(context& on, task_id id, const v1::TaskStatus& status);
 void resume_term(context& on, task_id id, const v1::TaskStatus& status, const std::string& unique_key);
 /// The task is being erased, and still has its spec.
 void erase_terms(context& on, task_id id, const v1::TaskStatus& status);
+/// Timer purged_stream. The row stays for a week after the last purge of items, and while the key has terms.
+void expire_purged_stream(context& on, const std::string& unique_key);
 
 }  // namespace hive::core

@@ -10,7 +10,7 @@ void mark_replaced(context& on, task_id id);
 /// A new task has taken this key. With `replace` or `restart`, it replaces the previous such task, even one that ended.
 void replace_previous_task(context& on, task_id id, const v1::Unique& unique);
 bool is_replaced_task(const context& on, task_id id);
-/// Call while the task that is being erased still has its spec. Also erases a dry run's note about it.
+/// Call while the task that is being erased still has its spec.
 void erase_replacement_rows(context& on, task_id id, const v1::TaskStatus& status);
 
 }  // namespace hive::core

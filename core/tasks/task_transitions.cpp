@@ -536,7 +536,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
     purge_journal(on, id);
     check_asks_later(on, id);
   }
-  if (status.has_merged_keys()) purge_merged_keys(on, id, purge_rows_at_once);
+  if (status.has_merged_keys()) purge_merged_keys(on, id);
   if (status.has_lost_work()) on.tables.erase(table::lost_work, row);
   if (status.has_delayed_message()) on.tables.erase(table::signal_start, row);
   if (has_readers(status)) purge_messages(on, id, status);

@@ -3,6 +3,7 @@
 #include "core/listing/scope_view.hpp"
 #include "core/records/key_holder_rows.hpp"
 #include "core/state/task_state.hpp"
+#include "core/tables/scans.hpp"
 #include "core/tasks/key_terms.hpp"
 #include "core/tasks/predecessor.hpp"
 #include "core/tasks/replaced_tasks.hpp"
@@ -56,13 +57,19 @@ std::optional<error> try_key_retake(context& on, task_id id, std::uint64_t bulk_
     return std::nullopt;
   const v1::Unique unique = require_spec_without_payload(on, id).unique();
   if (auto taken = check_key_retake(on, id, unique)) return taken;
-  const std::string row = row_of_unique_key(key_term_part::tried, unique.key());
-  const auto tried = on.tables.get(table::last_holder, row);
-  if (tried && read_u64(*tried, 0) != id.value && read_u64(*tried, 8) == bulk_change_id)
+  const key row = key{}.u64(bulk_change_id).bytes(unique.key());
+  if (const auto tried = on.tables.get(table::tried_key, row); tried && read_u64(*tried, 0) != id.value)
     return error{errc::already_exists, "another of these tasks would take the key " + in_quotes(unique.key()),
                  "task_id"};
-  on.tables.put(table::last_holder, row, key{}.u64(id.value).u64(bulk_change_id));
+  on.tables.put(table::tried_key, row, key{}.u64(id.value));
   return std::nullopt;
+}
+
+void erase_tried_keys(context& on, std::uint64_t bulk_change_id) {
+  constexpr std::size_t rows_max = 500;
+  const auto rows = keys_with_prefix(on.tables, table::tried_key, key{}.u64(bulk_change_id), rows_max);
+  for (const std::string& row : rows) on.tables.erase(table::tried_key, row);
+  if (rows.size() == rows_max) arm_timer(on, on.now, timer_kind::bulk_change, bulk_change_id);
 }
 
 std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& status) {

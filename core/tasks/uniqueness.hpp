@@ -15,6 +15,8 @@ void stand_behind(context& on, task_id after, task_id id, v1::TaskStatus& status
 void take_unique_key(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSpec& spec);
 /// Why retake_unique_key() would fail after the earlier retries of this dry run. Records only that it tried the key.
 std::optional<error> try_key_retake(context& on, task_id id, std::uint64_t bulk_change_id);
+/// The bulk change has ended. Erases some of those records, and arms its timer for the rest.
+void erase_tried_keys(context& on, std::uint64_t bulk_change_id);
 /// A final task is to run again. already_exists if another one has its key meanwhile.
 std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& status);
 /// The task has come so far: was taken by a worker (WAITING), ended (ACTIVE), is purged (ALWAYS).

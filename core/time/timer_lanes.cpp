@@ -44,6 +44,7 @@ timer_class class_of_timer(timer_kind kind) {
     case timer_kind::worker_retention:
     case timer_kind::array_sweep:
     case timer_kind::hold_retention:
+    case timer_kind::purged_stream:
     case timer_kind::queue_sort:
     case timer_kind::plan_line:
     case timer_kind::bulk_change:

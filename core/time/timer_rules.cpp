@@ -38,6 +38,7 @@
 #include "core/steps/signal_waits.hpp"
 #include "core/steps/waits.hpp"
 #include "core/sub_plans/sub_plans.hpp"
+#include "core/tasks/key_terms.hpp"
 #include "core/tasks/label_index.hpp"
 #include "core/tasks/streams.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -196,6 +197,8 @@ void fire_timer(context& on, const due_timer& timer) {
       return on_token_expiry(on, timer.value);
     case timer_kind::limit_key:
       return on_key_timer(on, timer.value);
+    case timer_kind::purged_stream:
+      return expire_purged_stream(on, timer.value);
     case timer_kind::hold_retention:
       return on_hold_timer(on, timer.value);
     case timer_kind::queue_sort:

@@ -284,7 +284,7 @@ result<void> lmdb_file::start(const store_options& options) {
     if (auto room = check_conversion_room(context_.file); !room) return room;
   }
   // Format 4 has had all of its tables from the start, so a missing one has a damaged name and must not begin anew.
-  static_assert(core::table_names.back() == "lost_work", "files of format 4 lack the new table: add it to them");
+  static_assert(core::table_names.back() == "purged_stream", "files of format 4 lack the new table: add it to them");
   if (*format < format_version_with_checksums) add_tables();
   context_.damage.configure(context_.file, options);
   scoped_transaction transaction{context_.env, MDB_RDONLY};

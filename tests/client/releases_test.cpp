@@ -293,16 +293,16 @@ TEST_CASE("a node of release 1.2.0 gets context labels as labels, and no other h
   CHECK(hive::view_message(request)->ShortDebugString() == R"(specs { labels { key: "request" } })");
 }
 
-TEST_CASE("a node of release 1.2.0 gets no conditional pause, and is not asked for declarations") {
+TEST_CASE("a node of release 1.2.0 gets no automatic pause, and is not asked for declarations") {
   hive::v1::GetScheduleRequest get;
-  get.set_with_declarations(true);
+  get.set_declaration("abc");
   hive::v1::PauseScheduleRequest pause;
-  pause.set_expected_pause_text("");
+  pause.set_is_automatic(true);
   hive::v1::ResumeScheduleRequest resume;
-  resume.set_expected_pause_text("removed");
+  resume.set_is_automatic(true);
   for (caf::message request : {hive::pack_message(get), hive::pack_message(pause), hive::pack_message(resume)}) {
     const auto adapted = hive::adapt_to_release_1_2(request);
     REQUIRE_FALSE(adapted);
-    CHECK(adapted.failure().field == "rules_level");
+    CHECK((adapted.failure().field == "declaration" || adapted.failure().field == "is_automatic"));
   }
 }

@@ -63,7 +63,7 @@ std::string entry_detail(const v1::JournalEntry& entry) {
   if (entry.is_shielded()) add("shielded");
   if (entry.has_undo()) add("undo");
   if (entry.receiver_task_id() != 0) add(to_string(task_id{entry.receiver_task_id()}));
-  if (entry.is_marker()) add(entry.key().name().starts_with("ctx.seen:") ? "kept for replays" : "change marker");
+  if (entry.is_marker()) add(entry.is_memo() ? "kept for replays" : "change marker");
   if (entry.child_task_id() != 0) add(to_string(task_id{entry.child_task_id()}));
   if (entry.number() == 0 && entry.tries() == 0 && entry.key().kind() == v1::JournalKey::KIND_STEP) add("started");
   if (entry.tries() > 1) add(std::to_string(entry.tries()) + " tries");

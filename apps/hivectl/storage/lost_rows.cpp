@@ -28,7 +28,7 @@ constexpr std::array tables_of_tasks{
     core::table::array,        core::table::array_item,     core::table::array_value,   core::table::journal,
     core::table::signal_key,   core::table::signal_start,   core::table::journal_index, core::table::child,
     core::table::parked,       core::table::kept_units,     core::table::published,     core::table::stream,
-    core::table::lost_work};
+    core::table::lost_work,    core::table::replaced,       core::table::merged_key};
 
 /// What the rules find in the place of a lost row while they remove its owner. Some must read it to clear its indexes.
 enum class stand_in : std::uint8_t { nothing, empty_value, damaged_value };
@@ -85,6 +85,8 @@ void erase_named_indexes(core::table_transaction& tables, const damaged_rows& ro
     for (const std::string& at : found) tables.erase(index, at);
   };
   erase(core::table::task_spec, core::table::idempotency, [](auto, auto value) { return core::read_u64(value, 0); });
+  erase(core::table::merged_key, core::table::idempotency, [](auto, auto value) { return core::read_u64(value, 0); });
+  erase(core::table::task_spec, core::table::newest_holder, [](auto, auto value) { return core::read_u64(value, 0); });
   erase(core::table::task_spec, core::table::task_label, [](auto at, auto) { return core::read_u64(at, 8); });
   erase(core::table::plan_step, core::table::plan_step_name, [](auto at, auto) { return core::read_u64(at, 0); });
 }

@@ -160,7 +160,7 @@ TEST_CASE("below rules level 22 a plain task enters the log as before, and a con
     CHECK_FALSE(fit_to_level(command, level).has_value());
     CHECK(retry.has_default_attempts() == (level == 22));
   }
-  command.mutable_pause_schedule()->set_expected_pause_text("");
+  command.mutable_pause_schedule()->set_is_automatic(true);
   CHECK_FALSE(fit_to_level(command, 22).has_value());
-  CHECK(fit_to_level(command, 21).value().field == "rules_level");
+  CHECK(fit_to_level(command, 21).value().field == "is_automatic");
 }

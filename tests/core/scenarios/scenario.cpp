@@ -159,6 +159,8 @@ const char* name_of(timer_kind kind) {
       return "limit_key";
     case timer_kind::schedule_start:
       return "schedule_start";
+    case timer_kind::purged_stream:
+      return "purged_stream";
     case timer_kind::hold_retention:
       return "hold_retention";
     case timer_kind::queue_sort:

@@ -247,29 +247,28 @@ TEST_CASE("a run stays where an operator has moved it, until its schedule gets a
   CHECK(hive.tables.size(table::last_holder) == 0);
 }
 
-TEST_CASE("a conditional pause or resume leaves another pause alone") {
+TEST_CASE("an automatic pause or resume leaves another pause alone") {
   schedule_fixture hive;
   hive.made(hive.task_schedule("s"), 2'000'000);
-  const auto succeeds = [&hive](bool is_paused, const char* expected) {
+  const auto change = [&hive](bool is_paused, bool is_automatic, const std::string& message = {}) {
     v1::Command command;
     v1::PauseSchedule& pause = *command.mutable_pause_schedule();
     pause.set_name("s");
     pause.set_is_paused(is_paused);
-    pause.set_message("removed");
-    pause.set_expected_pause_text(expected);
-    const v1::Outcome outcome = hive.apply(command);
-    if (!is_ok(outcome.status())) CHECK(outcome.status().field() == "expected_pause_text");
-    return is_ok(outcome.status());
+    pause.set_is_automatic(is_automatic);
+    pause.set_message(message);
+    REQUIRE(is_ok(hive.apply(command).status()));
+    return v1::ScheduleStatus{hive.get().status()};
   };
-  CHECK_FALSE(succeeds(false, ""));
-  CHECK_FALSE(succeeds(true, "removed"));
-  CHECK(succeeds(true, ""));
-  REQUIRE(is_ok(hive.pause("s", true).status()));
-  CHECK_FALSE(succeeds(true, ""));
-  CHECK_FALSE(succeeds(false, "removed"));
-  CHECK(succeeds(true, "why not"));
-  CHECK(succeeds(false, "removed"));
-  CHECK_FALSE(hive.get().status().is_paused());
+  CHECK(change(true, true, "removed").is_paused_automatically());
+  CHECK_FALSE(change(false, true).is_paused());
+  CHECK(change(true, true, "removed").pause_text() == "removed");
+  const std::string message = GENERATE("", "removed", "holiday");
+  CHECK_FALSE(change(true, false, message).is_paused_automatically());
+  CHECK(change(true, true, "removed again").pause_text() == message);
+  CHECK(change(false, true).is_paused());
+  CHECK(change(true, false).pause_text() == message);
+  CHECK_FALSE(change(false, false).is_paused());
 }
 
 TEST_CASE("a schedule's runs get its fallback attempts from level 22 on") {
@@ -283,19 +282,4 @@ TEST_CASE("a schedule's runs get its fallback attempts from level 22 on") {
   const v1::RetryPolicy retry = views::read_spec_without_payload(on.tables, run).value().retry();
   CHECK(retry.max_attempts() == (level == 22 && fallback != 0 ? 10 : 3));
   CHECK(retry.has_default_attempts() == (level == 22 && fallback == 0));
-}
-
-TEST_CASE("a pause without a message takes over only the pause of a worker") {
-  const std::uint32_t level = GENERATE(21U, 22U);
-  const std::string message = GENERATE("no running worker declares it", "holiday");
-  schedule_fixture hive{{}, level};
-  hive.made(hive.task_schedule("s"), 2'000'000);
-  v1::Command command;
-  command.mutable_pause_schedule()->set_name("s");
-  command.mutable_pause_schedule()->set_is_paused(true);
-  for (const std::string& text : {message, std::string{}}) {
-    command.mutable_pause_schedule()->set_message(text);
-    REQUIRE(is_ok(hive.apply(command).status()));
-  }
-  CHECK(hive.get().status().pause_text().empty() == (level == 22 && message != "holiday"));
 }
