@@ -305,6 +305,14 @@ def test_a_project_pauses_only_its_own_schedules_of_modules_that_it_no_longer_lo
     assert deploy("settings", "shop") == ["shop.clean"]
 
 
+def test_a_module_name_alone_does_not_let_a_worker_pause_a_schedule(client, logged):
+    run_once(worker_with(cron=OLD))
+    with_edition = Hive("bank", edition=2027).task("other")(lambda: None)
+    run_once(Worker(tasks=[with_edition], grace=SECONDS))
+    logged("no longer in the code name=clean")
+    assert not client.get_schedule("clean").is_paused
+
+
 def test_applications_do_not_replace_each_others_schedules(client, logged):
     shop, mail = declare(cron=OLD, queue="shop"), declare(cron=NEW, queue="mail")
     with Worker(tasks=[shop], grace=SECONDS) as first:

@@ -39,6 +39,8 @@ def _has_left_module(mark: Mark, *, is_known: bool) -> bool:
 def may_pause(mark: Mark, functions: Mapping[str, Function]) -> bool:
     """Whether a removed schedule is to be paused: under the edition, or after ``cron=None`` or ``every=None``."""
     own = functions.get(mark.task_type)
+    if own is None and not mark.app:
+        return False  # only a module's name ties it to this program, and unrelated projects share such names
     is_switched_off = own is not None and own.schedule is None and bool(own._own_options.keys() & {"cron", "every"})
     return is_switched_off or any(function.durable.has_edition for function in functions.values())
 
