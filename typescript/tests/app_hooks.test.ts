@@ -2,9 +2,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Handle } from "hive-orchestration";
 import { expect, onTestFinished, test } from "vitest";
-import { collect, newApp, sharedNode } from "./scene.js";
+import { collect, launch, newApp, pathOf, sharedNode } from "./scene.js";
 
-const { client } = await sharedNode();
+const { client, url } = await sharedNode();
 
 function newStorage(): AsyncLocalStorage<string> {
   const storage = new AsyncLocalStorage<string>();
@@ -28,6 +28,11 @@ test("no task or failure hook sees the AsyncLocalStorage values of another, or o
   await user.run("first request", () => app.start());
   await expect.poll(() => seen.length).toBe(8);
   expect(seen).toEqual(Array(8).fill(undefined));
+});
+
+test("no task sees the values of the request that has first imported the package", async () => {
+  const { lines } = launch(url, process.execPath, [pathOf("programs/lazy_import.js")]);
+  await expect.poll(() => lines).toEqual(["nobody Ada"]);
 });
 
 test("a submit hook labels each call in its caller's context", async () => {

@@ -1,5 +1,5 @@
 // Fails when a release of Node.js removes or changes one of the internals that the runtime reads.
-import { createHook } from "node:async_hooks";
+import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { execFileSync, spawn } from "node:child_process";
 import { pbkdf2, pbkdf2Sync } from "node:crypto";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
@@ -108,4 +108,11 @@ test("the pipe of the standard output can be told from a connection", () => {
     require("async_hooks").createHook({ init: (...args) => resources.push(args[3]) }).enable();
     process.stdout.write(String(resources.some(${internals.isStandardStream})));`;
   expect(execFileSync(process.execPath, ["-e", program], { encoding: "utf8" })).toBe("true");
+});
+
+test("an empty context has none of its creator's values, which the creator keeps", () => {
+  const user = new AsyncLocalStorage<string>();
+  onTestFinished(() => user.disable());
+  const read = () => user.getStore();
+  expect(user.run("Ada", () => [internals.emptyContext().runInAsyncScope(read), read()])).toEqual([undefined, "Ada"]);
 });

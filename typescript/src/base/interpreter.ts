@@ -3,6 +3,7 @@
 //
 // Node.js has no public way to ask whether an async resource is still pending, and its `destroy` hook would slow down
 // every promise. So these functions read a few of the resources' fields.
+import { AsyncResource } from "node:async_hooks";
 import { Socket } from "node:net";
 
 /** What an `init` hook gets, or a request of `fetch`. Each kind has only some of these fields. */
@@ -101,4 +102,21 @@ export function watchAwaits(promise: object, onAwait: () => void): void {
     return kind;
   };
   Reflect.defineProperty(promise, "constructor", { get, configurable: true });
+}
+
+/** The symbols under which a resource has its AsyncLocalStorage values, before Node.js 24 and since. */
+const CONTEXT_SYMBOLS: readonly unknown[] = ["kResourceStore", "context_frame"];
+
+/** A context without AsyncLocalStorage values, for which no runtime has a public API. Bun imports modules in one. */
+export function emptyContext(): AsyncResource {
+  const create = () => new AsyncResource("HIVE_SCOPE", { requireManualDestroy: true });
+  const deno = Reflect.get(globalThis, "Deno");
+  const resource = create().runInAsyncScope(() => {
+    deno?.[deno.internal]?.core?.setAsyncContext?.(undefined);
+    return create();
+  });
+  for (const key of Object.getOwnPropertySymbols(resource)) {
+    if (CONTEXT_SYMBOLS.includes(key.description)) Reflect.set(resource, key, undefined);
+  }
+  return resource;
 }

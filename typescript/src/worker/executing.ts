@@ -1,10 +1,11 @@
 // Whether the workers of this process are executing attempts, and whether the running code belongs to one.
 import { AsyncLocalStorage } from "node:async_hooks";
+import { emptyContext } from "../base/interpreter.js";
 import { hasEdition, type TaskRef } from "../base/target.js";
 import { captureContext } from "../durable/places.js";
 
-/** Node.js offers no empty context. That of the worker's start would not do, because a request can start the worker. */
-const importContext = captureContext();
+/** A request can start the worker, and can even be the first to import this package. */
+const rootContext = emptyContext();
 let count = 0;
 /** Only apps need it, and before Node.js 24 it slows down all promises of the process. */
 let callers: AsyncLocalStorage<{ isOver: boolean }> | undefined;
@@ -23,7 +24,7 @@ export async function whileExecuting<Value>(execute: () => Promise<Value>): Prom
 /** Runs an app's code in a context of its own, without the AsyncLocalStorage values of a request or another task. */
 export function isolated<Value>(task: TaskRef, run: () => Value): Value {
   if (!hasEdition(task)) return run();
-  return importContext.runInAsyncScope(captureContext).runInAsyncScope(run);
+  return rootContext.runInAsyncScope(captureContext).runInAsyncScope(run);
 }
 
 export function isExecuting(): boolean {
