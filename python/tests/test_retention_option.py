@@ -41,6 +41,18 @@ def test_one_duration_covers_all_outcomes_and_a_step_stays_with_its_plan():
 
 
 @pytest.mark.parametrize(
+    ("declared", "given", "sent"),
+    [
+        ({"completed": 1, "failed": 2}, {"completed": 3}, {"completed_ms": 3000, "failed_ms": 2000}),
+        (2, {"completed": 3}, {"completed_ms": 3000, "failed_ms": 2000, "canceled_ms": 2000}),
+        ({"failed": 2}, 3, {"completed_ms": 3000, "failed_ms": 3000, "canceled_ms": 3000}),
+    ],
+)
+def test_a_call_changes_only_the_outcomes_that_it_names(declared, given, sent):
+    assert task(retention=declared)(invert).with_options(retention=given).spec_of([1], {})["retention"] == sent
+
+
+@pytest.mark.parametrize(
     ("retention", "field"),
     [
         (0, "retention"),

@@ -1,3 +1,4 @@
+import { task } from "hive-orchestration";
 import { expect, test } from "vitest";
 import { decline } from "./flows.js";
 import { collect, newApp, sharedNode } from "./scene.js";
@@ -46,4 +47,16 @@ test.each([
 ])("the retention %j is refused", async (retention, message) => {
   await expect(client.submit("scan", 1, { retention } as never)).rejects.toThrow(message);
   await expect(client.setQueue("scans", { retention } as never)).rejects.toThrow(message);
+});
+
+test.each([
+  [{ completed: "1s", failed: "2s" }, { completed: "3s", failed: undefined }, [3000, 2000, 0]],
+  ["2s", { completed: "3s" }, [3000, 2000, 2000]],
+  [{ failed: "2s" }, "3s", [3000, 3000, 3000]],
+] as const)("a call changes only the outcomes that it names: %j, %j", async (retention, given, times) => {
+  const [completed_ms, failed_ms, canceled_ms] = times;
+  for (const scan of [newApp().task("scan", { retention }), task("scan", { retention })]) {
+    const { spec } = await (await scan.submit(undefined, { retention: given })).get();
+    expect(spec.retention).toEqual({ completed_ms, failed_ms, canceled_ms });
+  }
 });

@@ -4,6 +4,7 @@ import type * as Api from "../generated/api.js";
 import { invalid } from "./errors.js";
 import { checkOptionValues } from "./option_values.js";
 import { FALLBACK_ATTEMPTS, limitUse, type SentOptions, type TaskOptions } from "./options.js";
+import { mergedRetention } from "./retention.js";
 import { hasEdition, isWorkflow, type TaskRef } from "./target.js";
 
 const KEY_BYTES_MAX = 128;
@@ -61,9 +62,10 @@ export function stated<Options extends object>(options: Options): Options {
 
 /** The options to send for one call of a task function. `isFromApp`: the caller is an app's workflow. */
 export function optionsFor(task: TaskRef, given: TaskOptions = {}, isFromApp = false): SentOptions {
-  if (!hasEdition(task) && !isFromApp) return { ...task.options, ...given };
+  const merged = stated({ retention: mergedRetention(task.options.retention, given?.retention) });
+  if (!hasEdition(task) && !isFromApp) return { ...task.options, ...given, ...merged };
   checkOptionValues(stated(given));
-  const options: SentOptions = { ...task.options, ...stated(given) };
+  const options: SentOptions = { ...task.options, ...stated(given), ...merged };
   if (hasEdition(task)) checkAttempts(task.options.maxAttempts, options.maxAttempts);
   if (!options.maxAttempts) options[FALLBACK_ATTEMPTS] = MAX_ATTEMPTS;
   if (!hasEdition(task)) return options;

@@ -41,7 +41,7 @@ from ..errors import InvalidArgumentError
 from ..messages.celery_hints import FUNCTION_ATTRIBUTES, missing_attribute
 from ..messages.entries import check_name
 from ..messages.exchange import Steps, text_of
-from ..messages.specs import Spec
+from ..messages.specs import Spec, merged_retention
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from ..values.set_order import with_sorted_sets
 from . import edition
@@ -249,6 +249,8 @@ class TaskFunction(Generic[P, Returned, Result]):
             edition.check_options(options)
             self.declared.check_attempts(options)
             options = edition.with_unique_settings(edition.with_short_keys(options), self.options.get("unique"))
+        if "retention" in options and self.options.get("retention") is not None:
+            options["retention"] = merged_retention(self.options["retention"], options["retention"])
         other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
         vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
         other.submit_timeout = submit_timeout
