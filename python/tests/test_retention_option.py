@@ -1,9 +1,12 @@
 """The option ``retention`` of task functions and queues."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, NotFoundError, task
+from hive_orchestration import Hive, InvalidArgumentError, NotFoundError, task, wait_all, wait_first
+from hive_orchestration.client import waiting
 
 
 def invert(number: int) -> float:
@@ -66,3 +69,45 @@ def test_a_wrong_retention_is_named(retention, field):
     with pytest.raises(InvalidArgumentError) as refusal:
         task(retention=retention)(invert).spec_of([1], {})
     assert refusal.value.field == field
+
+
+def test_wait_all_keeps_results_that_are_purged_before_the_last_task_ends(hive_server):
+    app = Hive("shop", edition=2027)
+    function = app.task(invert)
+    last, single = function.with_options(queue="held").submit(1), function.submit(2)
+    array = function.with_options(items=[4, 5]).submit()
+    app.client.set_hold("queue:held")
+    with app, ThreadPoolExecutor() as pool:
+        results = pool.submit(wait_all, [last, single, array, function.handle(single.task_id)], SECONDS)
+        eventually(lambda: single.ended and array.ended and array.ended.result, "the first results are read")
+        for handle in (single, array):
+            app.client.delete_task(handle.task_id)
+        app.client.release_hold("queue:held")
+        assert results.result() == [1, 0.5, [0.25, 0.2], 0.5]
+
+
+def test_wait_all_asks_for_every_task_while_the_first_ones_keep_ending(hive_server, monkeypatch):
+    app, asked, ask = Hive("shop", edition=2027), [], waiting.ends_of
+
+    def ask_for_first(task_ids, _wait, ends_at):
+        asked.extend(task_ids)
+        return ask(task_ids[:1], 5, ends_at)
+
+    monkeypatch.setattr(waiting, "_TASKS_MAX", 2)
+    monkeypatch.setattr(waiting, "ends_of", ask_for_first)
+    handles = app.task(invert).map([1, 2, 4, 5])
+    with app:
+        assert wait_all(handles, SECONDS) == [1, 0.5, 0.25, 0.2]
+    assert asked[:4] == [handle.task_id for handle in handles]
+
+
+def test_results_that_were_purged_unread_are_an_error(hive_server):
+    app = Hive("shop", edition=2027)
+    function = app.task(invert)
+    with app:
+        array = wait_first([function.with_options(items=[4, 5]).submit()], SECONDS)
+    app.client.delete_task(array.task_id)
+    eventually(lambda: not app.client.list_tasks(), "the items are purged")
+    for handle in (array, function.handle(array.task_id)):
+        with pytest.raises(NotFoundError, match="retention"):
+            wait_all([handle], SECONDS)

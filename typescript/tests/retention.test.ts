@@ -1,5 +1,5 @@
 import { task } from "hive-orchestration";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { decline } from "./flows.js";
 import { collect, newApp, sharedNode } from "./scene.js";
 
@@ -59,4 +59,26 @@ test.each([
     const { spec } = await (await scan.submit(undefined, { retention: given })).get();
     expect(spec.retention).toEqual({ completed_ms, failed_ms, canceled_ms });
   }
+});
+
+test("an app's handle remembers its result after a purge, unless it has purged the task itself", async () => {
+  const app = newApp();
+  const double = app.task("double", (value: number) => 2 * value);
+  await app.start();
+  const [single, array, own] = [await double.submit(1), await double.submitArray([2, 3]), await double.submit(4)];
+  expect([await single.result(), await array.result(), await own.result()]).toEqual([2, [4, 6], 8]);
+  for (const handle of [client.handle(single.id), client.handle(array.id), own]) await handle.purge();
+  expect([await single.result(), await array.result()]).toEqual([2, [4, 6]]);
+  await expect(own.result()).rejects.toThrow("retention");
+});
+
+test("an array that is purged before its items are read is an error", async () => {
+  const app = newApp();
+  const array = await app.task("double", (value: number) => 2 * value).submitArray([2, 3]);
+  await app.start();
+  const ended = await array.ended();
+  vi.spyOn(array, "ended").mockResolvedValue(ended);
+  await array.purge();
+  await expect.poll(() => collect(client.listTasks({ type: ended.spec.type }))).toEqual([]);
+  await expect(array.result()).rejects.toThrow("was purged before all of its results were read");
 });

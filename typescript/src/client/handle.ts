@@ -10,7 +10,7 @@ import {
 } from "../base/arguments.js";
 import { checkCreate, checkSend } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { HiveError, invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
+import { HiveError, hasCode, invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
 import { isBareSetting, isIdempotencyKey, isRefusal, isSelection } from "../base/hazards.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type RequestOptions } from "../http/connection.js";
@@ -75,6 +75,7 @@ export class Handle<Result = unknown> extends Reader {
   readonly #client: TaskClient;
   readonly #output: Schema | undefined;
   readonly #app: AppRules | undefined;
+  #remembered: { result: Result } | undefined;
   readonly id: string;
 
   constructor(client: TaskClient, id: string, output?: Schema, app?: AppRules) {
@@ -101,11 +102,20 @@ export class Handle<Result = unknown> extends Reader {
    * Waits for the end, and returns the result. Throws TaskFailedError or TaskCanceledError.
    *
    * An array gives a list. If `maxFailures` has let items fail, their places hold `undefined`.
+   *
+   * Once an app's handle has returned a result, it also does so after the task's retention has ended.
    */
   async result(options?: WaitOptions): Promise<Result> {
-    const task = await this.ended(options);
-    if (task.status.state !== "completed") throw await this.failureOf(task);
-    return (task.status.is_array ? this.#itemResults(task) : this.#resultOf(task)) as Promise<Result>;
+    try {
+      const task = await this.ended(options); // each time, because a retry can change the results of an array
+      if (task.status.state !== "completed") throw await this.failureOf(task);
+      const result = (await (task.status.is_array ? this.#itemResults(task) : this.#resultOf(task))) as Result;
+      if (this.#app) this.#remembered = { result };
+      return result;
+    } catch (error) {
+      if (this.#remembered && hasCode(error, "not_found")) return this.#remembered.result;
+      throw error;
+    }
   }
 
   /** Waits for the end, and returns the task, however it has ended. */
@@ -134,11 +144,13 @@ export class Handle<Result = unknown> extends Reader {
    */
   async retry(): Promise<void> {
     await this.#client.request("POST", `${this.#path}/retry`, { body: {} });
+    this.#remembered = undefined;
   }
 
   /** Deletes a finished task. After that, the next message to an entity's key starts it with its initial state. */
   async purge(): Promise<void> {
     await this.#client.request("DELETE", this.#path, { isRepeatable: true });
+    this.#remembered = undefined;
   }
 
   /** Changes the queue, priority, start time or worker version of a task that waits. */
@@ -272,7 +284,9 @@ export class Handle<Result = unknown> extends Reader {
 
   async #itemResults(array: Api.Task): Promise<unknown[]> {
     const results: unknown[] = Array.from({ length: array.items?.total ?? 0 });
+    let unread = array.items?.completed ?? 0;
     const read = async (item: Api.Task) => {
+      unread--;
       results[item.item_index] = await this.#resultOf(await this.#client.waitForTask(item.id));
     };
     const items: Api.Task[] = [];
@@ -280,7 +294,9 @@ export class Handle<Result = unknown> extends Reader {
       if (items.push(item) === 1000) await Promise.all(items.splice(0).map(read));
     }
     await Promise.all(items.map(read));
-    return results;
+    if (unread <= 0) return results;
+    const nextStep = "give it a longer retention";
+    throw new HiveError("not_found", `${array.id} was purged before all of its results were read`, { nextStep });
   }
 }
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generator, Generic, Iterable, List, Optional, Sequence, Tuple, TypeVar, cast
@@ -25,7 +26,7 @@ from .progress import Progress, progress_of
 from .results import add_items, lacks_items, result_of
 from .submit_timeout import checked_timeout, or_default
 from .targets import LATE_SECONDS, Target
-from .waiting import Deadline, any_end_of, end_of
+from .waiting import Deadline, any_end_of, end_of, next_ends
 
 if TYPE_CHECKING:
     from ..values.codec import Codec
@@ -248,20 +249,22 @@ def _first(handles: Sequence[Handle[T]], timeout: Optional[Duration]) -> Steps[H
             yield from handle._notice_retry()
         if handle.ended is not None:
             return handle
-    yield from _note_ends(handles, timeout)
+    by_id = {handle.task_id: handle for handle in handles}
+    for task in (yield from any_end_of(by_id, timeout)):
+        by_id[task.id]._note_end(task)
     return next(handle for handle in handles if handle.ended is not None)
 
 
 def _all(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[None]:
-    deadline = Deadline(timeout)
-    while True:
-        waiting = [handle for handle in handles if handle.ended is None]
-        if not waiting:
-            return
-        yield from _note_ends(waiting, deadline.seconds_left())
-
-
-def _note_ends(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[None]:
-    by_id = {handle.task_id: handle for handle in handles}
-    for task in (yield from any_end_of(by_id, timeout)):
-        by_id[task.id]._note_end(task)
+    """Reads each result when its task ends, because it may be purged before the last one has ended."""
+    by_id: dict[str, List[Handle[Any]]] = {}
+    for handle in handles:
+        if handle.ended is None:
+            by_id.setdefault(handle.task_id, []).append(handle)
+    line, deadline = deque(by_id), Deadline(timeout)
+    while line:
+        for task in (yield from next_ends(line, deadline)):
+            for handle in by_id[task.id]:
+                handle._note_end(task)
+                if lacks_items(task):
+                    yield from add_items(task, handle._codec)

@@ -9,7 +9,7 @@ import time
 from collections import deque
 from typing import Any, Awaitable, Callable, Collection, Deque, Dict, List, Optional, Sequence, Set, TypeVar, Union
 
-from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, error_of
+from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, NotFoundError, error_of
 from ..messages.answers import Plan, Task
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import API, QueryValue, Request, Steps, encode, get, in_path, milliseconds, once, seconds_text
@@ -116,36 +116,46 @@ def any_end_of(task_ids: Collection[str], timeout: Optional[Duration] = None) ->
 
     Raises DeadlineExceededError after ``timeout`` seconds, and NotFoundError for a task that does not exist.
     """
-    line = deque(task_ids)
-    deadline = Deadline(timeout)
+    return next_ends(deque(task_ids), Deadline(timeout))
+
+
+def next_ends(line: Deque[str], deadline: Deadline) -> Steps[List[Task]]:
+    """:func:`any_end_of` for repeated calls. Ended tasks leave ``line``, and the others take turns, so that busy ones
+    at the front cannot keep a result unread until it is purged."""
     while True:
         wait = deadline.next_wait() if len(line) <= _TASKS_MAX else 0.1
-        asked = [line[place] for place in range(min(len(line), _TASKS_MAX))]
+        asked = [line.popleft() for _ in range(min(len(line), _TASKS_MAX))]
         ends = yield from ends_of(asked, wait, deadline.ends_at)
+        line.extend(task_id for task_id in asked if task_id not in ends)
         for end in ends.values():
             if isinstance(end, HiveError):
                 raise end
         if ends:
             return [end for end in ends.values() if isinstance(end, Task)]
         deadline.check()
-        line.rotate(-_TASKS_MAX)
 
 
 def item_results(array: Task, empty: Any = None) -> Steps[List[Any]]:
     """The results of the items of an array that has ended, in order. An item that did not complete has None, and one
     that completed without a result has ``empty``."""
     results: List[Any] = [None] * array.item_counts.get("total", 0)
-    token = ""
+    token, unread = "", array.item_counts.get("completed", 0)
     while True:
         query: Dict[str, QueryValue] = {"array_id": array.id, "state": "completed", "limit": _TASKS_MAX}
         page = yield from once(get("/tasks", {**query, "page_token": token}))
         places = {item["id"]: item.get("item_index", 0) for item in page["tasks"]}
+        unread -= len(places)
         while places:  # an answer ends early when it has become large
             for item in (yield from any_end_of(places)):
                 results[places.pop(item.id)] = empty if item.result is None else item.result
         token = page.get("next_page_token", "")
         if not token:
-            return results
+            break
+    if unread > 0:
+        raise NotFoundError(
+            f"{array.id} was purged before all of its results were read", next_step="give it a longer retention"
+        )
+    return results
 
 
 def first_failed_item(array: Task) -> Steps[Optional[Task]]:
@@ -190,4 +200,4 @@ class Waiter:
                     future.set_exception(end)
                 else:
                     future.set_result(end)
-            self._line.extendleft(task_id for task_id in reversed(asked) if task_id in self._futures)
+            self._line.extend(task_id for task_id in asked if task_id in self._futures)
