@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, NotFoundError, task, wait_all, wait_first
+from hive_orchestration import FailedPreconditionError, Hive, InvalidArgumentError, NotFoundError, task, wait_all, wait_first
 from hive_orchestration.client import waiting
 
 
@@ -111,3 +111,19 @@ def test_results_that_were_purged_unread_are_an_error(hive_server):
     for handle in (array, function.handle(array.task_id)):
         with pytest.raises(NotFoundError, match="retention"):
             wait_all([handle], SECONDS)
+
+
+def test_purge_frees_a_key_that_a_canceled_run_blocks(hive_server):
+    order = Hive("shop", edition=2027).workflow("order")(lambda ctx: ctx.signal("paid"))
+    order.keyed("17").signal("paid")
+    run = order.find("17")
+    with pytest.raises(FailedPreconditionError):
+        run.purge()
+    run.cancel()
+    assert run.is_done()
+    with pytest.raises(FailedPreconditionError):
+        order.keyed("17").signal("paid")
+    run.purge()
+    assert order.keyed("17").signal("paid").task_id != run.task_id
+    with pytest.raises(NotFoundError):
+        run.status()

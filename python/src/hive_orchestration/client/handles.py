@@ -116,6 +116,12 @@ class Handle(Messaging, Generic[T]):
         """Asks the task to stop. Blocks until the node knows, or is awaited in ``async def``."""
         return self.client.cancel_task(self.task_id)
 
+    def purge(self) -> TaskChange:
+        """Deletes the finished task, which frees its keys. The next message to an entity's key then starts it with its
+        initial state. Blocks, or is awaited. Raises :class:`FailedPreconditionError` if the task has not ended."""
+        self.ended = None
+        return self.client.delete_task(self.task_id)
+
     def journal(self) -> Items[Record]:
         """The task's journal; see :meth:`Client.get_journal`. This and the next three block, or are awaited."""
         return self.client.get_journal(self.task_id)
