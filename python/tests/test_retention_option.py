@@ -76,7 +76,7 @@ def test_wait_all_keeps_results_that_are_purged_before_the_last_task_ends(hive_s
     function = app.task(invert)
     last, single = function.with_options(queue="held").submit(1), function.submit(2)
     array = function.with_options(items=[4, 5]).submit()
-    app.client.set_hold("queue:held")
+    app.client.create_hold("queue:held")
     with app, ThreadPoolExecutor() as pool:
         results = pool.submit(wait_all, [last, single, array, function.handle(single.task_id)], SECONDS)
         eventually(lambda: single.ended and array.ended and array.ended.result, "the first results are read")

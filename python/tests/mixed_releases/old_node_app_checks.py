@@ -10,6 +10,7 @@ from release_scene import Scene
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Hive, InvalidArgumentError, Worker, outbox, task, workflow
+from hive_orchestration.messages import app_fields
 
 
 @pytest.fixture
@@ -26,7 +27,8 @@ def test_a_typescript_app_sends_its_tasks_without_the_new_fields(scene, tmp_path
             assert process.wait(2 * SECONDS) == 0, log.read_text()
         finally:
             process.kill()
-    assert log.read_text().count("a node is older than release 1.3.0") == 1
+    for consequence in ("the same labels", "the node's default", "drops its signals"):
+        assert log.read_text().count(consequence) == 1
 
 
 @pytest.mark.parametrize("has_task", [False, True])
@@ -46,7 +48,8 @@ def test_an_app_runs_tasks_at_once_and_workflows_after_an_upgrade(scene, caplog,
         assert run.result(SECONDS) == 5
 
 
-def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path):
+def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path, caplog):
+    app_fields._warn_once.cache_clear()
     app, database = Hive("shop", edition=2027, url=scene.node.url), Database("sqlite", tmp_path)
     app.on_submit(lambda submission: submission.labels.update(tenant="acme"))
     ship = app.task("ship")(lambda ctx: ctx.labels["tenant"])
@@ -62,6 +65,8 @@ def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path):
     with app:
         handles = ship.submit(), plan.submit(), released.submit(), database.call(outbox.find, key, ship)
         assert [handle.result(SECONDS) for handle in handles] == ["acme"] * 4
+    app.workflow("order")(lambda ctx: None).keyed("17").signal("paid")
+    assert [caplog.text.count(consequence) for consequence in app_fields.FIELDS.values()] == [1] * 4
     for call in (lambda: ship.find("17"), ship.with_options(retention="1h").submit):
         with pytest.raises(InvalidArgumentError, match=r"needs release 1\.3\.0"):
             call()

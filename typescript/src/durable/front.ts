@@ -4,6 +4,7 @@ import { type Duration, requireUnit, type WithUnits } from "../base/duration.js"
 import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../base/errors.js";
 import { Raw, stringify } from "../base/json.js";
 import * as options from "../base/options.js";
+import { consoleLogger } from "../base/logger.js";
 import { withoutAppFields } from "../base/older_nodes.js";
 import { runSubmitHooks } from "../base/submit_hooks.js";
 import type { Target } from "../base/target.js";
@@ -503,7 +504,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
     if (call.task && task?.app?.submitHooks.length && !machine.matcher.isRecorded({ kind: "call", name, fingerprint }))
       body = snapshotOf({ call: { ...call, task: runSubmitHooks(task.app, call.task, child.payload) } });
-    if (!link.policy.hasUndo) body = { call: withoutAppFields(body.call) };
+    if (!link.policy.hasUndo) body = { call: withoutAppFields(body.call, consoleLogger) };
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
     return Pending.of(this.#journal, this.#journal.call(spec), (entry) => {
       const result = outcome(entry);

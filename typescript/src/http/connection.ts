@@ -6,8 +6,7 @@ import { startTimer } from "../base/duration.js";
 import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal, refusesAppField } from "../base/errors.js";
 import { isIdempotencyKey, isRejectFlag } from "../base/hazards.js";
 import { isRecord, parse, stringify } from "../base/json.js";
-import { warnOnce } from "../base/logger.js";
-import { OLDER_NODE_WARNING, withoutAppFields } from "../base/older_nodes.js";
+import { withoutAppFields } from "../base/older_nodes.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
 import { hasProxy, type Incoming, type Send, sendWithFetch } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
@@ -249,8 +248,7 @@ export class Connection {
       return jsonOf(await this.bytes(request));
     } catch (error) {
       if (!refusesAppField(error)) throw error;
-      warnOnce(this.logger, OLDER_NODE_WARNING);
-      return jsonOf(await this.bytes({ ...request, body: withoutAppFields(request.body) }));
+      return jsonOf(await this.bytes({ ...request, body: withoutAppFields(request.body, this.logger) }));
     }
   }
 

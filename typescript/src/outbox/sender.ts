@@ -63,11 +63,11 @@ function defectOf({ key, request }: Row): string | undefined {
 }
 
 /** A row that JavaScript cannot rewrite exactly, such as one with Python's `1.0`, stays as it is and is postponed. */
-function forOlderNode(row: Row): Row {
+function forOlderNode(row: Row, logger: Logger): Row {
   try {
     const spec = parse(row.request as string);
     if (stringify(spec, "request") !== row.request) return row;
-    return { ...row, request: stringify(withoutAppFields(spec), "request") };
+    return { ...row, request: stringify(withoutAppFields(spec, logger), "request") };
   } catch {
     return row;
   }
@@ -118,7 +118,7 @@ export class Sender {
       yield rows.map((row, index) => outcomeOf(row, items[index]));
     } catch (error) {
       if (!(error instanceof ListRefusal)) throw error;
-      const fitted = refusesAppField(error) ? rows.map(forOlderNode) : rows;
+      const fitted = refusesAppField(error) ? rows.map((row) => forOlderNode(row, this.#connection.logger)) : rows;
       if (fitted.some(({ request }, index) => request !== rows[index]?.request)) {
         yield [];
         yield* this.#sendList(fitted, signal);

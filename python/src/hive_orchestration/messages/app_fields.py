@@ -6,7 +6,13 @@ import functools
 import logging
 from typing import Any
 
-FIELDS = ("context_labels", "fallback_attempts", "keeps_merged_key", "keeps_signals")
+FIELDS = {
+    "context_labels": "a repeated idempotency key needs the same labels from the submit hooks",
+    "fallback_attempts": "a task without max_attempts gets the node's default instead of the app's",
+    "keeps_merged_key": "an outbox row that meets the holder of its unique key cannot be found, and may run again",
+    "keeps_signals": "a run that is canceled before it starts drops its signals",
+}
+"""Each with what happens without it."""
 
 _log = logging.getLogger("hive_orchestration")
 # The members that lead to the fields.
@@ -25,13 +31,11 @@ def without_app_fields(value: Any) -> Any:
         copy["labels"] = {**value["context_labels"], **value.get("labels", {})}
     if value.get("retry") and not copy["retry"]:
         del copy["retry"]  # an empty one would make it another request for the idempotency key
-    if "fallback_attempts" in value:
-        _warn_once()
+    for name in FIELDS.keys() & value.keys():
+        _warn_once(name)
     return copy
 
 
 @functools.cache
-def _warn_once() -> None:
-    _log.warning(
-        "an app's tasks without max_attempts get the node's default until all nodes run release 1.3.0 or later"
-    )
+def _warn_once(field: str) -> None:
+    _log.warning("a node is older than release 1.3.0, so %s", FIELDS[field])

@@ -160,7 +160,7 @@ class Tries:
     def _omit_field(self, field: str) -> bool:
         """The refusal is not remembered, so that the first request after an upgrade has all its fields."""
         body = json.loads(self.request.body or b"{}")
-        if field.endswith(app_fields.FIELDS):
+        if field.rpartition(".")[2] in app_fields.FIELDS:
             return self._replace_body(encode(app_fields.without_app_fields(body)))
         if field.endswith(source_hashes.FIELD):
             return self._replace_body(encode(source_hashes.without_source_hashes(body)))
