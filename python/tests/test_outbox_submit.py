@@ -182,6 +182,48 @@ def test_an_option_that_needs_the_order_of_commits_is_refused_in_an_app_and_warn
     assert warning.startswith(f'echo: unique.on_conflict: "{choice}" can cancel the task of a later commit')
 
 
+# A field, the options that a node just accepts, and those that it refuses.
+AT_THE_LIMITS = [
+    ("payload", {"text": "x" * (2**20 - 11)}, {"text": "x" * (2**20 - 10)}),
+    ("retry.max_attempts", {"max_attempts": 1000}, {"max_attempts": 1001}),
+    ("priority", {"priority": -5.0}, {"priority": "5"}),
+    ("title", {"title": "é" * 128}, {"title": "é" * 129}),
+    ("queue", {"queue": "a b"}, {"queue": "a\nb"}),
+    ("labels.url", {"labels": {"url": "\n" * 256}}, {"labels": {"url": "x" * 257}}),
+    ("labels.key", {"labels": {"k" * 128: ""}}, {"labels": {"": "a"}}),
+    ("worker_selector.os", {"worker_selector": {"os": "x" * 256}}, {"worker_selector": {"os": "x" * 257}}),
+    ("required_capabilities[0]", {"required_capabilities": ["x" * 128]}, {"required_capabilities": ["x" * 129]}),
+    ("limits", {"limits": list("abcdefgh")}, {"limits": list("abcdefghi")}),
+    ("timeouts.run_ms", {"run_timeout": "3650d"}, {"run_timeout": "3651d"}),
+    ("unique.key", {"unique": "1"}, {"unique": {"lasting": "always"}}),
+    ("unique.lasting", {"unique": {"key": "2", "lasting": "ALWAYS"}}, {"unique": {"key": "2", "lasting": "ever"}}),
+    ("unique.lasts", {}, {"unique": {"key": "3", "lasts": "always"}}),
+    ("cache", {}, {"cache": True}),
+]
+
+
+def test_an_app_refuses_before_the_commit_what_a_node_would_refuse(hive_server, tmp_path):
+    database = Database("sqlite", tmp_path)
+
+    @Hive("shop", edition=2027).task
+    def publish(text: str) -> None: ...
+
+    def call_of(text="", **options):
+        return publish.with_options(**options), text
+
+    for field, accepted, refused in AT_THE_LIMITS:
+        function, text = call_of(**refused)
+        with pytest.raises(InvalidArgumentError):
+            function.submit(text)
+        with database.transaction() as connection:
+            with pytest.raises(InvalidArgumentError) as raised:
+                outbox.submit(connection, function, text)
+            assert raised.value.field == field
+            outbox.submit(connection, *call_of(**accepted))
+    assert outbox.Relay(database.url).drain() == len(AT_THE_LIMITS)
+    assert database.counts() == (0, 0)
+
+
 def test_a_transaction_can_turn_its_notification_off(tmp_path):
     database = Database("postgresql", tmp_path)
     with psycopg.connect(database.url, autocommit=True) as connection:

@@ -146,12 +146,20 @@ def test_a_database_without_an_outbox_sends_at_the_commit(worker, monkeypatch, c
     assert kept.return_value == kept.id
 
 
+@pytest.mark.parametrize("inner", ["default", "other"])
+def test_a_payload_over_the_limit_is_refused_before_the_commit(node, inner):
+    with transaction.atomic(), transaction.atomic(inner), pytest.raises(hive.InvalidArgumentError, match="payload"):
+        tasks.echo.enqueue("x" * 2**20)
+    assert (outbox.status().waiting, sent()) == (0, [])
+
+
 def test_a_task_that_the_node_refuses_has_failed(node):
     with transaction.atomic():
-        result = tasks.echo.enqueue("x" * 2**20)
+        result = tasks.echo.enqueue()
+    hive.get_client().create_task("other", idempotency_key=result.id)
     assert (relay(), status_of(result)) == (0, "FAILED")
     assert result.errors[0].exception_class is outbox.SetAsideError
-    assert "payload" in result.errors[0].traceback
+    assert "already_exists" in result.errors[0].traceback
 
 
 def test_a_context_variable_does_not_reach_the_next_task(worker):

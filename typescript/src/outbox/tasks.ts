@@ -15,11 +15,11 @@ import { type Client, clientOf } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import type * as Api from "../generated/api.js";
 import { isPool, type Queryable, rowsOf } from "./database.js";
+import { checkRequest } from "./spec_check.js";
 import { checkKey, REQUEST_BYTES_MAX } from "./table.js";
 
 const KEY_LABEL = "hive.outbox";
 const LABELS_MAX = 32;
-const LABEL_BYTES_MAX = 256;
 const DELAY_DAYS_MAX = 3650;
 const DAY_MS = 86_400_000;
 // pg_notify() returns void, which some ORMs cannot read.
@@ -53,12 +53,6 @@ function startOf({ delay_ms, not_before_at }: Api.TaskSpec, nowMs: number): stri
   return new Date(Math.max(nowMs + delay_ms, not_before_at ? Date.parse(not_before_at) : 0)).toISOString();
 }
 
-function checkLabel(value: unknown, field: string): void {
-  const sent: unknown = Object(value).toJSON?.() ?? value;
-  if (typeof sent !== "string") throw invalid(field, `must be a string, got a value of the type ${typeof sent}`);
-  if (Buffer.byteLength(sent) > LABEL_BYTES_MAX) throw invalid(field, `must be at most ${LABEL_BYTES_MAX} bytes`);
-}
-
 function requestOf(task: TaskRef, spec: Api.TaskSpec, key: string, nowMs: number): string {
   const labels = { ...spec.labels, [KEY_LABEL]: key };
   const allLabels = Object.entries({ ...spec.context_labels, ...labels });
@@ -70,10 +64,10 @@ function requestOf(task: TaskRef, spec: Api.TaskSpec, key: string, nowMs: number
     if (value === null || ["number", "bigint", "boolean"].includes(typeof value)) {
       throw invalid(`labels.${name}`, `must be a string, got ${value}`);
     }
-    if (hasEdition(task) && value !== undefined) checkLabel(value, `labels.${name}`);
   }
   const start = { delay_ms: undefined, not_before_at: startOf(spec, nowMs) };
   const request = stringify({ ...spec, ...start, idempotency_key: key, labels }, "options");
+  if (hasEdition(task)) checkRequest(request);
   if (Buffer.byteLength(request) <= REQUEST_BYTES_MAX) return request;
   throw invalid("payload", "is larger than the outbox's limit of 16 MiB", "store the data elsewhere, and pass its id");
 }

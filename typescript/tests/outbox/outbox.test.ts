@@ -73,6 +73,33 @@ describe("submit", () => {
     await expect(transaction((db) => outbox.submit(db, ship, undefined))).rejects.toThrow("labels.user: must be a");
   });
 
+  test.each([
+    ["priority", 1, { priority: "5" }],
+    ["retry.max_attempts", 1, { maxAttempts: 1001 }],
+    ["title", 1, { title: "é".repeat(129) }],
+    ["queue", 1, { queue: "a\nb" }],
+    ["labels.key", 1, { labels: { "": "a" } }],
+    ["limits", 1, { limits: [..."abcdefghi"] }],
+    ["limits[0].units", 1, { limits: ["db=1000001"] }],
+    ["unique.key", 1, { unique: { lasting: "always" } }],
+    ["unique.lasting", 1, { unique: { key: "7", lasting: "ever" } }],
+    ["payload", "x".repeat((1 << 20) - 1), {}],
+    ["payload", new Uint8Array((1 << 20) + 1), {}],
+  ])("an app's %s that a node refuses is refused before the commit", async (field, input, options) => {
+    const ship = newApp().task<unknown>("ship");
+    await expect(ship.submit(input, options as never)).rejects.toMatchObject({ code: "invalid_argument" });
+    await transaction((db) => expect(outbox.submit(db, ship, input, options as never)).rejects.toMatchObject({ field }));
+    expect(await rows()).toEqual([]);
+  });
+
+  test("an app's row at the limits is relayed", async () => {
+    const ship = newApp().task<unknown>("ship", { maxAttempts: 1000, title: "é".repeat(128), limits: [..."abcdefgh"] });
+    for (const input of ["x".repeat((1 << 20) - 2), new Uint8Array(1 << 20)])
+      await transaction((db) => outbox.submit(db, ship, input));
+    await drain();
+    expect(await rows()).toEqual([]);
+  });
+
   test("a directly submitted task is not found by its idempotency key", async () => {
     await double.submit(1, { idempotencyKey: "direct" });
     await expect(outbox.find(pool, "direct")).rejects.toMatchObject({ code: "not_found" });
@@ -142,7 +169,7 @@ describe("submit", () => {
         ["payload", () => outbox.submit(db, "any", "x".repeat(16 << 20))],
         ["labels", () => outbox.submit(db, double, 1, { labels })],
         ["labels.user", () => outbox.submit(db, double, 1, { labels: { user: 7 as never } })],
-        ["labels.url", () => outbox.submit(db, app.task("hooked"))],
+        ["context_labels.url", () => outbox.submit(db, app.task("hooked"))],
         ["delay", () => outbox.submit(db, double, 1, { delay: "4000d" })],
         ["idempotencyKey", () => outbox.submit(db, double, 1, { idempotencyKey: "é".repeat(65) })],
         ["key", () => outbox.find(db, "a\0")],

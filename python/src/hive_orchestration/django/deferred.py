@@ -16,9 +16,11 @@ from typing import Any, NamedTuple
 
 from django.db import connections, transaction
 
+from ..messages.exchange import encode
 from ..messages.specs import Spec
 from ..outbox import submitting
 from ..outbox.connections import Sql, execute
+from ..outbox.spec_check import check_request
 from ..outbox.table import KEY_LABEL
 from .calls import snapshot
 from .relaying import outbox_aliases
@@ -73,6 +75,7 @@ def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) ->
     if home and len(aliases) == 1:
         deliver()
     else:  # with several transactions, a row in one of them could be relayed before the others commit
+        check_request(encode(spec))
         countdown = _uncommitted[key] = _Countdown(spec, deliver, len(aliases))
         for alias in aliases:
             transaction.on_commit(countdown.note_commit, using=alias)

@@ -15,8 +15,9 @@ from ..base.time_limit import time_limit
 from ..client.creating import Creation
 from ..client.submit_timeout import or_default
 from ..errors import InvalidArgumentError
-from ..messages.specs import Spec, check_label_values
+from ..messages.specs import Spec
 from .connections import Sql, execute, execute_async
+from .spec_check import check_request
 from .table import KEY_BYTES_MAX, KEY_LABEL, REQUEST_BYTES_MAX, now_ms
 
 if TYPE_CHECKING:
@@ -108,12 +109,14 @@ def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, st
     # A node that needs room first purges tasks whose keys look generated. The prefix makes this one count as chosen.
     key = checked_key(chosen_key or f"outbox-{secrets.token_hex(16)}", "idempotency_key")
     labels = spec.get("labels", {})
-    _check_labels({**spec.get("context_labels", {}), **labels}, has_edition)
+    _check_labels({**spec.get("context_labels", {}), **labels})
     spec.update(idempotency_key=key, labels={**labels, KEY_LABEL: key})
     if has_edition and "unique" in spec:
         spec["keeps_merged_key"] = True
     _make_start_absolute(spec)
     request = Creation(spec).spec
+    if has_edition:
+        check_request(request)
     if len(request) > REQUEST_BYTES_MAX:
         raise InvalidArgumentError(
             f"makes a request of {len(request)} bytes, and the outbox takes at most {REQUEST_BYTES_MAX}",
@@ -123,13 +126,11 @@ def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, st
     return key, request.decode()
 
 
-def _check_labels(labels: dict[str, object], has_edition: bool) -> None:
+def _check_labels(labels: dict[str, object]) -> None:
     if KEY_LABEL in labels or len(labels) > _LABELS_MAX:
         raise InvalidArgumentError(
             f"can have at most {_LABELS_MAX} entries, and none named {KEY_LABEL}, which the outbox adds", field="labels"
         )
-    if has_edition:
-        check_label_values(labels)
 
 
 def _check_on_conflict(spec: Spec, has_edition: bool) -> None:

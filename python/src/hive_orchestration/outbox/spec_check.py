@@ -1,0 +1,82 @@
+"""Refuses a request before the commit if a node would refuse one of its fields afterwards."""
+
+from __future__ import annotations
+
+import base64
+import json
+import math
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from ..errors import InvalidArgumentError
+from ..messages.exchange import encode
+from .spec_rules import SPEC_RULES
+
+Rule = Mapping[str, Any]
+
+_MAP_KEY: Rule = {"type": "name", "min": 1, "max": 128}
+_CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f]")
+
+
+def check_request(request: bytes) -> None:
+    """Raises InvalidArgumentError, which names the field as a node does."""
+    spec = json.loads(request)
+    if spec.get("content_type") == "application/octet-stream":
+        spec["payload"] = base64.b64decode(spec["payload"]["base64"])
+    _check_message(spec, SPEC_RULES["TaskSpec"], "")
+
+
+def _check_message(message: dict[str, Any], rules: Mapping[str, Rule], prefix: str) -> None:
+    for name, rule in rules.items():
+        if message.get(name) is not None or rule.get("min", 0) > 0:
+            _check(message.get(name), rule, prefix + name)
+    if unknown := message.keys() - rules.keys():
+        raise InvalidArgumentError("is not a field of a task outside a plan", field=prefix + min(unknown))
+
+
+def _check(value: Any, rule: Rule, field: str) -> None:
+    def require(fits: bool, wanted: str) -> None:
+        if not fits:
+            raise InvalidArgumentError(f"must be {wanted}, got {value!r:.200}", field=field)
+
+    kind = rule["type"]
+    if kind == "json":
+        size = len(value if isinstance(value, bytes) else encode(value))
+        _check_size(size, " bytes", rule, field, "store the data elsewhere, and pass its id")
+    elif kind == "boolean":
+        require(isinstance(value, bool), "True or False")
+    elif kind == "integer":
+        require(type(value) in (int, float) and value == int(value), "an integer")
+        _check_size(value, "", rule, field)
+    elif kind == "choice":
+        require(isinstance(value, str) and value.lower() in rule["choices"], f"one of {', '.join(rule['choices'])}")
+    elif kind in ("string", "name"):
+        require(isinstance(value, str), "a string")
+        require(kind == "string" or not _CONTROL_CHARACTER.search(value), "a string without control characters")
+        _check_size(len(value.encode()), " bytes", rule, field)
+    elif kind in SPEC_RULES:
+        require(isinstance(value, dict), "a dict")
+        _check_message(value, SPEC_RULES[kind], f"{field}.")
+    else:
+        container = list if kind == "array" else dict
+        require(isinstance(value, container), f"a {container.__name__}")
+        _check_entries(value, rule, field)
+
+
+def _check_entries(entries: list[Any] | dict[str, Any], rule: Rule, field: str) -> None:
+    _check_size(len(entries), " entries", rule, field)
+    if isinstance(entries, list):
+        for index, value in enumerate(entries):
+            _check(value, rule["items"], f"{field}[{index}]")
+    else:
+        for key, value in entries.items():
+            _check(key, _MAP_KEY, f"{field}.key")
+            _check(value, rule["items"], f"{field}.{key}")
+
+
+def _check_size(size: float, unit: str, rule: Rule, field: str, next_step: str = "") -> None:
+    if size < rule.get("min", -math.inf):
+        raise InvalidArgumentError(f"must be at least {rule['min']}{unit}, got {size}", field=field)
+    if size > rule.get("max", math.inf):
+        raise InvalidArgumentError(f"must be at most {rule['max']}{unit}, got {size}", field=field, next_step=next_step)
