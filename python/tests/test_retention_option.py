@@ -106,6 +106,9 @@ def test_results_that_were_purged_unread_are_an_error(hive_server):
     function = app.task(invert)
     with app:
         array = wait_first([function.with_options(items=[4, 5]).submit()], SECONDS)
+    array.ended.item_counts.update(total=3, completed=3)  # the node purges a large array in parts
+    with pytest.raises(NotFoundError, match="was purged before all of its results were read"):
+        array.result()
     app.client.delete_task(array.task_id)
     eventually(lambda: not app.client.list_tasks(), "the items are purged")
     for handle in (array, function.handle(array.task_id)):

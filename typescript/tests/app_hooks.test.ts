@@ -4,7 +4,7 @@ import type { Handle } from "hive-orchestration";
 import { expect, onTestFinished, test } from "vitest";
 import { collect, launch, newApp, pathOf, sharedNode } from "./scene.js";
 
-const { client, url } = await sharedNode();
+const { client, server } = await sharedNode();
 
 function newStorage(): AsyncLocalStorage<string> {
   const storage = new AsyncLocalStorage<string>();
@@ -31,7 +31,7 @@ test("no task or failure hook sees the AsyncLocalStorage values of another, or o
 });
 
 test("no task sees the values of the request that has first imported the package", async () => {
-  const { lines } = launch(url, process.execPath, [pathOf("programs/lazy_import.js")]);
+  const { lines } = launch(server.url, process.execPath, [pathOf("programs/lazy_import.js")]);
   await expect.poll(() => lines).toEqual(["nobody Ada"]);
 });
 

@@ -72,13 +72,12 @@ test("an app's handle remembers its result after a purge, unless it has purged t
   await expect(own.result()).rejects.toThrow("retention");
 });
 
-test("an array that is purged before its items are read is an error", async () => {
+test("an array that has lost some items to a purge gives an error, and no gaps", async () => {
   const app = newApp();
   const array = await app.task("double", (value: number) => 2 * value).submitArray([2, 3]);
   await app.start();
   const ended = await array.ended();
+  Object.assign(ended.items ?? {}, { total: 3, completed: 3 }); // the node purges a large array in parts
   vi.spyOn(array, "ended").mockResolvedValue(ended);
-  await array.purge();
-  await expect.poll(() => collect(client.listTasks({ type: ended.spec.type }))).toEqual([]);
   await expect(array.result()).rejects.toThrow("was purged before all of its results were read");
 });

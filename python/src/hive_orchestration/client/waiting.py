@@ -151,7 +151,7 @@ def item_results(array: Task, empty: Any = None) -> Steps[List[Any]]:
         token = page.get("next_page_token", "")
         if not token:
             break
-    if unread > 0:
+    if unread > 0:  # the node purges a large array in parts
         raise NotFoundError(
             f"{array.id} was purged before all of its results were read", next_step="give it a longer retention"
         )
