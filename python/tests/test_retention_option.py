@@ -1,11 +1,20 @@
 """The option ``retention`` of task functions and queues."""
 
+import asyncio
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import FailedPreconditionError, Hive, InvalidArgumentError, NotFoundError, task, wait_all, wait_first
+from hive_orchestration import (
+    FailedPreconditionError,
+    Hive,
+    InvalidArgumentError,
+    NotFoundError,
+    task,
+    wait_all,
+    wait_first,
+)
 from hive_orchestration.client import waiting
 
 
@@ -99,6 +108,21 @@ def test_wait_all_asks_for_every_task_while_the_first_ones_keep_ending(hive_serv
     with app:
         assert wait_all(handles, SECONDS) == [1, 0.5, 0.25, 0.2]
     assert asked[:4] == [handle.task_id for handle in handles]
+
+
+def test_awaited_handles_take_turns_when_all_polls_are_full(hive_server, monkeypatch):
+    for name, value in (("_TASKS_MAX", 1), ("_POLLS_MAX", 1), ("_WAIT_SECONDS", 0.05)):
+        monkeypatch.setattr(waiting, name, value)
+    app = Hive("shop", edition=2027)
+    function = app.task(invert)
+    handles = function.with_options(delay="1h").submit(1), function.submit(2)
+
+    async def first_result():
+        waits = [asyncio.create_task(handle.result_async(SECONDS)) for handle in handles]
+        return await waits[1]
+
+    with app:
+        assert asyncio.run(first_result()) == 0.5
 
 
 def test_results_that_were_purged_unread_are_an_error(hive_server):

@@ -65,7 +65,7 @@ def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path, 
     with app:
         handles = ship.submit(), plan.submit(), released.submit(), database.call(outbox.find, key, ship)
         assert [handle.result(SECONDS) for handle in handles] == ["acme"] * 4
-    app.workflow("order")(lambda ctx: None).keyed("17").signal("paid")
+    app.workflow("order")(lambda ctx: ctx.signal("paid")).keyed("17").signal("paid")
     assert [caplog.text.count(consequence) for consequence in app_fields.FIELDS.values()] == [1] * 4
     for call in (lambda: ship.find("17"), ship.with_options(retention="1h").submit):
         with pytest.raises(InvalidArgumentError, match=r"needs release 1\.3\.0"):

@@ -36,7 +36,8 @@ def rule_of(field: dict[str, Any], schemas: dict[str, Any]) -> Rule:
         return {"type": "choice", "choices": schemas[name]["enum"]} if "enum" in schemas[name] else {"type": name}
     rule = {"type": field.get("type", "json")}
     for bound, keywords in BOUNDS.items():
-        rule.update({bound: field[keyword] for keyword in keywords if keyword in field})
+        for keyword in field.keys() & keywords:
+            rule[bound] = field[keyword]
     if items := field.get("items") or field.get("additionalProperties"):
         rule["items"] = rule_of(items, schemas)
     return rule

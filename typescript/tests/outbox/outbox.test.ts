@@ -88,7 +88,9 @@ describe("submit", () => {
   ])("an app's %s that a node refuses is refused before the commit", async (field, input, options) => {
     const ship = newApp().task<unknown>("ship");
     await expect(ship.submit(input, options as never)).rejects.toMatchObject({ code: "invalid_argument" });
-    await transaction((db) => expect(outbox.submit(db, ship, input, options as never)).rejects.toMatchObject({ field }));
+    await transaction((db) =>
+      expect(outbox.submit(db, ship, input, options as never)).rejects.toMatchObject({ field }),
+    );
     expect(await rows()).toEqual([]);
   });
 
