@@ -497,6 +497,10 @@ export interface components {
             name_by?: string;
             /** @description For a step: up to 16 array steps that it needs. It gets the items and names of the first, and each item reads its earlier items as `steps.NAME.item`. */
             items_of: string[];
+            /** @description For a step whose items are records: up to 16 columns. Records with the same values in them become one item, which has those columns and the list `rows`. Without `name_by`, the first column names the item. */
+            group_by: string[];
+            /** @description Up to 16 columns that sort the rows of each group. Ties are sorted by their files' names, then by their values. */
+            order_by: string[];
         };
         /** @description The units of a concurrency or rate limit that a task holds while a worker has it. The task waits until all units that it needs are free. */
         LimitUse: {
@@ -583,6 +587,14 @@ export interface components {
             /** @description Output only. It is a large folder, which is listed in parts. */
             readonly has_parts: boolean;
         };
+        /**
+         * @description How hive notices a change to an external input: a path on a shared disk or a URL, which steps read themselves.
+         *
+         *     - `metadata`: By its size and modification time, or its ETag and version.
+         *     - `content`: By a hash of its content, which each run reads in full.
+         * @enum {string}
+         */
+        Fingerprint: "metadata" | "content";
         /** @description A file or folder that the worker puts in place before it runs the task. */
         FileInput: {
             /** @description Where to put it, relative to the task's folder. */
@@ -591,6 +603,14 @@ export interface components {
             file?: components["schemas"]["FileRef"];
             /** @description For a step: a template that gives the file when the step becomes ready. */
             source?: string;
+            /** @description For a step: `path` is empty, and each file that `source` gives goes into the task's folder under its own name. */
+            keeps_name: boolean;
+            /** @description Output only. The node has added this input for a file in a list or in the command. */
+            readonly is_derived: boolean;
+            /** @description For a step that runs a command, instead of `file`: the absolute path or the URL of an external input. The worker puts a symbolic link to it at `path`. */
+            external?: string;
+            /** @description With `external`: how a change is noticed. Default: `metadata`. */
+            fingerprint?: components["schemas"]["Fingerprint"];
         };
         /** @description A file or folder that the worker stores after it has run the task. */
         OutputSpec: {
@@ -759,7 +779,7 @@ export interface components {
             context_labels: {
                 [key: string]: string;
             };
-            /** @description If the unique key returns an existing task, the idempotency key leads to that task from then on. */
+            /** @description If the unique key returns an existing task, the idempotency key leads to that task from then on. A task keeps its newest 1,000 such keys. */
             keeps_merged_key: boolean;
         };
         /**
@@ -1123,6 +1143,8 @@ export interface components {
             receiver_task_id?: string;
             /** @description For an approval in a GetJournal response: names exactly this question, also after a restart or retry. */
             id?: string;
+            /** @description For a marker: it holds values for replays, such as defaults, and is no `changed`. */
+            is_memo: boolean;
         };
         /** @description The answer to a JournalRecord. */
         JournalAnswer: {
@@ -1152,6 +1174,8 @@ export interface components {
              * @description Replaces the assignment's `attempts_left`, because new work in the journal resets the count of failures. Not set until all members run release 1.2.0 or later.
              */
             attempts_left: number;
+            /** @description With a warning: true if its cause does not keep the work from starting. */
+            can_start?: boolean;
         };
         /**
          * @description The worker's next step.
@@ -1529,6 +1553,12 @@ export interface components {
             has_other_source: boolean;
             /** @description True if a need was retried after the lookup and has another outcome. The result is then not stored. */
             has_changed_needs: boolean;
+            /** @description In a plan with `has_hermetic_cache`: the variables that the step does not get, because its key does not cover them. */
+            withheld_variables: string[];
+            /** @description An external input of the step that has no fingerprint. The result is then not stored. */
+            unverified_input?: string;
+            /** @description An external input that had changed when the command ended. The result is then not stored. */
+            changed_input?: string;
         };
         /** @description The part of one pool that an attempt has been given. */
         ResourceShare: {
@@ -1881,6 +1911,8 @@ export interface components {
             worker_version?: string;
             /** @description The latest try of a workflow's step that failed and was to be repeated. */
             failed_try?: components["schemas"]["PastAttempt"];
+            /** @description True during the backoff of a failed attempt, or of a suspended workflow's step. */
+            is_retrying: boolean;
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -1890,6 +1922,8 @@ export interface components {
             file?: components["schemas"]["FileRef"];
             /** @description For an array: why `file` is not set. */
             gather_error?: string;
+            /** @description Output only. For an output of a plan: the file's own name, if it has one. */
+            readonly file_name?: string;
         };
         /** @description What a task returned. */
         TaskResult: {
@@ -2025,7 +2059,7 @@ export interface components {
             version?: string;
             /** @description Only tasks whose function has recorded or suspended. */
             has_journal: boolean;
-            /** @description Only tasks that are in their state for one of these reasons. */
+            /** @description Only tasks that are in their state for one of these reasons. `retry_backoff` includes the backoff of a step. */
             reasons: components["schemas"]["Reason"][];
             /** @description Only tasks with a recent attempt whose error contains this text of up to 256 bytes, ignoring ASCII case. */
             error_contains?: string;
@@ -3525,6 +3559,11 @@ export interface components {
             readonly changed: number;
             /**
              * Format: uint64
+             * @description Output only. The number of items affected in the arrays among those tasks.
+             */
+            readonly changed_items: number;
+            /**
+             * Format: uint64
              * @description Output only. The number of tasks that could not be changed.
              */
             readonly refused: number;
@@ -3686,6 +3725,21 @@ export interface components {
              * @description When an attempt last failed.
              */
             last_failed_at?: string;
+            /**
+             * Format: uint64
+             * @description The number of running attempts that have far exceeded its longest run time.
+             */
+            hanging: number;
+            /**
+             * Format: int64
+             * @description With `hanging`: how long the oldest of them has been running.
+             */
+            hanging_ms: number;
+            /**
+             * Format: int64
+             * @description With `hanging`: the longest run time in the history.
+             */
+            longest_run_ms: number;
         };
         /** @description The task types that have had attempts in the last day, or have tasks that wait for a retry. */
         GetTypeStatsResponse: {
@@ -3701,8 +3755,6 @@ export interface components {
              * @description The node's time.
              */
             now_at: string;
-            /** @description True if too many tasks are scheduled to count, so `retrying` is a lower bound. */
-            is_retrying_partial: boolean;
         };
         /** @description The options of a task type that a worker runs as a workflow. A run keeps those of its first record until it restarts. */
         WorkflowType: {
@@ -4254,6 +4306,8 @@ export interface components {
             type?: components["schemas"]["ParameterColumnType"];
             /** @description True if a record may leave the field out. Its value is then null. */
             is_optional: boolean;
+            /** @description For strings: if set, the values are external inputs, as for a parameter. */
+            external?: components["schemas"]["Fingerprint"];
         };
         /** @description A parameter of a plan. Its values are JSON. */
         PlanParameter: {
@@ -4285,6 +4339,8 @@ export interface components {
             is_secret: boolean;
             /** @description For a list of records, such as a sample sheet: the fields that each record must have. It may have others. */
             columns: components["schemas"]["ParameterColumn"][];
+            /** @description For strings: if set, the value is an external input, which is an absolute path or a URL. Cache keys cover its fingerprint. */
+            external?: components["schemas"]["Fingerprint"];
         };
         /** @description A plan document that several steps can share. */
         NamedPlan: {
@@ -4346,6 +4402,10 @@ export interface components {
             no_cache: string[];
             /** @description Shell code runs in bash and stops at its first failing command, values in it are literal, and warnings about wrong results are errors. Each sub-plan's own document decides this for its steps. */
             is_strict: boolean;
+            /** @description Each command runs in a folder of its own, and fails if it uses an unset variable or reads truncated output. Comparing text with a number or a boolean is an error, `foreach` skips hidden files, and a step that could run without one of its needs must have a `trigger`. Sub-plans that are written in place inherit this, and others must be strict. Needs `is_strict`. */
+            has_guarded_steps: boolean;
+            /** @description A cached step gets only what its key covers. Sub-plans that are written in place inherit this. Needs `has_guarded_steps`. */
+            has_hermetic_cache: boolean;
         };
         /**
          * @description Submits a plan.
@@ -4565,6 +4625,10 @@ export interface components {
             is_strict: boolean;
             /** @description The scope of its submitter, if that had one. All work that the plan starts must lie in it. */
             scope?: components["schemas"]["TaskScope"];
+            /** @description As in the plan's document. */
+            has_guarded_steps: boolean;
+            /** @description As in the plan's document. */
+            has_hermetic_cache: boolean;
         };
         /**
          * @description The state of a plan. The final states are completed, failed and canceled.
@@ -4589,6 +4653,10 @@ export interface components {
              */
             count: number;
         };
+        /** @description Internal. The fingerprints that one step has taken. They never change. */
+        FingerprintList: Record<string, never>;
+        /** @description Internal. Where a plan finds the fingerprints of its external inputs. */
+        PlanFingerprints: Record<string, never>;
         /** @description The current state of a plan. */
         PlanStatus: {
             /** @description The plan's state. */
@@ -5389,6 +5457,8 @@ export interface components {
             run_timeouts?: components["schemas"]["Timeouts"];
             /** @description The scope of the caller who set it, if that had one. All its runs must lie in it. */
             scope?: components["schemas"]["TaskScope"];
+            /** @description True if its pause was made with `is_automatic`. */
+            is_paused_automatically: boolean;
         };
         /** @description Creates tasks or plans at set times. */
         Schedule: {
@@ -5431,8 +5501,8 @@ export interface components {
             next_count?: number;
             /** @description Add `runs` and `step_names`, up to 100,000 cells (runs times names). */
             with_steps?: boolean;
-            /** @description Add `declared_digests`. */
-            with_declarations?: boolean;
+            /** @description The digest of a declaration in code, as workers list it in their labels `hive.schedules.N`. Adds `is_declared`. */
+            declaration?: string;
         };
         /** @description A plan that was started from a definition. */
         DefinitionRun: {
@@ -5475,8 +5545,8 @@ export interface components {
             runs: components["schemas"]["DefinitionRun"][];
             /** @description With steps: the steps of the newest run, then those that only older runs have. */
             step_names: string[];
-            /** @description For a schedule that code declares: the digests of the declarations that live workers have, at most 100. */
-            declared_digests: string[];
+            /** @description With `declaration`: whether a live worker has that declaration. */
+            is_declared?: boolean;
         };
         /** @description Reads a page of schedules. */
         ListSchedulesRequest: {
@@ -5511,8 +5581,8 @@ export interface components {
             name?: string;
             /** @description The reason, for people. */
             message?: string;
-            /** @description The request fails with `failed_precondition` unless the schedule is paused for this reason. An empty text expects a schedule that is not paused. Refused until all members run release 1.3.0 or later. */
-            expected_pause_text?: string;
+            /** @description Marks a pause that a program will end by itself. It leaves a paused schedule as it is, and any other pause replaces it. Refused until all members run release 1.3.0 or later. */
+            is_automatic?: boolean;
         };
         /** @description The paused schedule. */
         PauseScheduleResponse: {
@@ -5523,8 +5593,8 @@ export interface components {
         ResumeScheduleRequest: {
             /** @description Leave this out of the body, because the path gives it. */
             name?: string;
-            /** @description The request fails with `failed_precondition` unless the schedule is paused for this reason. Refused until all members run release 1.3.0 or later. */
-            expected_pause_text?: string;
+            /** @description Ends only an automatic pause, and leaves any other as it is. Refused until all members run release 1.3.0 or later. */
+            is_automatic?: boolean;
         };
         /** @description The resumed schedule. */
         ResumeScheduleResponse: {
@@ -7132,6 +7202,8 @@ export interface components {
             failures: number;
             /** @description True if the node has replaced the payload's markers. Whatever still looks like a marker is then data. */
             is_payload_resolved?: boolean;
+            /** @description For a cached step: variables such as HIVE_ITEM_INDEX that its key does not cover. Keep their values from the task. */
+            withheld_variables: string[];
         };
         /**
          * @description A worker that runs tasks over HTTP. Without `slots`, it has one.
@@ -7489,6 +7561,8 @@ export interface components {
             is_shielded?: boolean;
             /** @description The entry undoes earlier ones. */
             undo?: components["schemas"]["JournalUndo"];
+            /** @description With `is_marker`: the step holds values for replays, and no call asks for it. */
+            is_memo?: boolean;
         };
         /** @description Ends an attempt until entries have closed. The task is blocked meanwhile, and holds no worker. */
         JournalSuspension: {
@@ -7608,6 +7682,11 @@ export interface components {
             usage?: components["schemas"]["ResourceUsage"];
             /** @description The hash of the source of the worker's function. If the task has `cache.source_hash`, set it in every `completed`, `record`, `suspended` and `restarted` report. Otherwise the result is not stored in the cache. */
             source_hash?: string;
+            /**
+             * Format: uint64
+             * @description With the last report of an attempt: how long it ran, rounded up. Default: the time since its first report. Over HTTP, set it only if the assignment's `journal_level` is at least 22.
+             */
+            ran_ms?: number;
         };
         /** @description A worker's reports on its tasks. */
         SessionReports: {
@@ -7690,6 +7769,7 @@ export type UniqueOnConflict = components['schemas']['UniqueOnConflict'];
 export type Unique = components['schemas']['Unique'];
 export type ScheduledTime = components['schemas']['ScheduledTime'];
 export type FileRef = components['schemas']['FileRef'];
+export type Fingerprint = components['schemas']['Fingerprint'];
 export type FileInput = components['schemas']['FileInput'];
 export type OutputSpec = components['schemas']['OutputSpec'];
 export type CachePolicy = components['schemas']['CachePolicy'];
@@ -7892,6 +7972,8 @@ export type LargeArgument = components['schemas']['LargeArgument'];
 export type PlanSpec = components['schemas']['PlanSpec'];
 export type PlanState = components['schemas']['PlanState'];
 export type SignatureCount = components['schemas']['SignatureCount'];
+export type FingerprintList = components['schemas']['FingerprintList'];
+export type PlanFingerprints = components['schemas']['PlanFingerprints'];
 export type PlanStatus = components['schemas']['PlanStatus'];
 export type Plan = components['schemas']['Plan'];
 export type StepView = components['schemas']['StepView'];

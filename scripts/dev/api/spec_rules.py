@@ -26,7 +26,7 @@ FURTHER_RULES: dict[str, Rule] = {
     "TaskSpec.worker_selector": {"items": LABEL_VALUE},
     "Unique.key": NAME,
 }
-ONLY_FOR_STEPS = {"TaskSpec.cache", "FanOut.items_of"}
+ONLY_FOR_STEPS = {"TaskSpec.cache", "FanOut.group_by", "FanOut.items_of", "FanOut.order_by"}
 BOUNDS = {"min": ("minimum", "minLength"), "max": ("maximum", "maxLength", "maxItems", "maxProperties")}
 
 

@@ -40,6 +40,7 @@ export const SPEC_RULES = {
     "retention": {"type": "Retention"},
     "context_labels": {"type": "object", "max": 32, "items": {"type": "string", "max": 256}},
     "keeps_merged_key": {"type": "boolean"},
+    "checked_inputs": {"type": "string"},
   },
   "RetryPolicy": {
     "max_attempts": {"type": "integer", "min": 0, "max": 1000},
@@ -101,6 +102,10 @@ export const SPEC_RULES = {
     "path": {"type": "string"},
     "file": {"type": "FileRef"},
     "source": {"type": "string"},
+    "keeps_name": {"type": "boolean"},
+    "is_derived": {"type": "boolean"},
+    "external": {"type": "string"},
+    "fingerprint": {"type": "choice", "choices": ["metadata", "content"]},
   },
   "OutputSpec": {
     "name": {"type": "string"},
