@@ -94,6 +94,11 @@ def places(api):
     def fresh_task(value):
         return is_accepted(api, "PATCH", f"/tasks/{api.ask('CreateTasks', {'type': 't'})['task_id']}", value)
 
+    def with_groups(fan_out):
+        row = dict.fromkeys([*fan_out["group_by"], *fan_out.get("order_by", ())], "a")
+        step = {"name": "groups", "task": {"type": "t", "fan_out": {**fan_out, "items": [row]}}}
+        return post("/plans")({"document": {"steps": [step]}})
+
     def after_arrays(fan_out):
         names = fan_out["items_of"]
         steps = [{"name": name, "task": {"type": "t", "fan_out": {"items": [1]}}} for name in names]
@@ -135,6 +140,8 @@ def places(api):
             "Retention": ({}, inside(task, "retention")),
             "FanOut": ({"range_first": 1, "range_last": 2}, inside(task, "fan_out")),
             "FanOut.items_of": ({}, after_arrays),
+            "FanOut.group_by": ({}, with_groups),
+            "FanOut.order_by": ({"group_by": ["sample"]}, with_groups),
             "Axis": ({"name": "a", "values": [1]}, inside(({}, inside(task, "fan_out")), "axes", is_list=True)),
             "LimitUse": ({"name": "unset"}, inside(task, "limits", is_list=True)),
             "Fairness": ({"key": "k"}, inside(task, "fairness")),

@@ -20,7 +20,7 @@ TRACE = f"00-{TRACE_ID}-b7ad6b7169203331-01"
 TIME = "2100-01-02T03:04:05.000Z"
 
 SET_BY_THE_NODE = ("plan_id", "step_index", "made_for", "required_worker_id", "preferred_worker_id")
-SET_BY_THE_NODE += ("retry.has_default_attempts",)
+SET_BY_THE_NODE += ("retry.has_default_attempts", "checked_inputs")
 # These only keep how a plan file spelled its numbers, such as 007.
 SPELLINGS = ("fan_out.range_digits", "fan_out.number_spellings")
 # These need stored files, or a plan: see test_files.py, test_file_values.py and test_step_cache.py.
@@ -29,7 +29,7 @@ OF_FILES = ("files.", "input_files.", "outputs.", "cache.")
 OF_FUNCTIONS = ("type_module", "unique.is_type_checked", "unique.keeps_signals", "retry.fallback_attempts")
 OF_FUNCTIONS += ("context_labels", "keeps_merged_key")
 # These need an earlier step, or follow from other fields: see pipelines/test_python_pipelines.py.
-OF_PIPELINES = ("fan_out.items_of", "worker_features")
+OF_PIPELINES = ("fan_out.items_of", "fan_out.group_by", "fan_out.order_by", "worker_features")
 # A step shares these with its plan.
 OF_THE_PLAN = ("idempotency_key", "unique", "retention")
 

@@ -207,7 +207,7 @@ function outputSpecs(outputs: NonNullable<TaskOptions["outputs"]>): Api.OutputSp
   });
 }
 
-type SetByTheNode = "plan_id" | "step_index" | "made_for" | "required_worker_id" | "preferred_worker_id";
+type SetByTheNode = "plan_id" | "step_index" | "made_for" | `${"required" | "preferred"}_worker_id` | "checked_inputs";
 type SetByCallers = "type" | "payload" | "files" | "fan_out" | "cache" | "context_labels" | "keeps_merged_key";
 type WithoutOption = "stage" | "annotations" | "trace_state" | "type_module" | "worker_features";
 /** Every other field is required, so the compiler reports a new field of the schema that has no option. */
