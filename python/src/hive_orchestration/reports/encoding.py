@@ -50,8 +50,8 @@ class Report:
         """A copy with other values in these fields."""
         return Report(**{**vars(self), **fields})
 
-    def encode(self, name: str) -> bytes:
-        """The JSON of this report for the attempt ``name``. Raises as :func:`to_json`."""
+    def encode(self, name: str, ran_ms: int = 0) -> bytes:
+        """The JSON of this report for the attempt ``name``, with its run time if given. Raises as :func:`to_json`."""
         if not self.result:
             body = to_json(self.body) if self.body else b"{}"
         elif self.body:
@@ -61,6 +61,8 @@ class Report:
         more = _more_members({"journal": self.journal, "usage": self.usage}) if self.journal or self.usage else b""
         if self.source_hash:
             more += _more_members({"source_hash": self.source_hash})
+        if ran_ms:
+            more += b',"ran_ms":%d' % ran_ms
         return b'{%b,"%b":%b%b}' % (name.encode(), self.kind.encode(), body, more)
 
     def pack(self) -> tuple[Any, ...]:

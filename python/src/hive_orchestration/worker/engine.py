@@ -344,7 +344,7 @@ class Engine:
             report = imposed.replace(usage=report.usage)
         elif report.kind == "suspended":
             report = run.node_link().cache_entries(report)
-        self._outbox.put_quietly(Queued(run, "end", report.encode(run.name), None, report))
+        self._outbox.put_quietly(Queued(run, "end", report.encode(run.name, run.ran_ms()), None, report))
         if is_idle:
             self._sender.send_here(keep=1)
         else:

@@ -48,6 +48,7 @@ DEFAULT_ATTEMPTS = 3  # the node's default
 LEASE_POLL_SECONDS = 0.02
 STOPS = (TaskStoppedError, asyncio.CancelledError)
 _SWALLOWED: Any = object()
+_RUN_TIME_LEVEL = 22
 
 # Why a task is asked to stop.
 CANCELED = "canceled"  # by the node, for any reason
@@ -630,6 +631,12 @@ class Run(Context):
     def note_begun(self) -> None:
         """A slot has taken the attempt."""
         self.began_at = time.monotonic()
+
+    def ran_ms(self) -> int:
+        """The run time for the last report, rounded up. 0 if the attempt has not begun, or a node is too old for it."""
+        if not self.began_at or self._assignment.get("journal_level", 0) < _RUN_TIME_LEVEL:
+            return 0
+        return int((time.monotonic() - self.began_at) * 1000) + 1
 
     def note_lost(self) -> None:
         """A new session of the worker has not kept the attempt."""
