@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 #include <string_view>
+#include <thread>
 #include <utility>
 
 namespace hive::metrics {
@@ -131,9 +132,14 @@ void activity::read(std::size_t count, std::int64_t now_unix_ms,
   }
 }
 
-type_activity activity::types() {
-  const std::lock_guard lock(mutex_);
-  return types_;
+v1::GetTypeStatsResponse activity::read_types(const v1::GetTypeStatsRequest& request, std::int64_t now_unix_ms,
+                                              const live_attempts& live) {
+  std::unique_lock lock(mutex_);
+  return types_.read(request, now_unix_ms, live, [&lock] {
+    lock.unlock();
+    std::this_thread::yield();  // the mutex is not fair
+    lock.lock();
+  });
 }
 
 void activity::series::save(std::ostream& out) const {

@@ -30,8 +30,9 @@ class activity {
   /// included, except before the first event.
   void read(std::size_t count, std::int64_t now_unix_ms, google::protobuf::RepeatedPtrField<v1::ActivityPeriod>& to,
             std::chrono::milliseconds length = period);
-  /// A copy of the history of each task type, so that events wait only for the copying.
-  type_activity types();
+  /// See type_activity::read(). Events wait for the sums of one type at a time.
+  v1::GetTypeStatsResponse read_types(const v1::GetTypeStatsRequest& request, std::int64_t now_unix_ms,
+                                      const live_attempts& live);
 
   /// The whole history as text; empty before the first event.
   std::string save();

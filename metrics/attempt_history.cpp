@@ -56,11 +56,25 @@ void attempt_history::add(const v1::TaskEvent& event, std::int64_t unix_ms) {
     newest.waits.add(event.wait_ms());
   } else if (event.is_attempt_failed()) {
     ++newest.failed;
-    last_failed_unix_ms_ = unix_ms;
+    note_failure({event.task_id(), unix_ms});
   } else {
     newest.runs.add(event.ran_ms());
     if (event.state() == v1::TASK_STATE_COMPLETED) ++newest.completed;
   }
+}
+
+void attempt_history::note_failure(failed_task task) {
+  const std::uint64_t id = task.id;
+  for (failed_task& one : failed_tasks_) {  // moves the others back, up to this task's earlier place
+    std::swap(one, task);
+    if (task.id == id) return;
+  }
+}
+
+std::optional<std::int64_t> attempt_history::longest_run_ms(std::uint64_t runs_min) const {
+  duration_counts runs;
+  for (const span& one : spans_) runs.add(one.runs);
+  return runs.total() < runs_min ? std::nullopt : std::optional{runs.percentile_ms(100)};
 }
 
 void attempt_history::merge_old_spans(std::int64_t now_unix_ms) {
@@ -98,7 +112,7 @@ std::int64_t attempt_history::extend_back(std::int64_t from_unix_ms, std::int64_
   std::uint64_t failed = 0;
   const auto last = std::make_reverse_iterator(first_from(to_unix_ms));
   for (auto one = last; one != spans_.rend() && one->begin_unix_ms >= limit_unix_ms; ++one) {
-    if (one->begin_unix_ms < begin && is_enough(runs, failed)) break;
+    if (one->begin_unix_ms < begin && is_enough(runs, have_several_failed(begin) ? failed : 0)) break;
     begin = std::min(begin, one->begin_unix_ms);
     runs += one->runs.total();
     failed += one->failed;
@@ -135,7 +149,8 @@ v1::TypeFigures attempt_history::sum(std::int64_t from_unix_ms, std::int64_t to_
 
 void attempt_history::save(std::ostream& out) const {
   versions_.save(out);
-  out << last_failed_unix_ms_ << ' ' << spans_.size() << '\n';
+  for (const failed_task& one : failed_tasks_) out << one.id << ' ' << one.unix_ms << ' ';
+  out << spans_.size() << '\n';
   for (const span& one : spans_) {
     out << one.begin_unix_ms << ' ' << one.completed << ' ' << one.failed;
     one.waits.save(out);
@@ -146,7 +161,9 @@ void attempt_history::save(std::ostream& out) const {
 
 bool attempt_history::load(std::istream& in) {
   std::size_t count = 0;
-  if (!versions_.load(in) || !(in >> last_failed_unix_ms_ >> count)) return false;
+  if (!versions_.load(in)) return false;
+  for (failed_task& one : failed_tasks_) in >> one.id >> one.unix_ms;
+  if (!(in >> count)) return false;
   for (; count > 0; --count) {
     span one;
     in >> one.begin_unix_ms >> one.completed >> one.failed;

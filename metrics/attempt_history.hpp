@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <iosfwd>
 #include <optional>
@@ -28,7 +29,8 @@ class attempt_history {
 
   /// The counts and percentiles of the spans that begin in [from, to).
   [[nodiscard]] v1::TypeFigures sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const;
-  /// Moves the start of [from, to) back until `is_enough`, but not beyond `limit`.
+  /// Moves the start of [from, to) back until `is_enough`, but not beyond `limit`. Failures count only once
+  /// have_several_failed().
   [[nodiscard]] std::int64_t extend_back(std::int64_t from_unix_ms, std::int64_t to_unix_ms, std::int64_t limit_unix_ms,
                                          sample_test is_enough) const;
   /// Moves the end of [from, to) forward to the start of a span, so that the period has `runs_min` run times. Not set
@@ -40,7 +42,13 @@ class attempt_history {
   /// When the newest span began; 0 if there is none.
   [[nodiscard]] std::int64_t last_unix_ms() const { return spans_.empty() ? 0 : spans_.back().begin_unix_ms; }
   /// 0 if no attempt has failed.
-  [[nodiscard]] std::int64_t last_failed_unix_ms() const { return last_failed_unix_ms_; }
+  [[nodiscard]] std::int64_t last_failed_unix_ms() const { return failed_tasks_.front().unix_ms; }
+  /// Whether at least three different tasks have failed an attempt from this time on.
+  [[nodiscard]] bool have_several_failed(std::int64_t from_unix_ms) const {
+    return failed_tasks_.back().unix_ms >= from_unix_ms;
+  }
+  /// Not set if the history has fewer than `runs_min` run times.
+  [[nodiscard]] std::optional<std::int64_t> longest_run_ms(std::uint64_t runs_min) const;
   [[nodiscard]] const version_marks& versions() const { return versions_; }
 
   void save(std::ostream& out) const;
@@ -58,12 +66,18 @@ class attempt_history {
     duration_counts runs;   // of the attempts that ended without failing
   };
 
+  struct failed_task {
+    std::uint64_t id = 0;
+    std::int64_t unix_ms = 0;  // of its latest failure
+  };
+
+  void note_failure(failed_task task);
   [[nodiscard]] std::vector<span>::const_iterator first_from(std::int64_t unix_ms) const;
   void merge_old_spans(std::int64_t now_unix_ms);
 
   std::vector<span> spans_;  // oldest first
   version_marks versions_;
-  std::int64_t last_failed_unix_ms_ = 0;
+  std::array<failed_task, 3> failed_tasks_{};  // the different tasks that failed last, newest first
 };
 
 }  // namespace hive::metrics

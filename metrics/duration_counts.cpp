@@ -22,15 +22,17 @@ std::uint64_t end_of_bucket(std::size_t bucket) {
   return bucket == 0 ? 0 : static_cast<std::uint64_t>(std::pow(bucket_growth, static_cast<double>(bucket - 1)));
 }
 
-void duration_counts::add_to(std::size_t bucket, std::uint64_t count) {
-  auto at = std::find_if(entries_.begin(), entries_.end(), [bucket](const entry& one) { return one.bucket >= bucket; });
-  if (at == entries_.end() || at->bucket != bucket)
-    at = entries_.insert(at, entry{static_cast<std::uint32_t>(bucket), 0});
-  at->count = static_cast<std::uint32_t>(std::min<std::uint64_t>(at->count + count, UINT32_MAX));
+std::size_t duration_counts::add_to(std::size_t bucket, std::uint64_t count, std::size_t at) {
+  while (at < entries_.size() && entries_[at].bucket < bucket) ++at;
+  if (at == entries_.size() || entries_[at].bucket != bucket)
+    entries_.insert(entries_.begin() + static_cast<std::ptrdiff_t>(at), entry{static_cast<std::uint32_t>(bucket), 0});
+  entries_[at].count = static_cast<std::uint32_t>(std::min<std::uint64_t>(entries_[at].count + count, UINT32_MAX));
+  return at;
 }
 
 void duration_counts::add(const duration_counts& other) {
-  for (const entry& one : other.entries_) add_to(one.bucket, one.count);
+  std::size_t at = 0;
+  for (const entry& one : other.entries_) at = add_to(one.bucket, one.count, at);
 }
 
 std::uint64_t duration_counts::total() const {

@@ -33,7 +33,8 @@ class duration_counts {
     std::uint32_t count = 0;  // stops at its maximum
   };
 
-  void add_to(std::size_t bucket, std::uint64_t count);
+  /// Searches from the entry `at` on, and returns the index of the bucket's entry.
+  std::size_t add_to(std::size_t bucket, std::uint64_t count, std::size_t at = 0);
 
   std::vector<entry> entries_;  // by bucket
 };

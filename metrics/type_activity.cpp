@@ -26,15 +26,16 @@ constexpr std::size_t listed_types_max = tracked_types_max + names::types_max;
 constexpr std::uint64_t judged_attempts_min = 5;
 constexpr std::uint64_t baseline_runs_min = 10;
 constexpr std::uint64_t judged_p95_runs_min = 100;
-constexpr std::uint64_t all_failed_attempts_min = 3;
 constexpr std::uint64_t failing_percent_min = 20;
 constexpr std::int64_t slower_factor_min = 3;
 constexpr std::int64_t slower_ms_min = 100;
+constexpr std::int64_t hanging_ms_min = 10'000;
 
 std::uint64_t runs_in(const v1::TypeFigures& figures) { return figures.attempts_ended() - figures.attempts_failed(); }
 
+/// `failed` is 0 unless several tasks have failed; see attempt_history::have_several_failed().
 bool fails_often(std::uint64_t runs, std::uint64_t failed) {
-  if (runs == 0) return failed >= all_failed_attempts_min;
+  if (runs == 0) return failed != 0;
   return failed >= judged_attempts_min && failed * 100 >= (runs + failed) * failing_percent_min;
 }
 
@@ -53,6 +54,27 @@ bool is_slower(const v1::TypeFigures& current, const v1::TypeFigures& previous) 
          (runs >= judged_p95_runs_min && has_grown(current.run_p95_ms(), previous.run_p95_ms()));
 }
 
+/// An attempt's age is a lower bound of its run time. Percentiles would miss a hang, which takes only a few attempts to
+/// fill all slots, so each attempt is compared with the longest one that has ended.
+void note_hanging(const attempt_history& history, const std::vector<std::int64_t>& started_unix_ms,
+                  std::int64_t now_unix_ms, v1::TypeStats& stats) {
+  const auto longest_ms = history.longest_run_ms(judged_attempts_min);
+  if (!longest_ms) return;
+  for (const std::int64_t started : started_unix_ms) {
+    const std::int64_t age_ms = now_unix_ms - started;
+    if (age_ms < hanging_ms_min || !has_grown(age_ms, *longest_ms)) continue;
+    stats.set_hanging(stats.hanging() + 1);
+    stats.set_hanging_ms(std::max(stats.hanging_ms(), age_ms));
+    stats.set_longest_run_ms(*longest_ms);
+  }
+}
+
+/// Such an attempt is neither a success nor a failure. Its run time would make a hang look normal.
+bool is_interrupted(const v1::TaskEvent& event) {
+  return event.state() == v1::TASK_STATE_CANCELED || event.reason() == v1::REASON_LEASE_RETURNED ||
+         event.reason() == v1::REASON_UPDATED_BY_CLIENT;
+}
+
 bool has_attempts(const v1::TypeFigures& figures) { return figures.started() != 0 || figures.attempts_ended() != 0; }
 
 /// Rounded down to a step of the history.
@@ -66,7 +88,8 @@ std::int64_t begin_of_period(std::int64_t end_unix_ms, std::int64_t period_ms) {
 void type_activity::add(const v1::TaskEvent& event, std::int64_t unix_ms) {
   if (first_unix_ms_ == 0) first_unix_ms_ = unix_ms;
   last_unix_ms_ = std::max(last_unix_ms_, unix_ms);  // under overload, events can overtake each other
-  if (event.has_ran_ms() || event.is_attempt_failed() || std::string_view{event.name()} == "task.leased")
+  const bool has_outcome = event.is_attempt_failed() || (event.has_ran_ms() && !is_interrupted(event));
+  if (has_outcome || std::string_view{event.name()} == "task.leased")
     history_of(event.type(), event.is_attempt_failed()).add(event, last_unix_ms_);
 }
 
@@ -126,7 +149,8 @@ v1::TypeStats type_activity::describe(const attempt_history& history, const v1::
                                       std::int64_t now_unix_ms) const {
   const std::int64_t end = now_unix_ms + 1;
   v1::TypeStats stats = compare(history, request.period_ms(), now_unix_ms);
-  stats.set_is_failing(fails_often(runs_in(stats.current()), stats.current().attempts_failed()));
+  stats.set_is_failing(history.have_several_failed(stats.current().begin_unix_ms()) &&
+                       fails_often(runs_in(stats.current()), stats.current().attempts_failed()));
   stats.set_is_slower(is_slower(stats.current(), stats.previous()));
   stats.set_last_failed_unix_ms(history.last_failed_unix_ms());
   for (const version_marks::mark& one : history.versions().all()) {
@@ -150,24 +174,36 @@ v1::TypeStats type_activity::describe(const attempt_history& history, const v1::
   return stats;
 }
 
+std::vector<std::string> type_activity::listed_types(const live_attempts& live) const {
+  std::vector<std::string> listed;
+  listed.reserve(types_.size());
+  for (const auto& [type, history] : types_) listed.push_back(type);
+  for (const auto& [type, count] : live.retrying) {
+    if (listed.size() < listed_types_max && !types_.contains(type)) listed.push_back(type);
+  }
+  std::ranges::sort(listed);
+  return listed;
+}
+
 v1::GetTypeStatsResponse type_activity::read(const v1::GetTypeStatsRequest& request, std::int64_t now_unix_ms,
-                                             const std::map<std::string, std::uint64_t>& retrying) const {
-  const std::int64_t now = std::max(now_unix_ms, last_unix_ms_);
-  std::map<std::string, v1::TypeStats> listed;
-  const auto list = [&](const std::string& type, const attempt_history& history) {
-    const bool is_wanted = request.type().empty() || request.type() == type;
-    if (!is_wanted || listed.size() == listed_types_max) return;
+                                             const live_attempts& live,
+                                             const std::function<void()>& between_types) const {
+  const attempt_history empty;
+  v1::GetTypeStatsResponse response;
+  std::int64_t now = std::max(now_unix_ms, last_unix_ms_);
+  for (const std::string& type : request.type().empty() ? listed_types(live) : std::vector{request.type()}) {
+    const auto tracked = types_.find(type);
+    const attempt_history& history = tracked == types_.end() ? empty : tracked->second;
     v1::TypeStats stats = describe(history, request, now);
     stats.set_type(type);
-    if (const auto found = retrying.find(type); found != retrying.end()) stats.set_retrying(found->second);
-    if (has_attempts(stats.current()) || stats.retrying() != 0) listed.emplace(type, std::move(stats));
-  };
-  for (const auto& [type, history] : types_) list(type, history);
-  for (const auto& [type, count] : retrying) {
-    if (!types_.contains(type)) list(type, attempt_history{});
+    if (const auto found = live.retrying.find(type); found != live.retrying.end()) stats.set_retrying(found->second);
+    if (const auto found = live.started_unix_ms.find(type); found != live.started_unix_ms.end())
+      note_hanging(history, found->second, now, stats);
+    if (has_attempts(stats.current()) || stats.retrying() != 0 || stats.hanging() != 0)
+      *response.add_types() = std::move(stats);
+    between_types();
+    now = std::max(now, last_unix_ms_);
   }
-  v1::GetTypeStatsResponse response;
-  for (auto& [type, stats] : listed) *response.add_types() = std::move(stats);
   response.set_untracked_attempts(untracked_.sum(begin_of_period(now, request.period_ms()), now + 1).started());
   response.set_now_unix_ms(now);
   return response;

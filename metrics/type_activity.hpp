@@ -1,15 +1,23 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <iosfwd>
 #include <map>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "hive/v1/api.pb.h"
 #include "metrics/attempt_history.hpp"
 
 namespace hive::metrics {
+
+/// The present state of each task type, which events alone do not tell.
+struct live_attempts {
+  std::map<std::string, std::uint64_t> retrying;                     // the number of tasks that wait for a retry
+  std::map<std::string, std::vector<std::int64_t>> started_unix_ms;  // of the running attempts
+};
 
 /// The part of `activity` that is kept by task type, for names::types_max types and as many more that fail. Not
 /// thread-safe.
@@ -21,9 +29,10 @@ class type_activity {
   /// Call it for every event that the node emits about a task. It counts attempts, and steps' failed tries.
   void add(const v1::TaskEvent& event, std::int64_t unix_ms);
 
-  /// The request's period must be set and in range. `retrying` has the number of tasks that wait for a retry, by type.
+  /// The request's period must be set and in range. Events may be added during `between_types`.
   [[nodiscard]] v1::GetTypeStatsResponse read(const v1::GetTypeStatsRequest& request, std::int64_t now_unix_ms,
-                                              const std::map<std::string, std::uint64_t>& retrying) const;
+                                              const live_attempts& live,
+                                              const std::function<void()>& between_types) const;
 
   void save(std::ostream& out) const;
   /// Reads what save() wrote. False if the text has another form, which leaves this object partly filled.
@@ -31,6 +40,7 @@ class type_activity {
 
  private:
   attempt_history& history_of(const std::string& type, bool has_failed);
+  [[nodiscard]] std::vector<std::string> listed_types(const live_attempts& live) const;
   [[nodiscard]] v1::TypeFigures figures_of(const attempt_history& history, std::int64_t from_unix_ms,
                                            std::int64_t to_unix_ms) const;
   [[nodiscard]] v1::TypeStats compare(const attempt_history& history, std::int64_t period_ms,

@@ -2,7 +2,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/tasks/task_manager.hpp"
 #include "core/validation/text_rules.hpp"
-#include "core/views/retrying_tasks.hpp"
+#include "core/views/live_attempts.hpp"
 #include "metrics/activity.hpp"
 
 namespace hive {
@@ -16,10 +16,9 @@ result<v1::GetTypeStatsResponse> read_type_stats(const service_context& node, co
   if (request.period_ms() < period_ms_min || request.period_ms() > period_ms_max)
     return core::out_of_range("period_ms", request.period_ms(), period_ms_min, period_ms_max);
   if (const auto checked = core::check_text(request.type(), type_bytes_max, "type"); !checked) return checked.failure();
-  const core::retrying_tasks retrying = core::count_retrying_tasks(tables);
-  const auto types = node.probe != nullptr ? node.probe->history().types() : metrics::type_activity{};
-  v1::GetTypeStatsResponse response = types.read(request, log_now_unix_ms(node), retrying.by_type);
-  return response;
+  const metrics::live_attempts live{core::count_retrying_tasks(tables), core::read_attempt_starts(tables)};
+  if (node.probe == nullptr) return metrics::activity{}.read_types(request, log_now_unix_ms(node), live);
+  return node.probe->history().read_types(request, log_now_unix_ms(node), live);
 }
 
 }  // namespace

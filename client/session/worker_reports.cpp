@@ -104,6 +104,7 @@ void worker_session::report_end(const running_task_ptr& task, task_outcome outco
   const bool has_stopped = std::holds_alternative<task_canceled>(outcome.value());
   auto body = end_report(*task, std::move(outcome));
   if (const durable::replayer* journal = task->journal) journal->amend(body, has_stopped);
+  body.set_ran_ms(static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(run_time).count()));
   {
     lock_type lock(mutex_);
     note_run_time(lock, run_time);

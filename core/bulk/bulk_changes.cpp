@@ -21,6 +21,7 @@
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/validation/worker_versions.hpp"
+#include "core/views/array_views.hpp"
 
 namespace hive::core {
 namespace {
@@ -234,6 +235,22 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
   return change.is_dry_run() ? try_task(on, change, id, status) : change_task(on, change, id, status);
 }
 
+/// How many items the change affects if the task is an array. Call it before the change.
+std::uint32_t count_affected_items(const context& on, const v1::BulkChange& change, const v1::TaskStatus& status) {
+  const auto items = on.has(feature::checked_dry_runs) ? views::read_item_counts(on.tables, status) : std::nullopt;
+  if (!items) return 0;
+  switch (change.action()) {
+    case v1::BulkChange::ACTION_CANCEL:
+      return items->waiting() + items->under_way();
+    case v1::BulkChange::ACTION_RETRY:
+      return items->waiting() + items->failed() + items->canceled();
+    case v1::BulkChange::ACTION_PURGE:
+      return items->total();
+    default:
+      return items->waiting();
+  }
+}
+
 /// Refusals are counted together if they have the same code: the same error for the same kind of task, with the same
 /// state of the task or its plan in the way.
 std::string refusal_code(const context& on, const v1::BulkChange& change, const v1::TaskStatus& status,
@@ -291,11 +308,13 @@ void go_on(context& on, v1::BulkChange& change) {
     const auto status = load_status(on, id);
     if (!status) continue;  // one of the others has taken it along
     const working_on next{on, asked.action() == v1::BulkChange::ACTION_CANCEL ? id : task_id{}};
+    const std::uint32_t items = count_affected_items(on, asked, *status);
     const v1::Outcome outcome = change_or_try(on, asked, id, *status);
     // An item that the retry of its array is about to start.
     if (outcome.is_replay() && asked.action() == v1::BulkChange::ACTION_RETRY) continue;
     if (is_ok(outcome.status())) {
       change.set_changed(change.changed() + 1);
+      change.set_changed_items(change.changed_items() + items);
     } else {
       const v1::Status& why = outcome.status();
       note_refusal(change, id, hive_text(on, why.message(), refusal_code(on, asked, *status, why)));
@@ -374,6 +393,7 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
   change.set_is_stopped(false);
   change.set_looked_at(0);
   change.set_changed(0);
+  if (on.has(feature::checked_dry_runs)) change.clear_changed_items();
   change.set_refused(0);
   change.clear_refusals();
   if (on.has_level_20()) {

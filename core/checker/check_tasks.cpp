@@ -114,6 +114,7 @@ void check_spec(const task_subject& on) {
   const auto signature = read_signature(on.run.tables, on.status.signature_id());
   on.expect(signature.has_value(), "its signature does not exist");
   if (!signature) return;
+  if (on.status.is_retrying()) ++on.run.counted[retrying_counter(signature->type())];
   on.expect(signature->type() == on.spec.type() &&
                 is_same_list(signature->required_capabilities(), on.spec.required_capabilities()) &&
                 is_same_labels(signature->worker_selector(), on.spec.worker_selector()),

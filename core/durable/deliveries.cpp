@@ -15,6 +15,7 @@
 #include "core/records/ask_rows.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/runs/seeds.hpp"
+#include "core/state/attempt_end.hpp"
 #include "core/state/task_state.hpp"
 #include "core/state/within_scope.hpp"
 #include "core/tasks/backoff.hpp"
@@ -296,6 +297,7 @@ void deliver_delayed_message(context& on, task_id id, v1::TaskStatus& status) {
   if (!may_take_later(on, sent.failure(), task_id{delayed.receiver_task_id()}, delayed.unique_key()))
     return finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_UNDELIVERABLE, why});
   status.set_reason(v1::REASON_RETRY_BACKOFF);
+  mark_retrying(on, status);
   set_reason_text(status, why.cut(on.state.limits.reason_text_bytes_max));
   status.set_due_unix_ms(due_after(on.now, backoff_ms({}, on.state.limits, status.failures(), id, 0)));
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);

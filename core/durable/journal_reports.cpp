@@ -96,10 +96,10 @@ void note_cache(const open_journal& journal, std::uint32_t number) {
   cached.set_number(number);
 }
 
-/// Such an attempt is no success, and the event of the step's try has reported the failure already.
+/// A function runs its steps itself, so it suspends for one only during its backoff.
 bool suspends_for_retry(const v1::TaskStatus& status, const v1::JournalSuspension& suspension) {
   const auto is_step = [](const v1::JournalKey& one) { return one.kind() == v1::JournalKey::KIND_STEP; };
-  return status.failed_try().attempt() == status.attempt() && std::ranges::any_of(suspension.awaited(), is_step);
+  return status.has_failed_try() && std::ranges::any_of(suspension.awaited(), is_step);
 }
 
 void suspend(const open_journal& journal, const v1::JournalSuspension& suspension) {
@@ -110,7 +110,11 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
   journal.summary().set_needed(needed);
   journal.summary().set_first_new_number(std::min(suspension.seen_number(), journal.summary().last_number()) + 1);
   emit_task(journal.on, "task.suspended", journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});
-  if (!suspends_for_retry(journal.status, suspension)) mark_attempt_end(journal.on, journal.status);
+  const bool is_for_retry = suspends_for_retry(journal.status, suspension);
+  // Such an attempt is no success, and the event of the step's try has reported the failure already.
+  const bool has_failed = is_for_retry && journal.status.failed_try().attempt() == journal.status.attempt();
+  if (!has_failed) mark_attempt_end(journal.on, journal.status);
+  if (is_for_retry && !journal.status.journal().has_parking()) mark_retrying(journal.on, journal.status);
   if (needed == 0 || must_hear_of_drain(journal)) {
     wake(journal);
   } else if (is_cancel_pending(journal.status)) {

@@ -189,7 +189,7 @@ void note_failed_try(const open_journal& journal, const v1::JournalEntry& step) 
   failed.set_reason(v1::REASON_HANDLER_ERROR);
   set_text(failed, user_text(step.message()).cut(text_bytes_max));
   failed.set_worker_version(journal.status.worker_version());
-  failed.set_error_group(views::error_grouping{on.tables}.group_of_try(journal.status, step));
+  views::error_grouping{on.tables}.mark_failed_try(journal.status, step);
 }
 
 void record_step(const open_journal& journal, const v1::JournalRecord& record, v1::JournalEntry& entry,

@@ -16,6 +16,7 @@ namespace hive::core::views {
 namespace {
 
 constexpr std::size_t id_digits = 16;
+constexpr int first_failures_max = 8;
 constexpr std::array<std::string_view, 7> telling_words = {"code", "status", "signal", "errno",
                                                            "exit", "http",   "error"};
 
@@ -30,6 +31,19 @@ bool is_of_word(char character) {
 bool is_telling(std::string_view word) {
   return std::any_of(telling_words.begin(), telling_words.end(),
                      [word](std::string_view one) { return word.size() == one.size() && contains_text(word, one); });
+}
+
+/// Replaces each UUID by the nil UUID. Otherwise a part without a digit, such as "badb", would count as a word.
+std::string mask_uuids(std::string message) {
+  constexpr std::string_view nil = "00000000-0000-0000-0000-000000000000";
+  const auto fits = [](char character, char form) {
+    if (form == '-') return character == '-';
+    return is_digit(character) || (character >= 'a' && character <= 'f') || (character >= 'A' && character <= 'F');
+  };
+  auto at = message.begin();
+  while ((at = std::search(at, message.end(), nil.begin(), nil.end(), fits)) != message.end())
+    at = std::copy(nil.begin(), nil.end(), at);
+  return message;
 }
 
 /// A message on its way to its pattern.
@@ -117,6 +131,17 @@ std::string latest_traceback(const v1::TaskStatus& status) {
   return status.error().attempt() == status.attempt() ? status.error().traceback() : std::string{};
 }
 
+/// Past attempts and the failed try are overwritten, so they cannot tell when an error began.
+void note_first_failure(v1::TaskStatus& status, const v1::PastAttempt& failed) {
+  auto& firsts = *status.mutable_first_failures();
+  const auto is_same = [&](const v1::FirstFailure& one) { return one.error_group() == failed.error_group(); };
+  if (std::any_of(firsts.begin(), firsts.end(), is_same)) return;
+  if (firsts.size() == first_failures_max) firsts.DeleteSubrange(0, 1);
+  v1::FirstFailure& first = *firsts.Add();
+  first.set_error_group(failed.error_group());
+  first.set_unix_ms(failed.ended_unix_ms());
+}
+
 }  // namespace
 
 std::string error_pattern(std::string_view message) { return pattern_writer{message}.write(); }
@@ -163,10 +188,13 @@ void error_grouping::mark_past_attempt(v1::TaskStatus& status) {
   if (status.past_attempts().empty() || !has_feature(tables_, feature::attempt_filters)) return;
   v1::PastAttempt& past = *status.mutable_past_attempts()->rbegin();
   past.set_error_group(hash_failure(status, past.reason(), reason_text_of(status), latest_traceback(status)));
+  note_first_failure(status, past);
 }
 
-std::string error_grouping::group_of_try(const v1::TaskStatus& status, const v1::JournalEntry& step) {
-  return hash_failure(status, v1::REASON_HANDLER_ERROR, user_text(step.message()), step.error().traceback());
+void error_grouping::mark_failed_try(v1::TaskStatus& status, const v1::JournalEntry& step) {
+  v1::PastAttempt& failed = *status.mutable_failed_try();
+  failed.set_error_group(hash_failure(status, failed.reason(), user_text(step.message()), step.error().traceback()));
+  note_first_failure(status, failed);
 }
 
 std::string error_grouping::hash_failure(const v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
@@ -174,9 +202,11 @@ std::string error_grouping::hash_failure(const v1::TaskStatus& status, v1::Reaso
   content_hash hash;
   hash.add(type_of(status));
   hash.add(std::to_string(reason));
-  hash.add(error_pattern(text.user_part()));
+  const bool has_origins = has_feature(tables_, feature::error_origins);
+  const std::string message{text.user_part()};
+  hash.add(error_pattern(has_origins ? mask_uuids(message) : message));
   if (text.code()) hash.add(error_pattern(*text.code()));
-  if (!traceback.empty() && has_feature(tables_, feature::error_origins)) {
+  if (!traceback.empty() && has_origins) {
     if (const std::string origin = error_origin(traceback); !origin.empty()) hash.add(origin);
   }
   return to_hex(hash.value(), id_digits);

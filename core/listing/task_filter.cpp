@@ -47,8 +47,10 @@ bool has_run_on(const v1::TaskStatus& status, const std::string& version) {
 }
 
 bool passes_attempt_filters(const v1::ListTasksRequest& request, const v1::TaskStatus& status) {
-  const auto& reasons = request.reasons();
-  if (!reasons.empty() && std::find(reasons.begin(), reasons.end(), status.reason()) == reasons.end()) return false;
+  const auto applies = [&](int reason) {
+    return reason == status.reason() || (reason == v1::REASON_RETRY_BACKOFF && status.is_retrying());
+  };
+  if (!request.reasons().empty() && std::ranges::none_of(request.reasons(), applies)) return false;
   if (status.failures() + (status.has_failed_try() ? 1U : 0U) < request.min_failures()) return false;
   if (!request.ran_on_version().empty() && !has_run_on(status, request.ran_on_version())) return false;
   return request.error_contains().empty() || has_error_text(status, request.error_contains());

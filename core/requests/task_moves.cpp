@@ -196,7 +196,8 @@ std::string describe(const context& on, const v1::MoveTask& command) {
 
 bool is_part_in_backoff(const context& on, const v1::TaskStatus& status) {
   return on.has(feature::hurried_steps) && (status.plan_id() != 0 || is_item(status)) &&
-         status.state() == v1::TASK_STATE_SCHEDULED && status.reason() == v1::REASON_RETRY_BACKOFF;
+         (status.is_retrying() ||
+          (status.state() == v1::TASK_STATE_SCHEDULED && status.reason() == v1::REASON_RETRY_BACKOFF));
 }
 
 std::optional<error> check_task_move(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {

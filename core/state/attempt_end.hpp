@@ -26,4 +26,12 @@ inline void mark_attempt_end(context& on, const v1::TaskStatus& status) {
   if (!status.worker_version().empty()) event.set_worker_version(status.worker_version());
 }
 
+/// Does not store. Counts the task among those that wait for a retry, until its next transition.
+inline void mark_retrying(context& on, v1::TaskStatus& status) {
+  if (!on.has(feature::retry_counts)) return;
+  count_task(on, status, -1);
+  status.set_is_retrying(true);
+  count_task(on, status, 1);
+}
+
 }  // namespace hive::core

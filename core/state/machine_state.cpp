@@ -213,6 +213,7 @@ void count_task(context& on, const v1::TaskStatus& status, std::int64_t delta) {
   const auto state = static_cast<std::size_t>(status.state());
   if (state >= task_state_count) throw table_error(errc::data_loss, "a task has an unknown state");
   on.state.counters.add(*signature.by_state[state], delta);
+  if (status.is_retrying()) on.state.counters.add(retrying_counter(signature.record.type()), delta);
 }
 
 void count_plan(context& on, v1::PlanState state, std::int64_t delta) {

@@ -66,8 +66,13 @@ std::string_view event_name(v1::TaskState state) {
   }
 }
 
-std::int64_t run_time(const context& on, const v1::TaskStatus& status) {
-  return status.started_unix_ms() == 0 ? 0 : on.now - status.started_unix_ms();
+/// Workers delay the report of a start, and leave it out for a short attempt, so only they know its exact run time.
+std::int64_t run_time(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (status.started_unix_ms() == 0) return 0;
+  const bool is_reported = on.report != nullptr && on.report->ran_ms() != 0 && on.report->task_id() == id.value;
+  if (!is_reported || !on.has(feature::reported_run_times)) return on.now - status.started_unix_ms();
+  const auto leased_ms = static_cast<std::uint64_t>(on.now - status.leased_unix_ms());
+  return static_cast<std::int64_t>(std::min<std::uint64_t>(on.report->ran_ms(), leased_ms));
 }
 
 /// The lease is about to end, although the worker may still run the attempt.
@@ -187,7 +192,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (is_held(from) && !is_held(to) && !is_final(to) && reason != v1::REASON_SUSPENDED)
     keep_attempt(on, status, on.now, reason, text);
   if (!is_held(to) && !is_final(to)) status.set_worker_id(0);
-  if (from == v1::TASK_STATE_RUNNING) status.set_ran_ms(run_time(on, status));
+  if (from == v1::TASK_STATE_RUNNING) status.set_ran_ms(run_time(on, id, status));
   if (!is_held(to)) status.clear_timeout_reason();
   if (on.has_level_20()) status.set_updated_unix_ms(on.now);
   if (is_final(from) && !is_final(to) && on.has_level_20()) {
@@ -202,6 +207,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   status.set_reason(reason);
   set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
   status.set_due_unix_ms(0);
+  status.clear_is_retrying();
   if (!keeps_lease) put_index(on, id, status);
   count_task(on, status, 1);
   if (status.has_limits()) update_kept_units(on, id, status, from, was_keeping);
@@ -316,7 +322,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   }
   emit_task(on, event_name(how.state), id, status,
             {.message = reason_text_of(status),
-             .wait_ms = was_held ? run_time(on, status) : 0,
+             .wait_ms = was_held ? run_time(on, id, status) : 0,
              .total_ms = on.now - status.created_unix_ms()});
   if (was_on_worker) mark_attempt_end(on, status);
   if (status.plan_id() == 0 && !is_item(status) && !status.is_sub_plan()) {
@@ -427,7 +433,7 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
     return fail_or_stall(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_RETURNED_TOO_OFTEN, why});
   }
   if (!is_pausing) return requeue_task(on, id, status, v1::REASON_LEASE_RETURNED, text);
-  const std::int64_t run_ms = run_time(on, status);
+  const std::int64_t run_ms = run_time(on, id, status);
   transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_LEASE_RETURNED, text);
   status.set_workers_lost(0);
   status.set_due_unix_ms(due_after(on.now, return_backoff_ms(on.state.limits, status.returns())));
@@ -461,11 +467,12 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
     const std::int64_t due = due_after(on.now, delay_ms);
     if (status.failures() < attempts_of(spec.retry(), on.state.limits) && is_in_retry_time(on, status, due)) {
       if (how.is_revoked) abandon_attempt(on, id, status, how.reason);
-      const std::int64_t run_ms = run_time(on, status);
+      const std::int64_t run_ms = run_time(on, id, status);
       const bool was_on_worker = is_on_worker(status);
       transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_RETRY_BACKOFF, how.text);
       if (!status.past_attempts().empty()) status.mutable_past_attempts()->rbegin()->set_reason(how.reason);
       views::error_grouping{on.tables}.mark_past_attempt(status);
+      if (!status.has_sub_plan()) mark_retrying(on, status);
       status.set_failure_reason(how.reason);
       set_failure_text(status, reason_text_of(status));
       status.set_workers_lost(0);

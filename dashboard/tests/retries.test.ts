@@ -42,7 +42,6 @@ test("tasks that wait for a retry need attention, and only they are run now", as
   await Promise.all([failQueued("push"), failQueued("mail")]);
 
   const { page, faults } = await open(browser, system.node.http);
-  await page.getByText("6 retrying").waitFor();
   const item = page.getByLabel("Needs attention").locator("li", { hasText: "5 tasks are waiting for a retry." });
   expect(await item.locator("small > span").textContent()).toBe(message);
   await page.getByLabel("Needs attention").getByText("1 mail task is waiting for a retry.").waitFor();
@@ -83,6 +82,35 @@ test("tasks that wait for a retry need attention, and only they are run now", as
   await page.getByText("1 task requeued").waitFor();
   expect(await statesOf([later, other])).toEqual(["scheduled", "queued"]);
   expect(faults).toEqual([]);
+  await page.close();
+});
+
+test("a run in the backoff of a step is retrying, and can be run now", async () => {
+  const task_id = await create({ type: "order" });
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: "order", slots: 1, task_types: ["order"], grace_ms: 600_000 });
+  await api("POST", `/sessions/${session_id}/claim?wait=20s`, {});
+  const key = { kind: "step", name: "charge", count: 1 };
+  const reports = [{ record: { key, step: { outcome: "failed", message, is_retryable: true, retry_after_ms: hourMs } } }, { suspended: { awaited: [key] } }];
+  await api("POST", `/sessions/${session_id}/reports`, { reports: reports.map((one) => ({ task_id, attempt: 1, ...one })) });
+  await api("DELETE", `/sessions/${session_id}`);
+
+  const { page } = await open(browser, system.node.http);
+  await page.getByLabel("Needs attention").getByRole("link", { name: "1 order task" }).click();
+  await page.getByRole("table").getByText(message).waitFor();
+  await button(page, "Run retries now").click();
+  await button(page, "Requeue 1").waitFor();
+  await page.goto(`${system.node.http}/tasks/${task_id}`);
+  await page.getByRole("heading", { name: "retrying" }).waitFor();
+  await button(page, "Run now").click();
+  await page.getByRole("heading", { name: "queued" }).waitFor();
+  await page.close();
+});
+
+test("a bulk action says how many items its arrays have", async () => {
+  await create({ type: "rows", fan_out: { items: [1, 2, 3] } });
+  const { page } = await open(browser, `${system.node.http}/tasks?type=rows`);
+  await button(page, "Cancel all…").click();
+  await page.getByText("This will cancel 1 task with 3 array items.").waitFor();
   await page.close();
 });
 

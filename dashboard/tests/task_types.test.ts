@@ -141,12 +141,11 @@ test("tasks are found by their error's text and by the version that ran them", a
 });
 
 test("the page says what the node's figures leave out", async () => {
-  await override("/type-stats", { untracked_attempts: 7, is_retrying_partial: true });
+  await override("/type-stats", { untracked_attempts: 7 });
   await override("/cluster", { rules_level: 21 });
   await show("/");
   await page.getByText("recorded once all members run release 1.3.0 or later").waitFor();
   await page.getByText("leaves out 7 attempts of other types").waitFor();
-  await finding(broken.retrying).getByText("At least 6 tasks").waitFor();
   await override("/type-stats", { untracked_attempts: 7, types: [] });
   await show("/types/untracked");
   await page.getByText("The history is full").waitFor();
@@ -159,6 +158,16 @@ test("the page of a type without versions names the slower percentile and both p
   await show(`/types/${broken.slower}`);
   await page.getByText(/had a p95 of .+ in the last 3 h \(20 h ago: /).waitFor();
   expect(await link("Show more").getAttribute("href")).toContain("finished_after=4h");
+});
+
+test("a type that hangs comes first, and leads to its running tasks", async () => {
+  const { types } = await system.node.api<GetTypeStatsResponse>("GET", "/type-stats");
+  const hang = { hanging: 4, hanging_ms: 120_000, longest_run_ms: 11 };
+  await override("/type-stats", { types: types.map((one) => (one.type === healthy[0] ? { ...one, ...hang } : one)) });
+  await show("/");
+  await finding(healthy[0]).getByText(/4 attempts running for up to 2 m.*longest earlier run: 11 ms/).waitFor();
+  expect((await listedTypes())[0]).toBe(healthy[0]);
+  expect(await link("4 attempts").getAttribute("href")).toContain("state=running");
 });
 
 test("the overview works while an older leader refuses the figures", async () => {

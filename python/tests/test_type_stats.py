@@ -2,6 +2,7 @@
 
 import json
 import re
+import time
 from contextlib import closing
 from datetime import datetime, timedelta
 
@@ -12,6 +13,7 @@ from journal_session import Session, entry_key
 from programs import hivectl
 from waiting_for import eventually
 
+from hive_orchestration import Worker
 from hive_orchestration.testing import Server
 
 # A Session sends no heartbeats.
@@ -196,6 +198,102 @@ def test_an_error_group_begins_with_the_first_attempt_that_had_its_error(node, a
     assert [group["first_at"], group["last_at"]] == [one["ended_at"] for one in attempts[1:]]
 
 
+def test_runs_in_the_backoff_of_a_step_are_retrying_and_one_move_runs_them(node, api):
+    worker = Session(api, "ship", journal_level=21)
+    api.ask("CreateTasks", {"type": "ship"})
+    api.ask("CreatePlan", {"document": {"steps": [{"name": "ship", "task": {"type": "ship"}}]}})
+    for _ in range(2):
+        worker.claim()
+        suspend_for_a_retry(worker)
+    worker.begin()
+    worker.report(suspended={"awaited": [entry_key("signal", "go")]})
+    assert stats_of(node, "ship", (3, 3, 2, 0))["retrying"] == 2
+    listed = api.ask("ListTasks", type="ship", reasons="retry_backoff")["tasks"]
+    assert [one["status"]["is_retrying"] for one in listed] == [True, True]
+    assert "2 moved" in hivectl(node, "task", "move", "--type", "ship", "--reason", "retry_backoff", "--delay", "0s")
+    assert stats_of(node, "ship", (3, 3, 2, 0))["retrying"] == 0
+    assert len(api.ask("ListTasks", type="ship", states="queued")["tasks"]) == 2
+
+
+def test_the_error_of_a_step_keeps_its_first_time_and_one_task_does_not_mark_its_type(node, api):
+    worker = Session(api, "sync", journal_level=21)
+    worker.begin(retry={"max_attempts": 20})
+    first_times = set()
+    for number in range(1, 6):
+        for name in ("read", "write"):
+            failed = {"outcome": "failed", "is_retryable": True, "try_number": number, "message": f"cannot {name}"}
+            worker.record(entry_key("step", name), step=failed)
+        (group,) = api.ask("ListTasks", type="sync", with_error_groups="true", with_retried="true")["error_groups"]
+        first_times.add(group["first_at"])
+    assert len(first_times) == 1
+    assert not stats_of(node, "sync", (1, 10, 10, 0))["is_failing"]
+
+
+def test_no_uuid_splits_an_error_group(api):
+    worker = Session(api, "names")
+    for start in ("550e8400-e29b", "550e8400-badb", "DEADBEEF-AAAA", "12345678-1234"):
+        worker.begin()
+        worker.report(failed={"message": f"error {start}-41d4-a716-446655440000 is unknown"})
+    assert [one["count"] for one in api.ask("ListTasks", type="names", with_error_groups="true")["error_groups"]] == [4]
+
+
+def test_a_bulk_change_and_its_dry_run_count_the_items_of_an_array(node, api):
+    worker = Session(api, "rows")
+    array = api.ask("CreateTasks", {"type": "rows", "fan_out": {"items": [1, 2, 3, 4]}})["task_id"]
+    worker.claim()
+    worker.report(completed={})
+    assert "affects 3 array items" in hivectl(node, "task", "cancel", "--type", "rows", "--dry-run")
+    for action, items in ((["move", "--to-queue", "other"], 3), (["cancel"], 3), (["retry"], 3), (["cancel"], 3), (["purge"], 4)):
+        for mode in (["--dry-run"], []):
+            change = json.loads(hivectl(node, "task", *action, "--type", "rows", *mode, "-o", "json"))
+            assert (change["changed"], change["changed_items"]) == (1, items)
+        if action == ["cancel"]:
+            assert api.ask("GetTasks", task_id=array, wait="30s")["status"]["state"] == "canceled"
+
+
+def test_a_short_attempt_has_the_run_time_that_its_worker_measured(node, api):
+    worker = Worker(client=node.client, slots=1)
+
+    @worker.task("brief")
+    def brief():
+        end = time.monotonic() + 0.003
+        while time.monotonic() < end:
+            pass
+
+    node.client.create_tasks([{"task_type": "brief"}] * 20)
+    with worker:
+        assert stats_of(node, "brief", (20, 20, 0, 20))["current"]["run_p50_ms"] >= 3
+    assert min(one["status"]["ran_ms"] for one in api.ask("ListTasks", type="brief")["tasks"]) >= 3
+
+
+def test_a_reported_run_time_cannot_exceed_the_lease(api):
+    worker = Session(api, "boast")
+    task = worker.begin()
+    worker.report(completed={}, ran_ms=10**15)
+    status = api.ask("GetTasks", task_id=task)["status"]
+    leased, finished = (datetime.fromisoformat(status[name].rstrip("Z")) for name in ("leased_at", "finished_at"))
+    assert timedelta(milliseconds=status["ran_ms"]) == finished - leased
+
+
+@pytest.mark.long
+def test_an_attempt_that_hangs_marks_its_type_until_it_ends(node, api):
+    worker = Session(api, "stuck")
+    for _ in range(5):
+        worker.begin()
+        worker.report(completed={})
+    worker.begin()
+    worker.report(started={})
+    eventually(lambda: stats_of(node, "stuck", (6, 5, 0, 5))["hanging"] == 1, "the attempt hangs")
+    assert re.search(r"\nstuck .* 1 HANGING for up to \d", hivectl(node, "top"))
+    worker.report(returned={})
+    assert stats_of(node, "stuck", (6, 5, 0, 5))["hanging"] == 0
+
+
+def test_top_lists_the_tasks_that_fit_no_worker(node, api):
+    task = api.ask("CreateTasks", {"type": "orphan", "queue": "night"})["task_id"]
+    assert re.search(rf" 1  orphan +in queue night  \(hivectl task explain {task}\)", hivectl(node, "top"))
+
+
 def test_top_asks_for_the_given_period(node, api):
     Session(api, "long").begin()
     stats_of(node, "long", (1, 0, 0, 0))
@@ -242,6 +340,7 @@ def test_every_member_has_the_history_after_a_restart_and_a_failover():
         others = [member for member in cluster.nodes if member is not first]
         for member in cluster.nodes:
             check_own_history(member)
+            assert re.search(r"\nslots .*( of 2|known only to the leader) ", hivectl(member, "top"))
         others[0].stop()
         check_own_history(others[0].start())
         first.kill()

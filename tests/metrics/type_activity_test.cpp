@@ -1,6 +1,5 @@
 // The history of attempts by task type.
 #include <algorithm>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -23,6 +22,7 @@ struct type_history_fixture {
       event.set_time_unix_ms(now += every_ms);
       v1::TaskEvent& task = *event.mutable_task();
       task.set_type(type);
+      task.set_task_id(only_task != 0 ? only_task : events.size() + 1);
       task.set_worker_id(worker);
       task.set_worker_version(version);
       task.set_name("task.leased");
@@ -48,7 +48,7 @@ struct type_history_fixture {
     v1::GetTypeStatsRequest request;
     request.set_period_ms(period_ms);
     request.set_type(only);
-    return history.types().read(request, now, retrying);
+    return history.read_types(request, now, live);
   }
   v1::TypeStats stats(std::int64_t period_ms = 15 * minute) {
     const auto response = read(type, period_ms);
@@ -64,7 +64,8 @@ struct type_history_fixture {
 
   activity history;
   std::vector<v1::Event> events;
-  std::map<std::string, std::uint64_t> retrying;
+  live_attempts live;
+  std::uint64_t only_task = 0;  // 0: each attempt is of another task
   std::int64_t now = 1'800'000'000'000;
   std::string type = "mail";
   std::string version;
@@ -135,6 +136,39 @@ TEST_CASE_METHOD(type_history_fixture, "a type is failing if enough of its attem
   run(good, 10);
   run(bad, fails);
   CHECK(stats().is_failing() == expected);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a type is failing only once three different tasks have failed") {
+  run(GENERATE(0, 14), 10);
+  for (const std::uint64_t task : {1U, 2U, 1U, 2U, 3U}) {
+    only_task = task;
+    now += hour;
+    run(6, fails);
+    CHECK(stats().is_failing() == (task == 3));
+  }
+}
+
+TEST_CASE_METHOD(type_history_fixture, "an attempt hangs after ten seconds and three times the longest run time") {
+  const auto [runs, longest_ms, age_ms, expected] = GENERATE(table<int, int, int, unsigned>(
+      {{5, 10, 10'000, 1}, {5, 10, 9'999, 0}, {4, 10, 10'000, 0}, {500, 9'000, 26'000, 0}, {500, 9'000, 34'000, 1}}));
+  run(1, longest_ms);
+  run(runs - 1, 10);
+  live.started_unix_ms[type] = {now - age_ms, now};
+  CHECK(stats().hanging() == expected);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a hang stays marked after others were interrupted, and for more than a day") {
+  run(5, 10);
+  live.started_unix_ms[type] = {now};
+  v1::Event event = events.back();
+  v1::TaskEvent& ended = *event.mutable_task();
+  ended.set_ran_ms(24 * hour);
+  SECTION("a cancel") { ended.set_state(v1::TASK_STATE_CANCELED); }
+  SECTION("a drain") { ended.set_reason(v1::REASON_LEASE_RETURNED); }
+  add(event);
+  now += 25 * hour;
+  CHECK(stats().hanging_ms() == 25 * hour);
+  CHECK(stats().longest_run_ms() == 11);
 }
 
 TEST_CASE_METHOD(type_history_fixture, "a type stays failing while it is idle, until five attempts succeed") {
@@ -284,7 +318,7 @@ TEST_CASE_METHOD(type_history_fixture, "a type beyond the hundredth is untracked
   }
   CHECK(read().types_size() == 100);
   CHECK(read().untracked_attempts() == 2);
-  retrying[type] = 90;
+  live.retrying[type] = 90;
   CHECK(read().types_size() == 101);
   CHECK(stats().retrying() == 90);
   run(1, 10, hour);

@@ -1,5 +1,8 @@
+#include <iostream>
+
 #include "apps/hivectl/tasks/task_sets.hpp"
 #include "base/duration.hpp"
+#include "base/text.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -106,6 +109,8 @@ int follow_change(session& context, client& connection, const v1::BulkChange& st
                 "the change continues on the server: hivectl bulk show " + std::to_string(started.id()));
   }
   print_change(context, *change);
+  if (change->is_dry_run() && change->changed_items() != 0 && context.out.is_table())
+    std::cerr << "note: this also affects " << plural(change->changed_items(), "array item") << "\n";
   return change->refused() == 0 && !change->is_stopped() ? 0 : exit_not_completed;
 }
 

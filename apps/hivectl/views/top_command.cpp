@@ -86,6 +86,11 @@ result<top_facts> read_facts(client& connection, std::int64_t period_ms) {
   } else if (stats.failure().code != errc::failed_precondition) {  // an older node lacks the call
     facts.type_stats_error = stats.failure().message;
   }
+  v1::GetDemandRequest demand;
+  demand.set_with_unmatched(true);
+  demand.set_due_within_ms(0);
+  if (const auto found = connection.get_demand(demand))  // an older node lacks the call
+    facts.unmatched.assign(found->unmatched().begin(), found->unmatched().end());
   v1::ListPlansRequest plans;
   for (const auto state : {v1::PLAN_STATE_RUNNING, v1::PLAN_STATE_PAUSED, v1::PLAN_STATE_FAILING,
                            v1::PLAN_STATE_CANCELING, v1::PLAN_STATE_WAITING})
@@ -122,6 +127,7 @@ nlohmann::ordered_json facts_json(const top_facts& facts) {
           {"plans", list(facts.plans)},
           {"workers", list(facts.workers)},
           {"error_groups", list(facts.errors)},
+          {"unmatched", list(facts.unmatched)},
           {"type_stats", schema::to_json(facts.type_stats)}};
 }
 

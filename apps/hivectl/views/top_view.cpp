@@ -12,6 +12,7 @@
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/text_width.hpp"
 #include "base/duration.hpp"
+#include "base/ids.hpp"
 #include "base/text.hpp"
 
 namespace hive::hivectl {
@@ -80,6 +81,14 @@ std::string describe_node(const top_facts& facts) {
   return text + "  up " + format_duration_ms(facts.status.uptime_ms());
 }
 
+std::string describe_slots(const v1::StatusResponse& status) {
+  if (status.role() != "leader" && status.role() != "standalone") return "known only to the leader";
+  const double share =
+      static_cast<double>(status.slots_used()) / std::max(1.0, static_cast<double>(status.slots_total()));
+  return progress_bar(share, bar_width) + " " + std::to_string(status.slots_used()) + " of " +
+         std::to_string(status.slots_total());
+}
+
 std::vector<std::string> describe_all(const top_facts& facts) {
   const v1::StatusResponse& status = facts.status;
   std::vector<std::string> lines{describe_node(facts)};
@@ -94,11 +103,7 @@ std::vector<std::string> describe_all(const top_facts& facts) {
                     format_duration_ms(static_cast<std::int64_t>(last.wait_p99_ms())));
   }
   lines.push_back("tasks    " + describe_tasks(status));
-  const double share = status.slots_total() == 0
-                           ? 0.0
-                           : static_cast<double>(status.slots_used()) / static_cast<double>(status.slots_total());
-  lines.push_back("slots    " + progress_bar(share, bar_width) + " " + std::to_string(status.slots_used()) + " of " +
-                  std::to_string(status.slots_total()) + "  workers " + std::to_string(status.workers_active()) +
+  lines.push_back("slots    " + describe_slots(status) + "  workers " + std::to_string(status.workers_active()) +
                   " active, " + std::to_string(status.workers_draining()) + " draining, " +
                   std::to_string(status.workers_lost()) + " lost");
   if (status.parked_tasks() != 0)
@@ -171,7 +176,7 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
   std::vector<const v1::TypeStats*> types;
   for (const v1::TypeStats& type : stats.types()) types.push_back(&type);
   const auto rank = [](const v1::TypeStats* type) {
-    return std::pair{type->is_failing() || type->is_slower(), type->current().started()};
+    return std::pair{type->is_failing() || type->is_slower() || type->hanging() != 0, type->current().started()};
   };
   std::stable_sort(types.begin(), types.end(),
                    [&](const auto* one, const auto* other) { return rank(one) > rank(other); });
@@ -179,6 +184,8 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
     std::string row = describe_figures(type->type(), type->current());
     if (type->is_failing()) row += "  FAILING";
     if (type->is_slower()) row += "  SLOWER";
+    if (type->hanging() != 0)
+      row += "  " + std::to_string(type->hanging()) + " HANGING for up to " + format_duration_ms(type->hanging_ms());
     if (type->retrying() != 0) row += "  " + std::to_string(type->retrying()) + " retrying";
     if (type->is_failing())
       row += "  failed " + format_duration_ms(stats.now_unix_ms() - type->last_failed_unix_ms()) + " ago";
@@ -192,6 +199,18 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
   }
   if (stats.untracked_attempts() != 0)
     made.rows.push_back("attempts of other types: " + std::to_string(stats.untracked_attempts()));
+  return made;
+}
+
+list describe_unmatched(const std::vector<v1::UnmatchedTasks>& groups) {
+  list made{"NO WORKER FITS", {}};
+  for (const v1::UnmatchedTasks& group : groups) {
+    std::string row = right(std::to_string(group.count()), 7) + "  " + padded(group.type(), 24);
+    if (!group.queue().empty()) row += "  in queue " + group.queue();
+    if (!group.version().empty()) row += "  needs version " + group.version();
+    if (!group.resources().empty()) row += "  needs " + group.resources();
+    made.rows.push_back(row + "  (hivectl task explain " + to_string(task_id{group.task_id()}) + ")");
+  }
   return made;
 }
 
@@ -238,8 +257,9 @@ std::vector<top_line> draw_top(const top_facts& facts, std::size_t columns, std:
     drawn.push_back({std::string{cut_to_width(one_line(text), columns)}, is_heading});
   };
   for (const std::string& line : describe_all(facts)) add(line, drawn.empty());
-  std::vector<list> lists{describe_attempts(facts.type_stats), describe_types(facts.status),
-                          describe_plans(facts.plans), describe_workers(facts.workers), describe_errors(facts.errors)};
+  std::vector<list> lists{describe_unmatched(facts.unmatched), describe_attempts(facts.type_stats),
+                          describe_types(facts.status),        describe_plans(facts.plans),
+                          describe_workers(facts.workers),     describe_errors(facts.errors)};
   std::erase_if(lists, [](const list& one) { return one.rows.empty(); });
   for (std::size_t i = 0; i < lists.size(); ++i) {
     // A blank line and the heading of each; what a short list leaves free is for the others.

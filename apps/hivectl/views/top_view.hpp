@@ -17,6 +17,7 @@ struct top_facts {
   std::string type_stats_error;         // why a newer node has not given them
   std::vector<v1::Plan> plans;          // under way
   std::vector<v1::Worker> workers;
+  std::vector<v1::UnmatchedTasks> unmatched;
   std::vector<v1::ErrorGroup> errors;  // of the last hour
 };
 

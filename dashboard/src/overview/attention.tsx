@@ -95,7 +95,7 @@ function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Ite
     const key = JSON.stringify([task.spec.type, task.status.journal?.parking?.message]);
     byError.set(key, [...(byError.get(key) ?? []), task]);
   }
-  const groups = [...byError.values()].map(([first, ...others]) => ({ first, others, covers: flagged.find((one) => one.type === first.spec.type && !one.retrying) }));
+  const groups = [...byError.values()].map(([first, ...others]) => ({ first, others, covers: flagged.find((one) => one.type === first.spec.type && !one.retrying && !one.hanging) }));
   return groups.map(({ first, others, covers }) => ({
     covers,
     key: `parked ${first.id}`,
@@ -125,14 +125,14 @@ function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Ite
 /** Whether the item of a type stands for this group too. Lost work always has an item of its own. */
 const coversGroup = (stats: TypeStats, group: ErrorGroup): boolean => stats.is_failing && stats.type === group.type && stateOfGroup(group) === "failed";
 
-/** For a task type that keeps failing, has become slower, or has tasks that wait for a retry. */
-function typeItem(stats: TypeStats, errors: ErrorGroup[], isPartial = false): Item {
+/** For a task type that keeps failing, hangs, has become slower, or has tasks that wait for a retry. */
+function typeItem(stats: TypeStats, errors: ErrorGroup[]): Item {
   const failed = errors.filter((group) => coversGroup(stats, group)).reduce((sum, group) => sum + group.count, 0);
   return {
     key: `type ${stats.type}`,
     kind: flagsOf(stats)[0].replace(/^./, (letter) => letter.toUpperCase()),
     tone: "failed",
-    text: <Findings stats={stats} subject={<TypeLink type={stats.type} />} isPartial={isPartial} failed={failed} />,
+    text: <Findings stats={stats} subject={<TypeLink type={stats.type} />} failed={failed} />,
   };
 }
 
@@ -216,7 +216,7 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
     ...nodeItems(status),
     ...noticeItems(status),
     ...limited(parkedRuns, "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
-    ...limited(otherTypes.map((one) => typeItem(one, errors, stats.data?.is_retrying_partial)), `${location.pathname}${location.search}#types`, `All ${plural(flagged.length, "affected type")}`),
+    ...limited(otherTypes.map((one) => typeItem(one, errors)), `${location.pathname}${location.search}#types`, `All ${plural(flagged.length, "affected type")}`),
     ...limited(asking.map((task) => approvalItem(task, active?.plans.find((one) => one.id === task.status.plan_id))), `tasks${queryOf(approvalFilter)}`, "All approvals"),
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),
     ...limited(holds.data?.holds.map(holdItem) ?? [], "queues", "All holds"),

@@ -25,6 +25,9 @@ function filterOf(fields: Record<string, string>) {
   return filter;
 }
 
+/** "2 tasks with 300 array items". */
+const changedText = ({ changed, changed_items }: BulkChange): string => plural(changed, "task") + (changed_items ? ` with ${plural(changed_items, "array item")}` : "");
+
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function run(asked: object, isDry: boolean, onProgress: (change: BulkChange) => void): Promise<BulkChange> {
@@ -54,7 +57,7 @@ export function BulkWork({ action, settings, filter, what, onClose }: { action: 
     try {
       const done = await run(asked, false, setProgress);
       const refused = done.refused ? `, ${count(done.refused)} could not be changed: ${done.refusals[0]?.message ?? ""}` : "";
-      tell(`${plural(done.changed, "task")} ${past[action]}${refused}`, done.refused > 0);
+      tell(`${changedText(done)} ${past[action]}${refused}`, done.refused > 0);
       if (isOpen.current) onClose();
     } catch (problem) {
       fail(problem);
@@ -65,7 +68,7 @@ export function BulkWork({ action, settings, filter, what, onClose }: { action: 
   return (
     <>
       <p>
-        {names[action]} {what}? This will {action === "purge" ? "permanently delete" : action} <b>{plural(found.changed, "task")}</b>.
+        {names[action]} {what}? This will {action === "purge" ? "permanently delete" : action} <b>{changedText(found)}</b>.
       </p>
       {found.refused > 0 && (
         <>

@@ -18,7 +18,6 @@ export function OverviewPage() {
   const told = status.value;
   const recent = useQuery<TaskList>("/tasks?newest_first=true&limit=6");
   const stats = useTypeStats();
-  const retrying = stats.data?.types.reduce((sum, one) => sum + one.retrying, 0) ?? 0;
   if (!told)
     return (
       <Page title="Overview" name="Overview">
@@ -38,7 +37,6 @@ export function OverviewPage() {
               <b>{short((all[state] ?? 0) + (state === "running" ? (all.leased ?? 0) : 0))}</b>
               <State state={state} />
               {state === "queued" && heldUp > 0 && <small>{short(heldUp)} held by limits</small>}
-              {state === "scheduled" && retrying > 0 && <small>{count(retrying)}{stats.data?.is_retrying_partial && "+"} retrying</small>}
             </a>
           </li>
         ))}

@@ -21,6 +21,7 @@ import { BulkActions } from "./bulk";
 function reasonText(task: Task): string {
   const { status } = task;
   if (status.state === "completed" && status.failures > 0) return `after ${plural(status.failures, "failure")}: ${lastErrorOf(task)}`;
+  if (status.is_retrying && status.state === "blocked") return lastErrorOf(task);
   return status.journal?.parking?.message || status.reason_text || words(status.reason);
 }
 
@@ -147,7 +148,7 @@ export function TasksPage() {
               </button>
             ))}
           </div>
-          {(states.length === 0 || states.includes("scheduled")) && (
+          {(states.length === 0 || states.includes("scheduled") || states.includes("blocked")) && (
             <span class="bulk">
               <RunRetriesButton filter={filter} />
             </span>

@@ -20,7 +20,7 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
   const all: Filter = { ...fields, error_group: group.id };
   // A purge must not take the tasks that have completed since.
   const { with_retried, ...onlyFailed } = all;
-  // The count includes tasks that the button does not select: running, parked and suspended ones.
+  // The count includes tasks that the button does not select: running, parked and sleeping ones.
   const inBackoff = useQuery<TaskList>(retrying > 0 ? `/tasks${queryOf({ ...all, ...retryFilter, limit: 1 })}` : null).data;
   const canRunRetries = Boolean(inBackoff?.tasks.length || inBackoff?.next_page_token);
   return (

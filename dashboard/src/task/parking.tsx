@@ -7,8 +7,8 @@ import { Ago } from "../parts/time";
 /** Whether a parked run waits for its next try. It keeps its parking during that try, until it gets past the bug. */
 const isPausing = ({ status }: Task) => (status.state === "scheduled" || status.reason === "suspended") && status.journal?.parking !== undefined;
 
-/** Whether an attempt has failed, and the task waits out its backoff. */
-export const isRetrying = (task: Task): boolean => task.status.state === "scheduled" && task.status.reason === "retry_backoff" && !isPausing(task);
+/** Whether an attempt or a step has failed, and the task waits out its backoff. */
+export const isRetrying = (task: Task): boolean => (Boolean(task.status.is_retrying) || task.status.reason === "retry_backoff") && !isPausing(task);
 
 /** The word that a task's state is shown with. */
 export function shownState(task: Task): string {

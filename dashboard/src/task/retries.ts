@@ -1,8 +1,8 @@
 import type { Task } from "../api/types";
 import { words } from "../parts/text";
 
-/** Selects the tasks that wait for a retry. The node finds the state by index. */
-export const retryFilter = { state: "scheduled", reason: "retry_backoff" };
+/** Selects the tasks that wait for the retry of an attempt or a step. The node finds the states by index. */
+export const retryFilter = { state: "scheduled,blocked", reason: "retry_backoff" };
 
 /** The node keeps about as much of a past attempt's error. */
 const errorLengthMax = 256;

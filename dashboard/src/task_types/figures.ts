@@ -84,12 +84,13 @@ export function baselineOf({ current, previous, since_version }: TypeStats): str
 
 /** What is wrong with a type, worst first. Each word is also a class of the style sheet. */
 export function flagsOf(stats?: TypeStats): string[] {
-  const flags = { failing: stats?.is_failing, slower: stats?.is_slower, retrying: stats?.retrying };
+  const flags = { hanging: stats?.hanging, failing: stats?.is_failing, slower: stats?.is_slower, retrying: stats?.retrying };
   return Object.entries(flags).flatMap(([word, applies]) => (applies ? word : []));
 }
 
-/** Higher for a type with more affected attempts. An occasional retry is normal, so it counts least. */
+/** Higher for a type with more affected attempts. An occasional retry is normal, so it counts least. A hang blocks slots, so it counts most. */
 export function urgencyOf(stats?: TypeStats): number {
+  if (stats?.hanging) return Number.MAX_SAFE_INTEGER;
   if (stats?.is_slower) return stats.current.attempts_ended;
   if (stats?.is_failing) return stats.current.attempts_failed;
   return stats?.retrying ? 1 : 0;

@@ -4,7 +4,7 @@ import { usePolled } from "../api/query";
 import { queryOf } from "../api/request";
 import type { TypeStats } from "../api/schema_types";
 import type { TaskList } from "../api/types";
-import { plural } from "../parts/text";
+import { duration, plural } from "../parts/text";
 import { Ago } from "../parts/time";
 import { lastErrorOf, retryFilter } from "../task/retries";
 import { baselineOf, type Figure, figures, periodOf, textOf } from "./figures";
@@ -40,22 +40,24 @@ interface FindingsProps {
   stats: TypeStats;
   /** Begins the first sentence. */
   subject: ComponentChildren;
-  /** The node has not counted all tasks that wait for a retry. */
-  isPartial: boolean;
   /** How many of the type's tasks have failed for good in the last hour. */
   failed?: number;
 }
 
-export function Findings({ stats, subject, isPartial, failed = 0 }: FindingsProps) {
-  const { type, retrying } = stats;
+export function Findings({ stats, subject, failed = 0 }: FindingsProps) {
+  const { type, retrying, hanging } = stats;
   const regression = regressionText(stats);
   return (
     <>
+      {hanging > 0 && (
+        <>
+          {subject} has <a href={`tasks${queryOf({ type, state: "running", order: "oldest" })}`}>{plural(hanging, "attempt")}</a> running for up to {duration(stats.hanging_ms)} (longest earlier run: {duration(stats.longest_run_ms)}).{" "}
+        </>
+      )}
       {regression && <>{subject} {regression}. </>}
       {failed > 0 && <><a href={`tasks${queryOf({ type, view: "errors", finished_after: "1h" })}`}>{plural(failed, "task")}</a> failed for good. </>}
       {retrying > 0 && (
         <>
-          {isPartial && "At least "}
           <a href={`tasks${queryOf({ ...retryFilter, type })}`}>{plural(retrying, regression ? "task" : `${type} task`)}</a> {retrying === 1 ? "is" : "are"} waiting for a retry.
         </>
       )}

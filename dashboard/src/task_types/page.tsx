@@ -67,7 +67,7 @@ function History({ query: { data, problem } }: { query: Query<GetTypeStatsRespon
     <>
       {flagsOf(stats).length > 0 && (
         <p class="problem">
-          <Findings stats={stats} subject="This type" isPartial={data.is_retrying_partial} />
+          <Findings stats={stats} subject="This type" />
         </p>
       )}
       <ul class="cards figures" aria-label="Figures">

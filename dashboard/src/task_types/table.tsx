@@ -43,8 +43,8 @@ const TypeName = ({ type, stats }: Row) => (
   </span>
 );
 
-function countColumn(name: string, valueIn: (row: Row) => number, filter: Record<string, string>, isPartial = false): SortableColumn {
-  const cell = (row: Row) => valueIn(row) > 0 && <a href={`tasks${queryOf({ ...filter, type: row.type })}`}>{short(valueIn(row))}{isPartial && "+"}</a>;
+function countColumn(name: string, valueIn: (row: Row) => number, filter: Record<string, string>): SortableColumn {
+  const cell = (row: Row) => valueIn(row) > 0 && <a href={`tasks${queryOf({ ...filter, type: row.type })}`}>{short(valueIn(row))}</a>;
   return { key: name.toLowerCase(), name, width: "minmax(6rem, 1fr)", isNumber: true, isExtra: true, valueIn, cell };
 }
 
@@ -58,10 +58,10 @@ const figureColumns = Object.entries(figures).map(([key, figure]): SortableColum
   cell: (row) => <Comparison figure={figure} stats={row.stats} />,
 }));
 
-const columnsOf = (isRetryingPartial?: boolean): SortableColumn[] => [
+const columns: SortableColumn[] = [
   { key: "type", name: "Type", width: "minmax(9rem, 2.5fr)", valueIn: (row) => row.type, cell: (row) => <TypeName {...row} /> },
   ...figureColumns,
-  countColumn("Retrying", (row) => row.stats?.retrying ?? 0, retryFilter, isRetryingPartial),
+  countColumn("Retrying", (row) => row.stats?.retrying ?? 0, retryFilter),
   countColumn("Queued", (row) => row.queued, { state: "queued" }),
 ];
 
@@ -76,7 +76,7 @@ function sorted(rows: Row[], valueIn: SortableColumn["valueIn"], isAscending: bo
   });
 }
 
-function SortedTable({ columns, rows }: { columns: SortableColumn[]; rows: Row[] }) {
+function SortedTable({ rows }: { rows: Row[] }) {
   const [fields, change] = useFields();
   const chosen = columns.find((one) => one.key === fields.get("sort"));
   const order = chosen && fields.get("order") === "ascending" ? "ascending" : "descending";
@@ -97,7 +97,7 @@ export function TypeTable({ stats: { data, problem }, status }: { stats: Query<G
         <PeriodChoice />
       </header>
       <UpgradeNote />
-      {data ? <SortedTable columns={columnsOf(data.is_retrying_partial)} rows={rowsOf(data.types, status)} /> : <MissingUntilUpgrade what="The figures" problem={problem} />}
+      {data ? <SortedTable rows={rowsOf(data.types, status)} /> : <MissingUntilUpgrade what="The figures" problem={problem} />}
       {data && data.types.length > 0 && (
         <p class="quiet note">
           “Failed” is the share of attempts that failed. “Was” is from before a new worker version, or else from up to a day ago.

@@ -21,6 +21,14 @@ TEST_CASE("top says how many tasks are parked") {
   CHECK_THAT(top_text(facts), Catch::Contains("PARKED   3 tasks"));
 }
 
+TEST_CASE("top shows the slots only if the node knows them") {
+  top_facts facts;
+  facts.status.set_role("follower");
+  CHECK_THAT(top_text(facts), Catch::Contains("slots    known only to the leader"));
+  facts.status.set_role("leader");
+  CHECK_THAT(top_text(facts), Catch::Contains("0 of 0"));
+}
+
 TEST_CASE("top says that a type has no baseline") {
   top_facts facts;
   v1::TypeStats& type = *facts.type_stats.add_types();

@@ -5,7 +5,7 @@
 
 #include "core/records/event_row_format.hpp"
 #include "core/records/event_rows.hpp"
-#include "core/views/retrying_tasks.hpp"
+#include "core/views/live_attempts.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 
 namespace hive::core {
@@ -122,15 +122,24 @@ TEST_CASE("events that differ in their run time share a pattern") {
   CHECK(pattern_of(3) == pattern_of(9'000));
 }
 
-TEST_CASE_METHOD(attempt_end_fixture, "tasks that wait for a retry are counted among the newest scheduled tasks") {
+TEST_CASE_METHOD(attempt_end_fixture, "a task counts as retrying until its backoff ends") {
   fail(worker, task, 1, true);
-  v1::TaskSpec delayed = spec();
-  delayed.set_not_before_unix_ms(now + 60'000);
-  created(delayed);
-  CHECK(count_retrying_tasks(tables, 2).by_type.at("analysis") == 1);
-  CHECK_FALSE(count_retrying_tasks(tables, 2).is_partial);
-  CHECK(count_retrying_tasks(tables, 1).by_type.empty());
-  CHECK(count_retrying_tasks(tables, 1).is_partial);
+  rules.flush(tables);
+  CHECK(count_retrying_tasks(tables).at("analysis") == 1);
+  cancel(task);
+  rules.flush(tables);
+  CHECK(count_retrying_tasks(tables).empty());
+}
+
+TEST_CASE_METHOD(attempt_end_fixture, "the starts of running attempts are read from the newest workers first") {
+  CHECK(read_attempt_starts(tables).empty());
+  run_for_70_ms();
+  const v1::Worker newer = worker_of("v2");
+  const std::uint64_t second = created();
+  REQUIRE(leased(newer).size() == 1);
+  REQUIRE(is_ok(start(newer, second).status()));
+  CHECK(read_attempt_starts(tables).at("analysis") == std::vector{now, now - 70});
+  CHECK(read_attempt_starts(tables, 1).at("analysis") == std::vector{now});
 }
 
 }  // namespace

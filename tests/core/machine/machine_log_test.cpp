@@ -156,6 +156,7 @@ void check_indexes(machine_fixture& hive) {
     const bool is_held = status.state() == v1::TASK_STATE_LEASED || status.state() == v1::TASK_STATE_RUNNING;
     ++counted["t" + std::string(1, static_cast<char>(state)) + types[status.signature_id()]];
     ++counted[std::string{key{}.bytes("s").u32(status.signature_id()).view()}];
+    if (status.is_retrying()) ++counted["y" + types[status.signature_id()]];
     if (status.state() == v1::TASK_STATE_QUEUED) {
       expected.put(table::ready, key{}.u32(status.signature_id()).inverted_priority(status.priority()).u64(id), {});
       ++counted[std::string{key{}.bytes("r").u32(status.signature_id()).view()}];
