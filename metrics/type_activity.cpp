@@ -58,11 +58,13 @@ bool is_slower(const v1::TypeFigures& current, const v1::TypeFigures& previous) 
 /// fill all slots, so each attempt is compared with the longest one that has ended.
 void note_hanging(const attempt_history& history, const std::vector<std::int64_t>& started_unix_ms,
                   std::int64_t now_unix_ms, v1::TypeStats& stats) {
+  const auto is_old = [&](std::int64_t started) { return now_unix_ms - started >= hanging_ms_min; };
+  if (std::ranges::none_of(started_unix_ms, is_old)) return;  // saves the sum of the whole history
   const auto longest_ms = history.longest_run_ms(judged_attempts_min);
   if (!longest_ms) return;
   for (const std::int64_t started : started_unix_ms) {
     const std::int64_t age_ms = now_unix_ms - started;
-    if (age_ms < hanging_ms_min || !has_grown(age_ms, *longest_ms)) continue;
+    if (!is_old(started) || !has_grown(age_ms, *longest_ms)) continue;
     stats.set_hanging(stats.hanging() + 1);
     stats.set_hanging_ms(std::max(stats.hanging_ms(), age_ms));
     stats.set_longest_run_ms(*longest_ms);

@@ -243,7 +243,13 @@ def test_a_bulk_change_and_its_dry_run_count_the_items_of_an_array(node, api):
     worker.claim()
     worker.report(completed={})
     assert "affects 3 array items" in hivectl(node, "task", "cancel", "--type", "rows", "--dry-run")
-    for action, items in ((["move", "--to-queue", "other"], 3), (["cancel"], 3), (["retry"], 3), (["cancel"], 3), (["purge"], 4)):
+    for action, items in (
+        (["move", "--to-queue", "other"], 3),
+        (["cancel"], 3),
+        (["retry"], 3),
+        (["cancel"], 3),
+        (["purge"], 4),
+    ):
         for mode in (["--dry-run"], []):
             change = json.loads(hivectl(node, "task", *action, "--type", "rows", *mode, "-o", "json"))
             assert (change["changed"], change["changed_items"]) == (1, items)
