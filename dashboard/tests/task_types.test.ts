@@ -170,6 +170,13 @@ test("a type that hangs comes first, and leads to its running tasks", async () =
   expect(await link("4 attempts").getAttribute("href")).toContain("state=running");
 });
 
+test("a type that failed as often before ranks below the regressions", async () => {
+  const { types } = await system.node.api<GetTypeStatsResponse>("GET", "/type-stats");
+  await override("/type-stats", { types: types.map((one) => (one.type === broken.flaky ? { ...one, previous: one.current } : one)) });
+  await show("/");
+  await eventually(listedTypes).toEqual([broken.failing, broken.slower, broken.retrying, broken.flaky, ...healthy]);
+});
+
 test("the overview works while an older leader refuses the figures", async () => {
   await override("/cluster", { rules_level: 21 });
   await intercept("/type-stats", (route) => route.fulfill({ status: 409, json: { code: "failed_precondition" } }));

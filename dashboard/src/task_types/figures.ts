@@ -88,10 +88,13 @@ export function flagsOf(stats?: TypeStats): string[] {
   return Object.entries(flags).flatMap(([word, applies]) => (applies ? word : []));
 }
 
+/** Whether the baseline had more than half of today's share of failures. Such a type ranks below the regressions. */
+const hasFailedAlike = ({ current, previous }: TypeStats): boolean => 2 * (failedShare.valueIn(previous) ?? 0) > (failedShare.valueIn(current) ?? 0);
+
 /** Higher for a type with more affected attempts. An occasional retry is normal, so it counts least. A hang blocks slots, so it counts most. */
 export function urgencyOf(stats?: TypeStats): number {
   if (stats?.hanging) return Number.MAX_SAFE_INTEGER;
   if (stats?.is_slower) return stats.current.attempts_ended;
-  if (stats?.is_failing) return stats.current.attempts_failed;
+  if (stats?.is_failing) return hasFailedAlike(stats) ? 2 : stats.current.attempts_failed;
   return stats?.retrying ? 1 : 0;
 }
