@@ -130,7 +130,7 @@ std::optional<std::int64_t> attempt_history::extend_forward(std::int64_t from_un
   return std::nullopt;
 }
 
-v1::TypeFigures attempt_history::sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const {
+attempt_sample attempt_history::sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const {
   span all;
   for (auto one = first_from(from_unix_ms); one != spans_.end() && one->begin_unix_ms < to_unix_ms; ++one)
     all.add(*one);
@@ -144,7 +144,7 @@ v1::TypeFigures attempt_history::sum(std::int64_t from_unix_ms, std::int64_t to_
   figures.set_wait_p95_ms(all.waits.percentile_ms(95));
   figures.set_run_p50_ms(all.runs.percentile_ms(50));
   figures.set_run_p95_ms(all.runs.percentile_ms(95));
-  return figures;
+  return {std::move(figures), std::move(all.runs)};
 }
 
 void attempt_history::save(std::ostream& out) const {

@@ -12,6 +12,12 @@
 
 namespace hive::metrics {
 
+/// The attempts of one task type in one period.
+struct attempt_sample {
+  v1::TypeFigures figures;
+  duration_counts runs;
+};
+
 /// The attempts of one task type in the last day. They are counted in spans of 5 seconds, which merge into longer ones
 /// as they age. Idle times take no memory.
 class attempt_history {
@@ -28,7 +34,7 @@ class attempt_history {
   void add(const v1::TaskEvent& event, std::int64_t unix_ms);
 
   /// The counts and percentiles of the spans that begin in [from, to).
-  [[nodiscard]] v1::TypeFigures sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const;
+  [[nodiscard]] attempt_sample sum(std::int64_t from_unix_ms, std::int64_t to_unix_ms) const;
   /// Moves the start of [from, to) back until `is_enough`, but not beyond `limit`. Failures count only once
   /// have_several_failed().
   [[nodiscard]] std::int64_t extend_back(std::int64_t from_unix_ms, std::int64_t to_unix_ms, std::int64_t limit_unix_ms,

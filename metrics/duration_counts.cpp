@@ -41,6 +41,13 @@ std::uint64_t duration_counts::total() const {
   return sum;
 }
 
+std::uint64_t duration_counts::count_from(std::int64_t duration_ms) const {
+  const std::size_t first = bucket_of(duration_ms);
+  std::uint64_t sum = 0;
+  for (const entry& one : entries_) sum += one.bucket >= first ? one.count : 0;
+  return sum;
+}
+
 std::int64_t duration_counts::percentile_ms(std::uint64_t percent) const {
   std::uint64_t left = (total() * percent + 99) / 100;
   for (const entry& one : entries_) {

@@ -20,6 +20,8 @@ class duration_counts {
   void add(const duration_counts& other);
 
   [[nodiscard]] std::uint64_t total() const;
+  /// How many durations, rounded up, are at least this long.
+  [[nodiscard]] std::uint64_t count_from(std::int64_t duration_ms) const;
   /// Rounded up by at most 25%. 0 if the histogram is empty.
   [[nodiscard]] std::int64_t percentile_ms(std::uint64_t percent) const;
 

@@ -1,6 +1,7 @@
 #include "metrics/type_activity.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <iomanip>
 #include <istream>
 #include <ostream>
@@ -25,33 +26,56 @@ constexpr std::size_t listed_types_max = tracked_types_max + names::types_max;
 // docs/operate/monitoring.md states these thresholds.
 constexpr std::uint64_t judged_attempts_min = 5;
 constexpr std::uint64_t baseline_runs_min = 10;
-constexpr std::uint64_t judged_p95_runs_min = 100;
-constexpr std::uint64_t failing_percent_min = 20;
+constexpr double risen_share_min = 0.05;
+constexpr double significant_g_min = 10.83;  // p = 0.001
 constexpr std::int64_t slower_factor_min = 3;
 constexpr std::int64_t slower_ms_min = 100;
 constexpr std::int64_t hanging_ms_min = 10'000;
 
-std::uint64_t runs_in(const v1::TypeFigures& figures) { return figures.attempts_ended() - figures.attempts_failed(); }
+/// The bad attempts among all of a period.
+struct bad_share {
+  std::uint64_t bad = 0;
+  std::uint64_t all = 0;
 
-/// `failed` is 0 unless several tasks have failed; see attempt_history::have_several_failed().
-bool fails_often(std::uint64_t runs, std::uint64_t failed) {
-  if (runs == 0) return failed != 0;
-  return failed >= judged_attempts_min && failed * 100 >= (runs + failed) * failing_percent_min;
+  [[nodiscard]] double value() const { return static_cast<double>(bad) / static_cast<double>(all); }
+  [[nodiscard]] double log_likelihood() const {
+    if (bad == 0 || bad == all) return 0;
+    return static_cast<double>(bad) * std::log(value()) + static_cast<double>(all - bad) * std::log(1 - value());
+  }
+};
+
+/// Whether the share has risen materially, and by more than chance explains (G-test).
+bool has_risen(bad_share now, bad_share before) {
+  if (now.all == 0 || before.all == 0) return false;
+  if (now.value() < std::max(2 * before.value(), before.value() + risen_share_min)) return false;
+  const bad_share both{now.bad + before.bad, now.all + before.all};
+  return 2 * (now.log_likelihood() + before.log_likelihood() - both.log_likelihood()) >= significant_g_min;
+}
+
+bool fails_more(const v1::TypeFigures& current, const v1::TypeFigures& previous) {
+  return has_risen({current.attempts_failed(), current.attempts_ended()},
+                   {previous.attempts_failed(), previous.attempts_ended()});
+}
+
+/// Such a type is broken, whatever its baseline.
+bool mostly_fails(std::uint64_t runs, std::uint64_t failed) {
+  return failed > runs && (runs == 0 || failed >= judged_attempts_min);
 }
 
 bool can_be_judged(std::uint64_t runs, std::uint64_t failed) {
-  return runs >= judged_attempts_min || fails_often(runs, failed);
+  return runs >= judged_attempts_min || mostly_fails(runs, failed);
 }
 
-bool has_grown(std::int64_t now_ms, std::int64_t before_ms) {
-  return now_ms >= std::max(before_ms * slower_factor_min, before_ms + slower_ms_min);
-}
+/// The shortest time that is much longer than this one.
+std::int64_t much_longer_ms(std::int64_t ms) { return std::max(ms * slower_factor_min, ms + slower_ms_min); }
 
 /// The median misses a slowdown in a minority of attempts, such as one of a workflow's wakings.
-bool is_slower(const v1::TypeFigures& current, const v1::TypeFigures& previous) {
-  const std::uint64_t runs = std::min(runs_in(current), runs_in(previous));
-  return (runs >= judged_attempts_min && has_grown(current.run_p50_ms(), previous.run_p50_ms())) ||
-         (runs >= judged_p95_runs_min && has_grown(current.run_p95_ms(), previous.run_p95_ms()));
+bool is_slower(const duration_counts& current, const duration_counts& previous) {
+  if (std::min(current.total(), previous.total()) < judged_attempts_min) return false;
+  if (current.percentile_ms(50) >= much_longer_ms(previous.percentile_ms(50))) return true;
+  const std::int64_t slow_ms = much_longer_ms(previous.percentile_ms(95));
+  return current.percentile_ms(95) >= slow_ms &&
+         has_risen({current.count_from(slow_ms), current.total()}, {previous.count_from(slow_ms), previous.total()});
 }
 
 /// An attempt's age is a lower bound of its run time. Percentiles would miss a hang, which takes only a few attempts to
@@ -64,7 +88,7 @@ void note_hanging(const attempt_history& history, const std::vector<std::int64_t
   if (!longest_ms) return;
   for (const std::int64_t started : started_unix_ms) {
     const std::int64_t age_ms = now_unix_ms - started;
-    if (!is_old(started) || !has_grown(age_ms, *longest_ms)) continue;
+    if (!is_old(started) || age_ms < much_longer_ms(*longest_ms)) continue;
     stats.set_hanging(stats.hanging() + 1);
     stats.set_hanging_ms(std::max(stats.hanging_ms(), age_ms));
     stats.set_longest_run_ms(*longest_ms);
@@ -107,15 +131,16 @@ attempt_history& type_activity::history_of(const std::string& type, bool has_fai
   return has_room() ? types_[type] : untracked_;
 }
 
-v1::TypeFigures type_activity::figures_of(const attempt_history& history, std::int64_t from_unix_ms,
-                                          std::int64_t to_unix_ms) const {
-  v1::TypeFigures figures = history.sum(from_unix_ms, to_unix_ms);
+attempt_sample type_activity::sample_of(const attempt_history& history, std::int64_t from_unix_ms,
+                                        std::int64_t to_unix_ms) const {
+  attempt_sample sample = history.sum(from_unix_ms, to_unix_ms);
   // Once the history has been full, a type may have had attempts before its first span.
   const std::int64_t known_since =
       untracked_.last_unix_ms() == 0 ? first_unix_ms_ : history.next_unix_ms(0).value_or(0);
   const std::int64_t covered_ms = to_unix_ms - std::max(from_unix_ms, known_since);
-  if (history.last_unix_ms() != 0 && covered_ms > 0) figures.set_covered_ms(std::max(covered_ms, covered_ms_min));
-  return figures;
+  if (history.last_unix_ms() != 0 && covered_ms > 0)
+    sample.figures.set_covered_ms(std::max(covered_ms, covered_ms_min));
+  return sample;
 }
 
 v1::TypeStats type_activity::compare(const attempt_history& history, std::int64_t period_ms,
@@ -128,22 +153,33 @@ v1::TypeStats type_activity::compare(const attempt_history& history, std::int64_
   // The good minutes before a deployment must not dilute the bad ones after it.
   const std::int64_t earliest = is_deployed ? marks.back().unix_ms : day_ago;
   const std::int64_t begin = history.extend_back(begin_of_period(now_unix_ms, period_ms), end, earliest, can_be_judged);
+  const attempt_sample current = sample_of(history, begin, end);
+  const bool have_several_failed = history.have_several_failed(begin);
   v1::TypeStats stats;
-  *stats.mutable_current() = figures_of(history, begin, end);
+  *stats.mutable_current() = current.figures;
+  stats.set_is_failing(have_several_failed && mostly_fails(current.runs.total(), current.figures.attempts_failed()));
 
+  // The baseline is the newest period that was better, or else the newest one.
+  const auto try_baseline = [&](std::int64_t from, std::int64_t to, const std::string& next_version) {
+    const attempt_sample before = sample_of(history, from, to);
+    const bool has_more_failures = have_several_failed && fails_more(current.figures, before.figures);
+    if (has_more_failures) stats.set_is_failing(true);
+    stats.set_is_slower(is_slower(current.runs, before.runs));
+    const bool was_better = has_more_failures || stats.is_slower();
+    if (was_better || !stats.has_previous()) {
+      *stats.mutable_previous() = before.figures;
+      stats.set_since_version(next_version);
+    }
+    return was_better;
+  };
+  for (auto mark = marks.rbegin(); mark != marks.rend() && mark->unix_ms > oldest; ++mark) {
+    const std::int64_t mark_before = mark + 1 == marks.rend() ? oldest : (mark + 1)->unix_ms;
+    const std::int64_t from = history.extend_back(mark_before, mark->unix_ms, oldest, can_be_judged);
+    if (try_baseline(from, mark->unix_ms, mark->version)) return stats;
+  }
   // Against the oldest period, a regression takes a day to become the norm.
   const std::int64_t oldest_end = history.extend_forward(oldest, oldest + period_ms, baseline_runs_min).value_or(begin);
-  *stats.mutable_previous() = figures_of(history, std::min(oldest, begin), std::min(oldest_end, begin));
-  if (!is_deployed) return stats;
-
-  const std::int64_t mark_before = marks.size() > 1 ? marks[marks.size() - 2].unix_ms : oldest;
-  const v1::TypeFigures version_before =
-      figures_of(history, history.extend_back(mark_before, earliest, oldest, can_be_judged), earliest);
-  const bool hides_slowdown =
-      is_slower(stats.current(), stats.previous()) && !is_slower(stats.current(), version_before);
-  if (hides_slowdown) return stats;
-  *stats.mutable_previous() = version_before;
-  stats.set_since_version(marks.back().version);
+  try_baseline(std::min(oldest, begin), std::min(oldest_end, begin), {});
   return stats;
 }
 
@@ -151,9 +187,6 @@ v1::TypeStats type_activity::describe(const attempt_history& history, const v1::
                                       std::int64_t now_unix_ms) const {
   const std::int64_t end = now_unix_ms + 1;
   v1::TypeStats stats = compare(history, request.period_ms(), now_unix_ms);
-  stats.set_is_failing(history.have_several_failed(stats.current().begin_unix_ms()) &&
-                       fails_often(runs_in(stats.current()), stats.current().attempts_failed()));
-  stats.set_is_slower(is_slower(stats.current(), stats.previous()));
   stats.set_last_failed_unix_ms(history.last_failed_unix_ms());
   for (const version_marks::mark& one : history.versions().all()) {
     v1::VersionMark& mark = *stats.add_versions();
@@ -170,7 +203,7 @@ v1::TypeStats type_activity::describe(const attempt_history& history, const v1::
   }
   const std::int64_t step_ms = attempt_history::step_ms_of((now_unix_ms - begin) / 2);
   for (std::int64_t from = begin / step_ms * step_ms; from < end; from += step_ms) {
-    v1::TypeFigures point = figures_of(history, from, std::min(from + step_ms, end));
+    v1::TypeFigures point = sample_of(history, from, std::min(from + step_ms, end)).figures;
     if (point.covered_ms() != 0) *stats.add_series() = std::move(point);
   }
   return stats;
@@ -206,7 +239,7 @@ v1::GetTypeStatsResponse type_activity::read(const v1::GetTypeStatsRequest& requ
     between_types();
     now = std::max(now, last_unix_ms_);
   }
-  response.set_untracked_attempts(untracked_.sum(begin_of_period(now, request.period_ms()), now + 1).started());
+  response.set_untracked_attempts(untracked_.sum(begin_of_period(now, request.period_ms()), now + 1).figures.started());
   response.set_now_unix_ms(now);
   return response;
 }

@@ -41,8 +41,8 @@ class type_activity {
  private:
   attempt_history& history_of(const std::string& type, bool has_failed);
   [[nodiscard]] std::vector<std::string> listed_types(const live_attempts& live) const;
-  [[nodiscard]] v1::TypeFigures figures_of(const attempt_history& history, std::int64_t from_unix_ms,
-                                           std::int64_t to_unix_ms) const;
+  [[nodiscard]] attempt_sample sample_of(const attempt_history& history, std::int64_t from_unix_ms,
+                                         std::int64_t to_unix_ms) const;
   [[nodiscard]] v1::TypeStats compare(const attempt_history& history, std::int64_t period_ms,
                                       std::int64_t now_unix_ms) const;
   [[nodiscard]] v1::TypeStats describe(const attempt_history& history, const v1::GetTypeStatsRequest& request,

@@ -122,7 +122,7 @@ std::optional<listed_failure> retried_failure_of(const v1::TaskStatus& status) {
   const auto found = std::find_if(attempts.rbegin(), attempts.rend(), has_attempt_failed);
   const bool is_attempt_last = found != attempts.rend() && found->attempt() >= status.failed_try().attempt();
   const v1::PastAttempt& last = is_attempt_last ? *found : status.failed_try();
-  if (last.attempt() <= status.rerun().after_attempt()) return std::nullopt;  // also if there is neither
+  if (last.attempt() == 0) return std::nullopt;
   return listed_failure{last.reason(), core::text_of(last), last.ended_unix_ms(), &last};
 }
 

@@ -25,7 +25,7 @@ struct listed_failure {
 };
 
 /// The task's own failure or its lost work. If it has neither and is not canceled, `with_retried` gives its last failed
-/// attempt or try of a step, unless a client has retried the task since.
+/// attempt or try of a step.
 std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status, bool with_retried);
 
 /// Whether the exception's type, or a message of the task's recent failures, contains `part`, ignoring ASCII case.

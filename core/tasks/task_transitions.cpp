@@ -123,6 +123,7 @@ void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended,
   one.set_reason(reason);
   if (status.has_usage()) *one.mutable_usage() = status.usage();
   set_text(one, text.cut(past_text_bytes_max));
+  if (status.state() == v1::TASK_STATE_FAILED) views::error_grouping{on.tables}.mark_past_attempt(status);
 }
 
 /// The task keeps a copy, because its worker can be purged, or register again with another version.
@@ -412,6 +413,8 @@ void requeue_task(context& on, task_id id, v1::TaskStatus& status, v1::Reason re
 }
 
 void begin_anew(context& on, task_id id, v1::TaskStatus& status) {
+  // The attempt's error group depends on the traceback, which is cleared below.
+  if (status.state() == v1::TASK_STATE_FAILED && on.has(feature::attempt_filters)) keep_last_attempt(on, status);
   status.set_failures(0);
   status.set_workers_lost(0);
   status.set_returns(0);

@@ -177,6 +177,15 @@ test("a type that failed as often before ranks below the regressions", async () 
   await eventually(listedTypes).toEqual([broken.failing, broken.slower, broken.retrying, broken.flaky, ...healthy]);
 });
 
+test("many failing types do not hide a slower one", async () => {
+  const { types } = await system.node.api<GetTypeStatsResponse>("GET", "/type-stats");
+  const flaky = types.find((one) => one.type === broken.flaky);
+  await override("/type-stats", { types: [...types, ...["a", "b", "c", "d", "e"].map((type) => ({ ...flaky, type }))] });
+  await show("/");
+  await link("All 9 affected types").waitFor();
+  await finding(broken.slower).waitFor();
+});
+
 test("the overview works while an older leader refuses the figures", async () => {
   await override("/cluster", { rules_level: 21 });
   await intercept("/type-stats", (route) => route.fulfill({ status: 409, json: { code: "failed_precondition" } }));

@@ -77,7 +77,7 @@ def test_one_bulk_move_starts_exactly_the_tasks_steps_and_items_that_wait_for_a_
     assert hivectl(node, *move) == "4 moved\n"
     eventually(lambda: len(listed(node, "reason=retry_backoff&min_failures=2")["tasks"]) == 4, "all have run again")
     assert later in found(node, "--reason", "not_before")
-    assert "--reason retry_backoff" in hivectl(node, "bulk", "list")
+    assert "--reason retry_backoff --state scheduled,blocked,queued" in hivectl(node, "bulk", "list")
 
 
 def test_cancel_and_purge_select_by_state_and_keys_find_their_task(node: Server) -> None:

@@ -229,6 +229,25 @@ def test_the_error_of_a_step_keeps_its_first_time_and_one_task_does_not_mark_its
     assert not stats_of(node, "sync", (1, 10, 10, 0))["is_failing"]
 
 
+def test_an_error_keeps_its_group_and_first_time_after_a_retry_by_hand(node, api):
+    worker = Session(api, "bill")
+    task = worker.begin()
+    traceback = 'Traceback (most recent call last):\n  File "bill.py", line 3, in send\nKeyError: 1\n'
+    failure = {"failed": {"message": "no rate", "error": {"type": "KeyError", "traceback": traceback}}}
+
+    def groups():
+        found = api.ask("ListTasks", type="bill", with_error_groups="true", with_retried="true")["error_groups"]
+        return [(one["id"], one["first_at"]) for one in found]
+
+    worker.report(**failure)
+    (first,) = groups()
+    for outcome in (failure, {"completed": {}}):
+        hivectl(node, "task", "retry", task)
+        worker.claim()
+        worker.report(**outcome)
+        assert groups() == [first]
+
+
 def test_no_uuid_splits_an_error_group(api):
     worker = Session(api, "names")
     for start in ("550e8400-e29b", "550e8400-badb", "DEADBEEF-AAAA", "12345678-1234"):

@@ -130,9 +130,9 @@ TEST_CASE_METHOD(type_history_fixture, "old spans merge without changing any per
   CHECK(history.save().size() < 6'000);
 }
 
-TEST_CASE_METHOD(type_history_fixture, "a type is failing if enough of its attempts fail") {
+TEST_CASE_METHOD(type_history_fixture, "a type is failing without a baseline if most of its attempts fail") {
   const auto [good, bad, expected] =
-      GENERATE(table<int, int, bool>({{20, 5, true}, {21, 5, false}, {1, 4, false}, {0, 3, true}, {0, 2, false}}));
+      GENERATE(table<int, int, bool>({{4, 5, true}, {5, 5, false}, {1, 4, false}, {0, 3, true}, {0, 2, false}}));
   run(good, 10);
   run(bad, fails);
   CHECK(stats().is_failing() == expected);
@@ -220,11 +220,24 @@ TEST_CASE_METHOD(type_history_fixture, "a slowdown shows for a day or until it i
 }
 
 TEST_CASE_METHOD(type_history_fixture, "a deployment that does not repair a slowdown does not hide it") {
-  run_on("v1", 120, 20, minute);
-  run_on("v2", 30, 500, minute);
-  run_on("v3", 30, 500, minute);
+  const std::int64_t every_ms = GENERATE(1, 60'000);
+  run_on("v1", 20, 20, every_ms);
+  run_on("v2", 30, 500, every_ms);
+  run_on("v3", 30, 500, every_ms);
   CHECK(stats().is_slower());
-  CHECK(stats().since_version().empty());
+  CHECK(stats().since_version() == "v2");
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a minority of failures marks a type if it has risen much, and not by chance") {
+  const auto [attempts, before, after, expected] = GENERATE(table<int, int, int, bool>(
+      {{150, 0, 22, true}, {150, 30, 33, false}, {20, 1, 5, false}, {1'000, 0, 40, false}, {1'000, 200, 300, false}}));
+  run_on("v1", attempts - before, 10);
+  run(before, fails);
+  for (const char* next : {"v2", "v3"}) {
+    run_on(next, attempts - after, 10);
+    run(after, fails);
+    CHECK(stats().is_failing() == expected);
+  }
 }
 
 TEST_CASE_METHOD(type_history_fixture, "a version that a new worker brings back is compared with the one before") {
@@ -245,12 +258,12 @@ TEST_CASE_METHOD(type_history_fixture, "a version that a new worker brings back 
   CHECK(stats().previous().attempts_ended() == 50);
 }
 
-TEST_CASE_METHOD(type_history_fixture, "a slowdown in a minority of attempts shows once there are a hundred") {
-  run_on("v1", 100, 20);
-  run_on("v2", 66, 20);
-  run(33, 600);
+TEST_CASE_METHOD(type_history_fixture, "a slowdown in a minority of attempts shows once chance cannot explain it") {
+  run_on("v1", 40, 20);
+  run_on("v2", 32, 20);
+  run(3, 600);
   CHECK_FALSE(stats().is_slower());
-  run(1, 600);
+  run(5, 600);
   CHECK(stats().is_slower());
 }
 

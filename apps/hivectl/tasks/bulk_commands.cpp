@@ -46,7 +46,12 @@ std::string filter_text(const v1::ListTasksRequest& filter) {
   add("created-before", time(filter.created_before_unix_ms()));
   add("finished-after", time(filter.finished_after_unix_ms()));
   add("finished-before", time(filter.finished_before_unix_ms()));
-  return text;
+  add("error-group", filter.error_group());
+  add("version", filter.version());
+  std::string states;
+  for (int i = 0; i < filter.states_size(); ++i) states += (i == 0 ? "" : ",") + name_of(filter.states(i));
+  add("state", states);
+  return filter.is_parked() ? text + " --parked" : text;
 }
 
 void print_change(const session& context, const v1::BulkChange& change) {

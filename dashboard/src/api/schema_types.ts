@@ -3718,7 +3718,7 @@ export interface components {
             series: components["schemas"]["TypeFigures"][];
             /** @description Its newest 16 worker versions, oldest first. */
             versions: components["schemas"]["VersionMark"][];
-            /** @description The newest worker version, if it appeared between `previous` and `current`. */
+            /** @description The worker version that ended `previous`, if the baseline is a version. */
             since_version?: string;
             /**
              * Format: date-time

@@ -125,6 +125,13 @@ function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Ite
 /** Whether the item of a type stands for this group too. Lost work always has an item of its own. */
 const coversGroup = (stats: TypeStats, group: ErrorGroup): boolean => stats.is_failing && stats.type === group.type && stateOfGroup(group) === "failed";
 
+/** The most urgent first. The worst type with each mark leads, so that one common error cannot hide the other marks. */
+function flaggedTypes(types: TypeStats[]): TypeStats[] {
+  const sorted = types.filter(urgencyOf).sort((left, right) => urgencyOf(right) - urgencyOf(left));
+  const leading = ["hanging", "failing", "slower"].flatMap((mark) => sorted.find((one) => flagsOf(one).includes(mark)) ?? []);
+  return [...new Set([...leading, ...sorted])];
+}
+
 /** For a task type that keeps failing, hangs, has become slower, or has tasks that wait for a retry. */
 function typeItem(stats: TypeStats, errors: ErrorGroup[]): Item {
   const failed = errors.filter((group) => coversGroup(stats, group)).reduce((sum, group) => sum + group.count, 0);
@@ -207,7 +214,7 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
   const holds = useQuery<ListHoldsResponse>(`/holds?limit=${shownMax + 1}`);
   const failures = useRead("failures", readFailures);
   const hasMorePlans = failures.data?.hasMore ?? false;
-  const flagged = stats.data?.types.filter(urgencyOf).sort((left, right) => urgencyOf(right) - urgencyOf(left)) ?? [];
+  const flagged = flaggedTypes(stats.data?.types ?? []);
   const parkedRuns = parkedItems(parked.data?.items ?? [], hasMoreParked, flagged);
   const otherTypes = flagged.filter((one) => !parkedRuns.slice(0, shownMax).some((item) => item.covers === one));
   const errors = failures.data?.errors ?? [];

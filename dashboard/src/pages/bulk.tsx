@@ -70,6 +70,8 @@ export function BulkWork({ action, settings, filter, what, onClose }: { action: 
       <p>
         {names[action]} {what}? This will {action === "purge" ? "permanently delete" : action} <b>{changedText(found)}</b>.
       </p>
+      {action === "cancel" && <p class="quiet">A running task is asked to stop, and may still complete.</p>}
+      {action === "retry" && filter.is_parked && found.changed === 0 && <p class="quiet">A run that already waits for a worker needs no retry. If its version is gone, use Move runs.</p>}
       {found.refused > 0 && (
         <>
           <p>{plural(found.refused, "matching task")} cannot be {past[action]}:</p>

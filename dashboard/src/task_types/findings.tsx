@@ -55,7 +55,7 @@ export function Findings({ stats, subject, failed = 0 }: FindingsProps) {
         </>
       )}
       {regression && <>{subject} {regression}. </>}
-      {failed > 0 && <><a href={`tasks${queryOf({ type, view: "errors", finished_after: "1h" })}`}>{plural(failed, "task")}</a> failed for good. </>}
+      {failed > 0 && <><a href={`tasks${queryOf({ type, view: "errors", finished_after: "1h" })}`}>{plural(failed, "task")}</a> failed for good in 1 h. </>}
       {retrying > 0 && (
         <>
           <a href={`tasks${queryOf({ ...retryFilter, type })}`}>{plural(retrying, regression ? "task" : `${type} task`)}</a> {retrying === 1 ? "is" : "are"} waiting for a retry.

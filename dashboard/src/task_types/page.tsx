@@ -104,7 +104,7 @@ export function TypePage({ type }: { type: string }) {
       <div class="columns">
         <section aria-label="Errors">
           <h2>Errors</h2>
-          <Errors fields={{ ...filter, with_retried: "true" }} empty="No stored task has failed an attempt in this period." />
+          <Errors fields={{ ...filter, with_retried: "true" }} empty="No stored task has failed an attempt in this period. Canceled tasks are left out." />
         </section>
         <section>
           <h2>Slowest tasks</h2>

@@ -133,7 +133,7 @@ TEST_CASE_METHOD(attempt_filter_fixture, "a task keeps its error group while it 
   CHECK(find(in_group + " with_retried: true finished_after_unix_ms: -1") == found_ids{waiting});
   cancel(waiting);
   retry(dead);
-  CHECK(find(in_group + " with_retried: true") == found_ids{recovered, running});
+  CHECK(find(in_group + " with_retried: true") == found_ids{dead, recovered, running});
 }
 
 TEST_CASE_METHOD(attempt_filter_fixture, "many newer tasks do not hide those that have failed or wait for a retry") {
