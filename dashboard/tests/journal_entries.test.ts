@@ -14,7 +14,7 @@ test.each([false, true])("a repeated guard names no branch (inserted: %s)", (is_
 });
 
 test.each([false, true])("a marker of recorded values is not shown as a guard (inserted: %s)", (is_inserted) => {
-  for (const count of [1, 2]) expect(remarks("ctx.seen:defaults", count, { is_marker: true, is_inserted })).toEqual(["kept for replays"]);
+  for (const count of [1, 2]) expect(remarks("ctx.seen:defaults", count, { is_marker: true, is_memo: true, is_inserted })).toEqual(["kept for replays"]);
 });
 
 test("a step is not taken for a marker because of its name", () => {

@@ -464,11 +464,11 @@ def try_attempts(trial, api):
 
 
 def try_declarations(trial):
-    task = {"type": "declared", "annotations": {"hive.declared": '["abc"]'}}
+    task = {"type": "declared"}
     trial.ask("SetSchedule", {"spec": {"name": "declared", "cron": ["0 0 29 2 *"], "task": task}})
     trial.ask("OpenSession", {"name": "declaring", "task_types": ["declared"], "labels": {"hive.schedules.0": "abc"}})
-    digests = trial.changes("GetSchedule", lambda answer: answer["declared_digests"], name="declared")
-    assert digests(with_declarations="true") == ["abc"]
+    is_declared = trial.changes("GetSchedule", lambda answer: answer.get("is_declared"), name="declared")
+    assert is_declared(declaration="abc") is True
 
 
 def try_timeouts(trial, api):

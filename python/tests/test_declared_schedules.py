@@ -10,7 +10,15 @@ import pytest
 from programs import hivectl
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, UnavailableError, Worker, task, workflow
+from hive_orchestration import (
+    Hive,
+    InvalidArgumentError,
+    PermissionDeniedError,
+    UnavailableError,
+    Worker,
+    task,
+    workflow,
+)
 from hive_orchestration.worker.schedules import keeper, reconciler
 
 OLD, NEW = "0 3 29 2 *", "0 4 29 2 *"
@@ -235,6 +243,40 @@ def test_a_removal_and_its_rollback_keep_an_operators_pause(client):
     run_once(app_with())
     run_once(app_with(cron=OLD))
     assert client.get_schedule("shop.clean").is_paused
+
+
+@pytest.mark.parametrize("message", ["", "no running worker declares it"])
+def test_an_operator_takes_over_the_pause_of_the_workers(client, message):
+    run_once(app_with(cron=OLD))
+    run_once(app_with())
+    assert client.get_schedule("shop.clean").is_paused_automatically
+    assert not client.pause_schedule("shop.clean", message=message).is_paused_automatically
+    run_once(app_with(cron=OLD))
+    assert client.get_schedule("shop.clean").is_paused
+
+
+@pytest.mark.parametrize("remedy", ["widen", "delete"])
+def test_an_app_does_not_start_if_its_token_would_strand_a_schedule(client, monkeypatch, remedy):
+    def use_token(*queues):
+        token = client.create_token("-".join(queues), "submitter", queues=list(queues))
+        monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", token.secret)
+
+    run_once(app_with(cron=OLD, queue="old"))
+    use_token("new")
+    run_once(app_with(cron=OLD, queue="old"))  # this token is for the app's other functions
+    run_once(Worker(tasks=[declare(cron=OLD, queue="new")], app="shop"))  # outside an app, it only logs the error
+    waiting = declare(queue="new", max_attempts=1).submit()
+    refused = app_with(cron=OLD, queue="new")
+    with pytest.raises(PermissionDeniedError, match=r"old queue.*hivectl schedule delete shop\.clean"), refused:
+        refused.wait(SECONDS)
+    assert not client.get_active_workers()
+    assert client.get_task(waiting.task_id).attempt == 0
+    if remedy == "widen":
+        use_token("old", "new")
+    else:
+        client.delete_schedule("shop.clean")
+    run_once(app_with(cron=OLD, queue="new"))
+    assert client.get_schedule("shop.clean").spec["task"]["queue"] == "new"
 
 
 def test_a_worker_with_a_scope_pauses_and_resumes_too(client, logged, monkeypatch):

@@ -36,13 +36,12 @@ export function isReplyTo(step: JournalEntry, request: JournalEntry): boolean {
 
 /** What is special about an entry: a few words for the timeline, and a sentence for its details. */
 export function remarksOn(entry: JournalEntry): { short: string; long: string }[] {
-  const { is_marker, is_inserted, about_call } = entry;
+  const { is_marker, is_memo, is_inserted, about_call } = entry;
   const child = about_call && nameOf(about_call);
-  const isMemo = is_marker && entry.key.name.startsWith("ctx.seen:");
   // The first marker of a name is inserted exactly if its answer is false. A later one may repeat an earlier answer.
-  const isFirstMarker = is_marker && !isMemo && entry.key.count === 1;
+  const isFirstMarker = is_marker && !is_memo && entry.key.count === 1;
   const remarks: [unknown, string, string][] = [
-    [isMemo, "kept for replays", "The worker has recorded values such as defaults, so that every replay gets the same."],
+    [is_memo, "kept for replays", "The worker has recorded values such as defaults, so that every replay gets the same."],
     [isFirstMarker && !is_inserted, "took the new branch", "The run came to this guard after the code had changed, and took the new branch."],
     [isFirstMarker && is_inserted, "kept the old branch", "The run had passed this point before the guard was added, and keeps the old branch."],
     [!is_marker && is_inserted, "inserted", "Changed code added this entry behind the point that the run had reached."],

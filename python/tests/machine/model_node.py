@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from hive_orchestration.durable.machine.protocol import Objection
 from hive_orchestration.messages.entries import Key
 
-KEPT_FIELDS = ("key", "digest", "position", "is_marker", "is_inserted", "is_shielded", "undo")
+KEPT_FIELDS = ("key", "digest", "position", "is_marker", "is_memo", "is_inserted", "is_shielded", "undo")
 
 
 class ModelNode:

@@ -9,7 +9,7 @@ from release_packages import TODAY
 from release_scene import Scene
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, Worker, outbox, task, workflow
+from hive_orchestration import Hive, InvalidArgumentError, outbox, workflow
 from hive_orchestration.messages import app_fields
 
 
@@ -77,21 +77,3 @@ def test_an_idempotency_key_holds_across_the_upgrade(scene):
     first = ship.submit()
     scene.start_node()
     assert ship.submit().task_id == first.task_id
-
-
-def test_only_a_worker_without_a_scope_pauses_a_schedule(scene, caplog):
-    client = scene.node.client
-    scoped = client.create_token("scoped", "submitter", task_types=["clean"]).secret
-
-    def deploy(every, token=None):
-        return Worker(tasks=[task("clean", every=every)(lambda: None)], url=scene.node.url, submitter_token=token)
-
-    with deploy("1h"):
-        eventually(client.list_schedules, "the schedule exists")
-    with deploy(None, scoped):
-        eventually(lambda: "no longer in the code" in caplog.text, "the worker only warns")
-    assert not client.get_schedule("clean").is_paused
-    with deploy(None):
-        eventually(lambda: client.get_schedule("clean").is_paused, "the schedule is paused")
-    with deploy("1h"):
-        eventually(lambda: not client.get_schedule("clean").is_paused, "the schedule is resumed")

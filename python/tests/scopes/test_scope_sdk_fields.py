@@ -1,6 +1,5 @@
 """The fields that SDKs add on their own, on each way by which a task reaches the node."""
 
-import json
 from typing import Callable
 
 import pytest
@@ -103,18 +102,17 @@ def test_a_bad_hint_is_refused(team: Team, fields: Json, named: str) -> None:
     assert named in refused(answer, "invalid_argument")
 
 
-def test_a_schedule_lists_only_its_own_declarations_of_live_workers(team: Team) -> None:
-    mark = json.dumps({"digest": "bbb", "history": ["aaa", "bbb"]})
-    name = team.submitter.schedule(task=team.spec(annotations={"hive.declared": mark}))
-    old = team.start_worker(labels={"hive.schedules.0": "aaa foreign"})
-    team.start_worker(labels={"hive.schedules.1": "bb bbb", "note": "aaa"})
+def test_a_schedule_tells_whether_a_live_worker_has_a_declaration(team: Team) -> None:
+    name = team.submitter.schedule(task=team.spec())
+    old = team.start_worker(labels={"hive.schedules.0": "aaa"})
+    team.start_worker(labels={"hive.schedules.1": "ccc bbb", "note": "aaa"})
 
-    def digests() -> object:
-        return team.submitter.ask("GetSchedule", name=name, with_declarations="true")["declared_digests"]
+    def is_declared(digest: str) -> object:
+        return team.submitter.ask("GetSchedule", name=name, declaration=digest)["is_declared"]
 
-    assert digests() == ["aaa", "bbb"]
+    assert [is_declared(digest) for digest in ("aaa", "bbb", "bb")] == [True, True, False]
     old.close()
-    eventually(lambda: digests() == ["bbb"], "the closed worker no longer counts")
+    eventually(lambda: not is_declared("aaa"), "the closed worker no longer counts")
 
 
 def test_a_queue_cannot_have_fallback_attempts(team: Team) -> None:

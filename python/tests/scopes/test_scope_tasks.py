@@ -331,3 +331,10 @@ def test_the_task_that_made_a_file_is_hidden_from_other_scopes(team: Team, outsi
     assert "rerun the task that made it" in lost
     outside.assert_hidden_in(lost, made_by)
     assert outside.reader.ask("GetTree", tree=file["tree"])["made_by"] == made_by
+
+    shared = team.start_worker(team.admin)  # its errors become messages of the team's tasks
+    team.submitter.ask("RetryTasks", {}, task_id=task)
+    assert shared.claim()["task_id"] == task
+    lost = refused(team.admin.send("GetTaskPiece", tree=file["tree"], hash=sha256(content), **shared.held), "data_loss")
+    assert "rerun the task that made it" in lost
+    outside.assert_hidden_in(lost, made_by)

@@ -239,7 +239,7 @@ TEST_CASE("the dry run of a bulk retry gives a unique key to only one task") {
   CHECK(hive.run_as_promised(bulk_fixture::change(v1::BulkChange::ACTION_RETRY)).changed() == 0);
 }
 
-TEST_CASE("a dry run remembers a unique key from one tick to the next, and a purge erases that note") {
+TEST_CASE("a dry run remembers a unique key from one tick to the next, and forgets it at its end") {
   constexpr int tasks_per_tick = 500;
   bulk_fixture hive;
   for (int i = 0; i <= tasks_per_tick; ++i) hive.cancel(hive.created_with_key(v1::Unique::RETURN));
@@ -248,8 +248,7 @@ TEST_CASE("a dry run remembers a unique key from one tick to the next, and a pur
   CHECK(hive.run(wanted).changed() == 1);
   CHECK(hive.run(wanted).changed() == 1);
   hive.check_tables();
-  hive.run(bulk_fixture::change(v1::BulkChange::ACTION_PURGE));
-  CHECK(hive.tables.size(table::last_holder) == 0);
+  CHECK(hive.tables.size(table::tried_key) == 0);
 }
 
 TEST_CASE("a bulk retry does not revive a task that a newer one has replaced") {
@@ -275,5 +274,6 @@ TEST_CASE("after its successor is purged, a replaced task can be retried by its 
   REQUIRE(is_ok(hive.cancel(older).status()));
   REQUIRE(is_ok(hive.purge(older).status()));
   hive.check_tables();
-  CHECK(hive.tables.size(table::last_holder) == 0);
+  CHECK(hive.tables.size(table::replaced) == 0);
+  CHECK(hive.tables.size(table::newest_holder) == 0);
 }

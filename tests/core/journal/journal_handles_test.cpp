@@ -39,6 +39,10 @@ TEST_CASE_METHOD(handles_fixture, "a record with a wrong new field is refused by
   made = open_report(id, "a");
   made.mutable_record()->set_is_marker(true);
   CHECK(refusal_of(id, made) == "invalid_argument record.is_marker");
+  auto memo = made;
+  memo.mutable_record()->clear_is_marker();
+  memo.mutable_record()->set_is_memo(true);
+  CHECK(refusal_of(id, memo) == "invalid_argument record.is_memo");
   made = open_report(id, "a");
   *made.mutable_record()->mutable_key() = sleep_named("a");
   CHECK(refusal_of(id, made) == "invalid_argument record.wait");

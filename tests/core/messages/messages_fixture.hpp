@@ -234,8 +234,8 @@ struct messages_fixture : handles_fixture {
   /// Lets every task and key expire.
   void expect_no_message_rows() {
     for (int i = 0; i < 3; ++i) pass(10 * day_ms);
-    for (const table where :
-         {table::sender_key, table::signal_start, table::last_holder, table::published, table::stream}) {
+    for (const table where : {table::sender_key, table::signal_start, table::last_holder, table::published,
+                              table::stream, table::purged_stream}) {
       INFO(table_names.at(static_cast<std::size_t>(where)));
       CHECK(tables.size(where) == 0);
     }

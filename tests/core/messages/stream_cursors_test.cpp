@@ -204,4 +204,43 @@ TEST_CASE_METHOD(cursors_fixture, "a reader of a key gets the new items of a ret
   CHECK(streamed(0, after) == entry_texts{"3"});
 }
 
+TEST_CASE_METHOD(cursors_fixture, "a reader of a key is told exactly if a retried and purged task had new items") {
+  const bool has_new_items = GENERATE(false, true);
+  const auto id = tell();
+  stream_step(id, "talk", {"1"});
+  give_up(id);
+  const std::string after = follow(0).next_after();
+  REQUIRE(is_ok(retry_task(id).status()));
+  take();
+  if (has_new_items) stream_step(id, "more", {"2"});
+  finish_after(id, 1);
+  SECTION("as the last holder") { purge_task(id); }
+  SECTION("before the next holder") {
+    purge_task(id);
+    converse({"3"});
+  }
+  SECTION("after the next holder") {
+    converse({"3"});
+    purge_task(id);
+  }
+  CHECK(read_stream(0, after).has_value() != has_new_items);
+  CHECK(read_stream(0, follow(0).next_after()).has_value());
+  expect_consistent();
+}
+
+TEST_CASE_METHOD(cursors_fixture, "a key without tasks remembers its purged items for a week") {
+  const std::string before = follow(0).next_after();
+  purge_task(converse({"1"}));
+  pass(6 * day_ms);
+  const std::string between = follow(0).next_after();
+  const auto second = converse({"2"});
+  CHECK(stream_refusal(0, before) == "failed_precondition after");
+  CHECK(streamed(0, between) == entry_texts{"2"});
+  purge_task(second);
+  pass(6 * day_ms);
+  CHECK(stream_refusal(0, between) == "failed_precondition after");
+  expect_consistent();
+  expect_no_message_rows();
+}
+
 }  // namespace hive::core

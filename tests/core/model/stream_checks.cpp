@@ -160,11 +160,6 @@ void stream_checks::read_key(const std::string& unique_key) {
   expect(ids_of(read.items()) == std::exchange(readers.news, {}),
          "the reader of " + unique_key + " got, after " + readers.fast_after + ": " + read.ShortDebugString());
   readers.fast_after = read.next_after();
-  // The node forgets a key once all its holders are purged, and cannot tell a reader about those any more.
-  const auto is_remembered = [this](std::uint64_t id) {
-    return model_.tasks().contains(id) && model_.tasks().at(id).messages.has_readers();
-  };
-  if (std::ranges::none_of(readers.holders, is_remembered)) readers.backlog.clear();
 }
 
 void stream_checks::read_key_slowly(const std::string& unique_key) {

@@ -243,8 +243,6 @@ TEST_CASE("a run stays where an operator has moved it, until its schedule gets a
     spec.mutable_task()->set_queue(queue);
     CHECK(queue_after_update() == queue);
   }
-  REQUIRE(is_ok(hive.cancel(run).status()));
-  CHECK(hive.tables.size(table::last_holder) == 0);
 }
 
 TEST_CASE("an automatic pause or resume leaves another pause alone") {

@@ -42,24 +42,36 @@ TEST_CASE_METHOD(merged_keys_fixture, "a merged request that is repeated after i
   CHECK(submit("second", keeps_key, 2).status().code() == v1::ERROR_CODE_ALREADY_EXISTS);
 }
 
-TEST_CASE_METHOD(merged_keys_fixture, "a purge frees all merged keys at once, and erases them in ticks") {
+TEST_CASE_METHOD(merged_keys_fixture, "a task keeps its newest 1,000 merged keys, and its purge frees them") {
   REQUIRE(is_ok(raise_rules().status()));
   const auto holder = submit("first").id();
-  for (int row = 100; row < 800; ++row) submit(std::to_string(row));
+  for (int row = 0; row <= 1'000; ++row) submit(std::to_string(row));
+  CHECK(tables.size(table::merged_key) == 1'000);
+  CHECK(violations() == 0);
   REQUIRE(is_ok(cancel(holder).status()));
+  for (const char* const kept : {"first", "1", "1000"}) CHECK(submit(kept).id() == holder);
+  const auto next = submit("0").id();
+  CHECK(next != holder);
   REQUIRE(is_ok(purge(holder).status()));
-  CHECK(tables.size(table::idempotency) > 600);
-  const v1::Outcome next = submit("799", true, 2);
-  REQUIRE(is_ok(next.status()));
-  CHECK_FALSE(next.is_replay());
-  CHECK(submit("798").id() == next.id());
-  for (int i = 0; i < 3; ++i) {
-    CHECK(violations() == 0);
-    REQUIRE(is_ok(tick().status()));
-  }
+  CHECK(submit("1000", true, 2).id() == next);
   CHECK(tables.size(table::idempotency) == 2);
-  CHECK(tables.size(table::last_holder) == 1);
-  tables.erase(table::idempotency, task_idempotency_key("798"));
+  CHECK(violations() == 0);
+}
+
+TEST_CASE_METHOD(merged_keys_fixture, "the checker finds a merged key that lacks either of its rows") {
+  REQUIRE(is_ok(raise_rules().status()));
+  const auto holder = submit("first").id();
+  submit("second");
+  SECTION("by key") { tables.erase(table::idempotency, task_idempotency_key("second")); }
+  SECTION("by task") { tables.erase(table::merged_key, key{}.u64(holder).u64(1)); }
+  CHECK(violations() == 1);
+}
+
+TEST_CASE_METHOD(merged_keys_fixture, "the checker finds rows about keys that belong to nothing") {
+  const table where = GENERATE(table::replaced, table::newest_holder, table::tried_key, table::purged_stream);
+  REQUIRE(is_ok(raise_rules().status()));
+  REQUIRE(violations() == 0);
+  tables.put(where, key{}.u64(7), key{}.u64(7).u64(7).u64(7).u64(7));
   CHECK(violations() == 1);
 }
 

@@ -34,13 +34,6 @@ export class Key {
 /** In a worker's copy of a journal, another name for the canceled entry with the lowest number. */
 export const FIRST_CANCEL = new Key("signal", "#cancel", 0);
 
-export const MEMO_PREFIX = "ctx.seen:";
-
-/** Whether the runtime has written this entry for itself, so that no call asks for it. */
-export function isMemo({ is_marker, key }: Entry): boolean {
-  return Boolean(is_marker) && key.name.startsWith(MEMO_PREFIX);
-}
-
 /** Whether a function has used the journal. A task can get signals without being a durable function. */
 export function hasHistory(page: Api.JournalPage | undefined): boolean {
   if (!page) return false;

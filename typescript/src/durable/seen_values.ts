@@ -3,9 +3,11 @@ import { deflateSync, inflateSync } from "node:zlib";
 import { invalid, TooLargeError } from "../base/errors.js";
 import { copyOf, isRecord } from "../base/json.js";
 import { type Issue, keysOf, outputOf, refusalOf, type Schema, validate } from "../base/values.js";
-import { Key, MEMO_PREFIX } from "./entries.js";
+import { Key } from "./entries.js";
 import type { Policy } from "./machine/policy.js";
 import { changedValue, type Form, formOf, partOf, restore } from "./seen_forms.js";
+
+const MEMO_PREFIX = "ctx.seen:";
 
 /** A longer memo is compressed, because the rows of a list repeat their defaults. */
 const PLAIN_CHARACTERS_MAX = 16 << 10;

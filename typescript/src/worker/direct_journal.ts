@@ -90,9 +90,9 @@ export class MemoryJournal {
   answer(record: Api.JournalRecord): Api.JournalAnswer {
     const key = record.key && Key.of(record as Entry);
     if (key && !this.#isClosed(key)) {
-      const { digest, position, is_marker, is_shielded } = record;
+      const { digest, position, is_marker, is_memo, is_shielded } = record;
       const open = { key: record.key, number: 0, tries: record.step?.try_number };
-      this.#entries.set(key.id, { ...open, digest, position, is_marker, is_shielded } as Entry);
+      this.#entries.set(key.id, { ...open, digest, position, is_marker, is_memo, is_shielded } as Entry);
       const outcome = this.#apply(key, record);
       if (outcome) this.#close(key, outcome);
     }

@@ -359,8 +359,7 @@ export class Engine implements Services {
     if (tasks) this.#accept(session, tasks);
     for (const { warning, journal, task_id } of items) {
       if (!warning || journal?.entry?.key?.count !== 1) continue;
-      const lacksWorker = warning.includes("no known worker"); // see base/released_words.hpp
-      const subject = lacksWorker ? "a call may never start" : "a call has a warning";
+      const subject = journal.can_start ? "a call has a warning" : "a call may never start";
       this.connection.logger.warn(`${subject} task=${task_id} call=${journal.entry.key.name}: ${warning}`);
     }
     return items;

@@ -36,8 +36,8 @@ export class ModelNode {
   }
 
   #apply(key: Key, record: Api.JournalRecord, retries: boolean): Entry | undefined {
-    const { digest, position, is_marker, is_inserted, is_shielded, step, undo, wait } = record;
-    const kept = { digest, position, is_marker, is_inserted, is_shielded, undo, prompt: wait?.prompt };
+    const { digest, position, is_marker, is_memo, is_inserted, is_shielded, step, undo, wait } = record;
+    const kept = { digest, position, is_marker, is_memo, is_inserted, is_shielded, undo, prompt: wait?.prompt };
     const opened = { key: record.key, number: 0, ...kept } as Entry;
     const entry = this.#entries.get(key.id) ?? opened;
     if (entry.number) return entry;

@@ -106,7 +106,7 @@ class HiveBackend(BaseTaskBackend):
         except (NotFoundError, InvalidArgumentError) as failure:
             raise TaskResultDoesNotExist(result_id) from failure
         except PermissionDeniedError as failure:
-            if "is outside your scope" not in failure.message:  # a revoked token or a wrong role has the same code
+            if failure.field != "task_id":  # a revoked token or a wrong role has the same code
                 raise
             raise TaskResultDoesNotExist(result_id) from failure
 

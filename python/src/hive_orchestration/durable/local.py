@@ -33,7 +33,7 @@ from .places import in_step
 from .values import encoded
 
 _LAST_TIME = datetime(9000, 1, 1, tzinfo=timezone.utc)
-_KEPT_FIELDS = ("digest", "position", "is_marker", "is_inserted", "is_shielded", "undo")
+_KEPT_FIELDS = ("digest", "position", "is_marker", "is_memo", "is_inserted", "is_shielded", "undo")
 
 
 class LocalLink:

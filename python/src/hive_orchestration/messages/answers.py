@@ -343,6 +343,8 @@ class Schedule(Record):
     pause_text: str
     """Why it is paused."""
     paused_by: str
+    is_paused_automatically: bool
+    """A worker has paused it because its declaration left the code, so a rollback resumes it."""
     next_fire_at: str
     """Empty: it is paused, or has ended."""
     next_times: List[str]
@@ -375,6 +377,7 @@ class Schedule(Record):
             is_paused=status.get("is_paused", False),
             pause_text=status.get("pause_text", ""),
             paused_by=status.get("paused_by", ""),
+            is_paused_automatically=status.get("is_paused_automatically", False),
             next_fire_at=status.get("next_fire_at", ""),
             next_times=[time["local"] for time in answer.get("next", [])],
             firings=status.get("firings", 0),

@@ -21,7 +21,6 @@ WORKFLOW_LEVEL = 21
 """The first level with digests, shields and parking."""
 DEFAULT_ATTEMPTS = 3
 """The node writes this into the spec of a task whose sender has chosen no number."""
-MEMO_PREFIX = "ctx.seen:"
 
 _NAME = re.compile(r"[^#\x00-\x1f\x7f\ud800-\udfff]+")
 _NAME_BYTES_MAX = 128
@@ -71,7 +70,7 @@ class Entry:
     @property
     def is_memo(self) -> bool:
         """Whether it is a marker that the runtime has recorded for itself, and that no call asks for."""
-        return self.is_marker and self.key.name.startswith(MEMO_PREFIX)
+        return bool(self.fields.get("is_memo"))
 
     @property
     def position(self) -> int:

@@ -243,6 +243,8 @@ class Engine:
             if not self._registration.is_open:
                 self._give_back(self._slots.take_waiting(), "the worker has lost its session")
             try:
+                if self._schedules is not None and not self.active.is_set():
+                    self._schedules.check_scope()  # before the node leases it any task
                 session = self._registration.open()
             except HiveError as failure:
                 if not self._registration.is_closed:
@@ -443,8 +445,7 @@ class Engine:
         if report.answer is not None:
             if "warning" in item and item["journal"]["entry"]["key"]["count"] == 1:
                 name = item["journal"]["entry"]["key"]["name"]
-                lacks_worker = "no known worker" in item["warning"]  # see base/released_words.hpp
-                subject = "a call may never start" if lacks_worker else "a call has a warning"
+                subject = "a call has a warning" if item["journal"].get("can_start") else "a call may never start"
                 _log.warning("%s %s call=%s: %s", subject, run.describe(), name, item["warning"])
             report.answer.set_result(item)
         elif advice and advice["action"] != DROP:

@@ -164,7 +164,7 @@ export class Machine {
   /** Records a memo ahead of all later calls. Nothing awaits it, so it moves no position. */
   recordMemo(key: Api.JournalKey, value: unknown): void {
     if (this.ending || !this.policy.startsWork) return;
-    const record: Api.JournalRecord = { key, is_marker: true, step: { outcome: "completed", value } };
+    const record: Api.JournalRecord = { key, is_marker: true, is_memo: true, step: { outcome: "completed", value } };
     this.#records.send(record, undefined, false, { hasNote: false }); // the node cannot reject a taken signal
   }
 

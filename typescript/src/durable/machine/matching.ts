@@ -1,6 +1,6 @@
 // Finds the journal entry of each call: by the digest of its arguments, and otherwise by its count.
 import { digestOf } from "../digests.js";
-import { type Entry, isMemo, Key } from "../entries.js";
+import { type Entry, Key } from "../entries.js";
 import type { Call, CallSpec } from "./calls.js";
 import type { Finding, FindingKind } from "./findings.js";
 import { changeFinding, findingOf, type Policy } from "./policy.js";
@@ -79,7 +79,7 @@ export class Matcher {
     entries: readonly Entry[],
     private readonly onFinding: (finding: Finding) => void,
   ) {
-    for (const entry of entries) if (entry.key?.kind !== "signal" && !isMemo(entry)) this.#add(entry);
+    for (const entry of entries) if (entry.key?.kind !== "signal" && !entry.is_memo) this.#add(entry);
   }
 
   get hasDeferred(): boolean {

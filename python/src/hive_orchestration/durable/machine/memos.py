@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ...messages.entries import COMPLETED, MEMO_PREFIX, STEP, Key, derived_name
+from ...messages.entries import COMPLETED, STEP, Key, derived_name
 from .ledger import Ledger
 from .records import Records
 
@@ -30,7 +30,7 @@ class Memos:
 
     def add(self, subject: str, fields: Mapping[str, Any]) -> Mapping[str, Any]:
         """Adds the fields that the memo lacks, and returns all that it has."""
-        name = derived_name(MEMO_PREFIX, subject)
+        name = derived_name("ctx.seen:", subject)
         if not fields:
             return self._fields.get(name, {})
         known = self._fields.setdefault(name, {})
@@ -46,7 +46,8 @@ class Memos:
             for piece in _pieces(fields):
                 self._counts[name] += 1
                 step = {"outcome": COMPLETED, "value": piece}
-                record = {"key": Key(STEP, name, self._counts[name]).json(), "step": step, "is_marker": True}
+                key = Key(STEP, name, self._counts[name])
+                record = {"key": key.json(), "step": step, "is_marker": True, "is_memo": True}
                 self._records.send(record, None, None, is_quiet=False)
         self.unsent.clear()
 

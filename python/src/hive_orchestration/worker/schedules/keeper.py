@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import functools
 import logging
+import shlex
 import threading
 from collections.abc import Callable, Mapping
 from contextlib import closing
 
+from ...base.time_limit import time_limit
 from ...errors import DeadlineExceededError, HiveError, NotLeaderError, PermissionDeniedError, UnavailableError
 from ..options import WorkerOptions
 from .declarations import Function, declarations_of, labels_of
@@ -18,6 +20,7 @@ _log = logging.getLogger("hive_orchestration.worker")
 
 _PAUSE_SECONDS_FIRST = 1.0
 _PAUSE_SECONDS_MAX = 60.0
+_SCOPE_CHECK_SECONDS = 5.0
 _STOP_SECONDS = 1.0
 _OUTAGES = (DeadlineExceededError, NotLeaderError, UnavailableError)
 
@@ -56,9 +59,26 @@ class ScheduleKeeper:
             functools.partial(is_removed, functions=functions, options=options),
             functools.partial(may_pause, functions=functions),
         )
+        self._of_apps = [one for one in self._declarations if functions[one.mark.task_type].durable.has_edition]
         self._is_ending = is_ending
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._keep, name="hive-schedules", daemon=True)
+
+    def check_scope(self) -> None:
+        """Raises PermissionDeniedError if an app's schedule could never follow its function into the token's scope."""
+        try:
+            with time_limit(_SCOPE_CHECK_SECONDS):
+                names = self._reconciler.find_stranded(self._of_apps)
+        except HiveError as failure:  # the thread reports it if it lasts
+            _log.debug("the worker cannot check the schedules: %s", failure)
+            return
+        if names:
+            commands = "; ".join(f"hivectl schedule delete {shlex.quote(name)}" for name in names)
+            raise PermissionDeniedError(
+                f"cannot move the schedules {', '.join(names)}: their old queue or type is outside the token's scope",
+                field="submitter_token",
+                next_step=f"use a token that also covers the old queue and type, or run: {commands}",
+            )
 
     def start(self) -> None:
         """Returns at once."""
@@ -69,6 +89,8 @@ class ScheduleKeeper:
         self._stopped.set()
         if self._thread.is_alive():
             self._thread.join(_STOP_SECONDS)
+        else:
+            self._client.close()
 
     def _keep(self) -> None:
         pause = _PAUSE_SECONDS_FIRST

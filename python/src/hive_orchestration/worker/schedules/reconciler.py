@@ -4,7 +4,7 @@ Every update is conditional on what was read, so any number of workers can do th
 side by side during a deployment. The newer declaration replaces the older one at once, and the older one returns only
 when no running worker has the newer. So an old worker that restarts undoes nothing, and a rollback still takes effect.
 
-A schedule that has left the code is paused with a fixed message, and workers resume only a pause with that message.
+A schedule that has left the code gets an automatic pause, which the node keeps apart from an operator's.
 """
 
 from __future__ import annotations
@@ -24,7 +24,6 @@ from ...errors import (
     InvalidArgumentError,
     NotFoundError,
     PermissionDeniedError,
-    is_newer_field,
 )
 from ...messages.answers import Schedule
 from ...messages.exchange import change, get, in_path
@@ -32,7 +31,6 @@ from .declarations import ANNOTATION, APPLY_SET, Declaration, Mark, workers_by_d
 
 _log = logging.getLogger("hive_orchestration.worker")
 
-_PAUSE_TEXT = "no running worker declares it"  # stored on nodes, so it must never change
 _INCIDENTAL = ("apply_set", "type_module", "trace_parent", "trace_state", ANNOTATION)  # can change without an edit
 
 
@@ -51,6 +49,21 @@ class Reconciler:
     def may(self, operation: str) -> bool:
         """Whether the token has this right. Unlike a refused request, asking leaves no denial in the node's log."""
         return self._client.ask(get("/whoami"), lambda answer: operation in answer["operations"])
+
+    def find_stranded(self, declarations: Sequence[Declaration]) -> list[str]:
+        """The names of the declarations that lie in the token's scope, while their stored schedules do not."""
+        if not declarations or not self._client.ask(get("/whoami"), _may_set_within_scope):
+            return []
+        names = []
+        for declaration in declarations:
+            try:
+                self._read(declaration.mark.name)
+            except PermissionDeniedError:
+                trial = change("POST", "/schedules", {"spec": declaration.spec, "is_dry_run": True}, is_repeatable=True)
+                with suppress(PermissionDeniedError):  # a worker with another token looks after it
+                    self._client.ask(trial, dict)
+                    names.append(declaration.mark.name)
+        return names
 
     def begin_round(self) -> None:
         """Forgets which workers run."""
@@ -91,7 +104,7 @@ class Reconciler:
         return bool(self._removed)
 
     def _retire(self, name: str) -> bool:
-        """Returns whether to look again. That includes a paused schedule, because an old worker may resume it."""
+        """Returns whether to look again: an old worker may resume the schedule, or old nodes may be upgraded."""
         stored = self._read(name)
         if stored is None or (mark := Mark.of(stored.spec)) is None or not self._is_removed(mark):
             return False
@@ -99,15 +112,17 @@ class Reconciler:
         if (may_pause and stored.is_paused) or (worker := self._worker_with(mark)):
             return True
         command = f"hivectl schedule delete {shlex.quote(name)}"
-        if not may_pause or worker is None or not self.may("PauseSchedule"):
+        may_pause = may_pause and self.may("PauseSchedule")
+        paused = (
+            self._switch(name, "pause", message="no running worker declares it") if may_pause and worker == "" else None
+        )
+        if paused is None:
             details = f"{mark.origin} declared it, and it stays until you run: {command}"
             self._log_once(logging.WARNING, "a declared schedule is no longer in the code", name, details)
-            return False
-        with suppress(NotFoundError):
-            if self._switch(name, "pause", "", message=_PAUSE_TEXT):
-                details = f"{mark.origin} no longer declares it; to remove it, run: {command}"
-                _log.warning("a declared schedule was paused name=%s: %s", name, details)
-        return True
+        elif paused.is_paused_automatically:
+            details = f"{mark.origin} no longer declares it; to remove it, run: {command}"
+            _log.warning("a declared schedule was paused name=%s: %s", name, details)
+        return may_pause
 
     def _reconcile(self, declaration: Declaration) -> None:
         name = declaration.mark.name
@@ -164,28 +179,22 @@ class Reconciler:
             restored = self._read(mark.name)
             if restored is not None and _essentials(restored.spec) != _essentials(stored.spec):
                 _log.warning("a declared schedule had been edited, and follows the code again name=%s", mark.name)
-        if stored.is_paused and stored.pause_text != _PAUSE_TEXT:
+        if stored.is_paused and not stored.is_paused_automatically:
             _log.info("a declared schedule stays paused name=%s", mark.name)
 
     def _resume(self, stored: Schedule) -> None:
         """Ends a pause that a worker has made, and leaves an operator's alone."""
-        if stored.pause_text == _PAUSE_TEXT and self._switch(stored.name, "resume", _PAUSE_TEXT):
+        resumed = self._switch(stored.name, "resume") if stored.is_paused_automatically else None
+        if resumed is not None and not resumed.is_paused:
             _log.info("a declared schedule was resumed name=%s", stored.name)
 
-    def _switch(self, name: str, action: str, expected_text: str, **fields: str) -> bool:
-        """Pauses or resumes a schedule. Returns False if somebody else has changed its pause since it was read."""
+    def _switch(self, name: str, action: str, **fields: str) -> Schedule | None:
+        """Begins or ends an automatic pause. None if the schedule is gone, or a node is older than release 1.3.0."""
         path = f"/schedules/{in_path(name, 'name')}/{action}"
-        try:
-            conditional = {**fields, "expected_pause_text": expected_text}
-            self._client.ask(change("POST", path, conditional, is_repeatable=True), dict)
-        except (InvalidArgumentError, FailedPreconditionError) as refusal:
-            if is_newer_field(refusal) or refusal.field == "rules_level":  # a node is older than release 1.3.0
-                self._client.ask(change("POST", path, fields, is_repeatable=True), dict)
-            elif refusal.field == "expected_pause_text":
-                return False
-            else:
-                raise
-        return True
+        request = change("POST", path, {**fields, "is_automatic": True}, is_repeatable=True)
+        with suppress(NotFoundError, InvalidArgumentError, FailedPreconditionError):
+            return self._client.ask(request, Schedule.of)
+        return None
 
     def _store(self, declaration: Declaration, history: Sequence[str], stored: Schedule | None) -> Schedule:
         def send(spec: Mapping[str, Any]) -> Schedule:
@@ -221,19 +230,22 @@ class Reconciler:
 
     def _unlisted_worker_with(self, mark: Mark) -> str | None:
         """The same for a token with a scope, which learns no worker's name."""
-        request = get(f"/schedules/{in_path(mark.name, 'name')}", {"with_declarations": True})
+        request = get(f"/schedules/{in_path(mark.name, 'name')}", {"declaration": mark.digest})
         try:
-            digests = self._client.ask(request, lambda answer: list(answer.get("declared_digests", ())))
+            return self._client.ask(request, lambda answer: "a worker" if answer["is_declared"] else "")
         except NotFoundError:
             return ""
         except (InvalidArgumentError, FailedPreconditionError):  # a node is older than release 1.3.0
             return None
-        return "a worker" if mark.digest in digests else ""
 
     def _log_once(self, level: int, problem: str, name: str, details: str) -> None:
         if self._logged.get(name) != problem:
             self._logged[name] = problem
             _log.log(level, "%s name=%s: %s", problem, name, details)
+
+
+def _may_set_within_scope(identity: Mapping[str, Any]) -> bool:
+    return "queues" in identity and "SetSchedule" in identity["operations"]
 
 
 def _essentials(spec: Mapping[str, Any]) -> dict[str, Any]:
