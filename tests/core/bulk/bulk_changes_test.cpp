@@ -251,6 +251,23 @@ TEST_CASE("a dry run remembers a unique key from one tick to the next, and forge
   CHECK(hive.tables.size(table::tried_key) == 0);
 }
 
+TEST_CASE("a dry run that has tried many unique keys erases them in later ticks") {
+  bulk_fixture hive;
+  v1::TaskSpec keyed = bulk_fixture::spec();
+  keyed.mutable_unique()->set_lasting(v1::Unique::ACTIVE);
+  keyed.mutable_unique()->set_on_conflict(v1::Unique::RETURN);
+  for (int i = 0; i < 1'100; ++i) {
+    keyed.mutable_unique()->set_key(std::to_string(i));
+    hive.cancel(hive.created(keyed));
+  }
+  auto wanted = bulk_fixture::change(v1::BulkChange::ACTION_RETRY);
+  wanted.set_is_dry_run(true);
+  CHECK(hive.run(wanted).changed() == 1'100);
+  hive.check_tables();
+  for (int i = 0; i < 2; ++i) REQUIRE(is_ok(hive.tick().status()));
+  CHECK(hive.tables.size(table::tried_key) == 0);
+}
+
 TEST_CASE("a bulk retry does not revive a task that a newer one has replaced") {
   const auto on_conflict = GENERATE(v1::Unique::REPLACE, v1::Unique::RESTART);
   const bool had_failed = GENERATE(false, true);
