@@ -210,6 +210,7 @@ def test_runs_in_the_backoff_of_a_step_are_retrying_and_one_move_runs_them(node,
     assert stats_of(node, "ship", (3, 3, 2, 0))["retrying"] == 2
     listed = api.ask("ListTasks", type="ship", reasons="retry_backoff")["tasks"]
     assert [one["status"]["is_retrying"] for one in listed] == [True, True]
+    api.ask("CloseSession", session_id=worker.id)
     assert "2 moved" in hivectl(node, "task", "move", "--type", "ship", "--reason", "retry_backoff", "--delay", "0s")
     assert stats_of(node, "ship", (3, 3, 2, 0))["retrying"] == 0
     assert len(api.ask("ListTasks", type="ship", states="queued")["tasks"]) == 2
@@ -258,17 +259,14 @@ def test_no_uuid_splits_an_error_group(api):
 
 def test_a_bulk_change_and_its_dry_run_count_the_items_of_an_array(node, api):
     worker = Session(api, "rows")
-    array = api.ask("CreateTasks", {"type": "rows", "fan_out": {"items": [1, 2, 3, 4]}})["task_id"]
-    worker.claim()
-    worker.report(completed={})
-    assert "affects 3 array items" in hivectl(node, "task", "cancel", "--type", "rows", "--dry-run")
-    for action, items in (
-        (["move", "--to-queue", "other"], 3),
-        (["cancel"], 3),
-        (["retry"], 3),
-        (["cancel"], 3),
-        (["purge"], 4),
-    ):
+    array = api.ask("CreateTasks", {"type": "rows", "fan_out": {"items": [1, 2, 3, 4], "max_failures": 2}})["task_id"]
+    for outcome in ("completed", "failed", "failed", "failed"):
+        worker.claim()
+        worker.report(**{outcome: {}})
+    api.ask("CloseSession", session_id=worker.id)
+    assert api.ask("GetTasks", task_id=array, wait="30s")["status"]["state"] == "failed"
+    assert "affects 3 array items" in hivectl(node, "task", "retry", "--type", "rows", "--dry-run")
+    for action, items in ((["retry"], 3), (["move", "--to-queue", "other"], 3), (["cancel"], 3), (["purge"], 4)):
         for mode in (["--dry-run"], []):
             change = json.loads(hivectl(node, "task", *action, "--type", "rows", *mode, "-o", "json"))
             assert (change["changed"], change["changed_items"]) == (1, items)
@@ -277,7 +275,7 @@ def test_a_bulk_change_and_its_dry_run_count_the_items_of_an_array(node, api):
 
 
 def test_a_short_attempt_has_the_run_time_that_its_worker_measured(node, api):
-    worker = Worker(client=node.client, slots=1)
+    worker = Worker(url=node.url, slots=1)
 
     @worker.task("brief")
     def brief():

@@ -43,6 +43,16 @@ test("TaskError and retryIf decide about retries", async () => {
   expect(Date.parse((await later.get()).status.due_at ?? "") - Date.now()).toBeGreaterThan(3_500_000);
 });
 
+test("a short attempt has the run time that its worker measured", async () => {
+  const brief = task("brief", () => {
+    const end = performance.now() + 3;
+    while (performance.now() < end);
+  });
+  await work([brief]);
+  const { status } = await (await brief.submit()).ended();
+  expect(status.ran_ms).toBeGreaterThanOrEqual(3);
+});
+
 test("progress and long logs arrive whole", async () => {
   const { open, opened } = gate();
   const line = `a${"🐝".repeat(40_000)}`;
