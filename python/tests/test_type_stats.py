@@ -208,6 +208,7 @@ def test_runs_in_the_backoff_of_a_step_are_retrying_and_one_move_runs_them(node,
     worker.begin()
     worker.report(suspended={"awaited": [entry_key("signal", "go")]})
     assert stats_of(node, "ship", (3, 3, 2, 0))["retrying"] == 2
+    assert api.ask("Check", {})["violations"] == []
     listed = api.ask("ListTasks", type="ship", reasons="retry_backoff")["tasks"]
     assert [one["status"]["is_retrying"] for one in listed] == [True, True]
     api.ask("CloseSession", session_id=worker.id)
