@@ -32,13 +32,13 @@ def snakemake(node, rig, monkeypatch):
     monkeypatch.setattr(waiting_for, "SECONDS", 120)  # Snakemake starts slowly
     processes = []
 
-    def start(text, *options, **variables):
-        (rig.folder / "Snakefile").write_text(textwrap.dedent(text))
+    def start(text, *options, folder=rig.folder, **variables):
+        (folder / "Snakefile").write_text(textwrap.dedent(text))
         command = [sys.executable, "-m", "snakemake", "--executor=hive", f"--hive-url={node.url}", "--jobs=10"]
         processes.append(
             subprocess.Popen(
                 [*command, "--scheduler=greedy", *options],
-                cwd=rig.folder,
+                cwd=folder,
                 env={**os.environ, **rig.environment, **variables},
                 stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT,

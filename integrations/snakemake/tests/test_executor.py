@@ -111,6 +111,14 @@ def test_a_run_outlasts_an_outage_of_the_node_and_a_lost_worker(snakemake, node,
 
 
 @pytest.mark.long
+def test_a_failed_group_shows_its_log(snakemake):
+    text = TWO_RULES.replace("echo made", "echo problem $((6 * 7)) >&2; false")
+    output = finish(snakemake(text, "--groups", "first=both", "second=both"), 1)
+    assert "Error in group both" in output
+    assert "problem 42" in output
+
+
+@pytest.mark.long
 def test_immediate_submit_is_refused(snakemake):
     assert "does not support --immediate-submit" in finish(snakemake(TWO_RULES, "--immediate-submit", "--notemp"), 1)
 

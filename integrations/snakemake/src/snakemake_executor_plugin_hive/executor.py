@@ -1,9 +1,14 @@
 """Connects Snakemake's scheduler to the tasks of its run."""
 
 import asyncio
+import hashlib
+import shlex
 import threading
-from collections.abc import AsyncIterator
+import time
+from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import suppress
+from functools import cached_property
+from pathlib import Path
 
 from hive_orchestration import (
     Client,
@@ -21,6 +26,8 @@ from snakemake_interface_executor_plugins.jobs import JobExecutorInterface
 from snakemake_interface_executor_plugins.logging import LoggerExecutorInterface
 from snakemake_interface_executor_plugins.workflow import WorkflowExecutorInterface
 
+from . import guard
+from .claims import Claim, Claims
 from .run_tasks import RunTasks
 from .settings import ExecutorSettings
 from .task_options import task_options
@@ -48,11 +55,31 @@ class Executor(RemoteExecutor):
         self._tasks = RunTasks(self._client)
         self._stopping = threading.Event()
         self._pause_seconds = _PAUSE_SECONDS_MIN
+        self._claims = Claims(Path(".snakemake/hive"))
+        self._job_claims: dict[JobExecutorInterface, Claim] = {}
+        self._ended: dict[str, Task | None] = {}  # tasks that have ended, until their jobs' processes have too
+        self._guard_arguments: list[str] = []  # for the job that is being submitted
         logger.info(f"To list the tasks of this run: hivectl task list --label {self._tasks.label}")
         super().__init__(workflow, logger)  # last, because it starts the polling thread
 
+    def __post_init__(self) -> None:
+        """Stops conflicting jobs before any job starts, because local rules do not pass through this executor."""
+        self._take_over_outputs(self.dag.needrun_jobs())
+
+    def run_jobs(self, jobs: list[JobExecutorInterface]) -> None:
+        """Claims the jobs' outputs, and submits the jobs. A checkpoint or another run may have added conflicts."""
+        for job in jobs:  # first, so that two runs cannot both miss the other's claim
+            self._job_claims[job] = self._claims.create(_outputs([job]))
+        self._take_over_outputs(jobs)
+        super().run_jobs(jobs)
+
+    def get_python_executable(self) -> str:
+        """Adds the guard. It must start after --precommand and within --jobscript, which may set up Python."""
+        return f"{super().get_python_executable()} {shlex.join(self._guard_arguments)}"
+
     def run_job(self, job: JobExecutorInterface) -> None:
         """Submits the job. If that fails, Snakemake cancels the run."""
+        self._guard_arguments = [self._guard_script, str(self._job_claims[job].folder)]
         script = self.format_job_exec(job)
         if not self.is_default_jobscript:
             script = self.jobscript.format(properties=job.properties(), exec_job=script)
@@ -69,16 +96,21 @@ class Executor(RemoteExecutor):
     async def check_active_jobs(self, active_jobs: list[SubmittedJobInfo]) -> AsyncIterator[SubmittedJobInfo]:
         """Reports the jobs that have ended, and yields the others. May block, because it has a thread of its own."""
         ended: dict[str, Task | None] = {}
-        if active_jobs:
+        if task_ids := [job.external_jobid for job in active_jobs if job.external_jobid not in self._ended]:
             try:
                 async with self.status_rate_limiter:
-                    ended = self._tasks.poll([job.external_jobid for job in active_jobs])
+                    ended = self._tasks.poll(task_ids)
             except _TEMPORARY_ERRORS as failure:
                 self.logger.warning(f"Cannot read the state of the jobs from hive, and will try again: {failure}")
+        self._ended.update(ended)
         for job in active_jobs:
-            if job.external_jobid in ended and not self._stopping.is_set():
-                self._report_end(job, ended[job.external_jobid])
+            if job.external_jobid not in self._ended or self._stopping.is_set():
+                yield job
+            elif self._try_release(job.job):
+                self._report_end(job, self._ended.pop(job.external_jobid))
             else:
+                if job.external_jobid in ended:
+                    self.logger.warning(f"{job.external_jobid} has ended. Waiting for its processes to stop.")
                 yield job
 
     async def sleep(self) -> None:
@@ -106,11 +138,47 @@ class Executor(RemoteExecutor):
             self.cancel_jobs([])
         super().shutdown()
         self._client.close()
+        for claim in self._job_claims.values():  # also stops the jobs that a cancel cannot reach
+            claim.try_release()
+
+    @cached_property
+    def _guard_script(self) -> str:
+        """A copy of the guard that workers can read. Snakemake's temporary folder is closed to other users."""
+        source = Path(guard.__file__).read_bytes()
+        script = Path(f".snakemake/hive-guard-{hashlib.sha256(source).hexdigest()[:16]}.py").absolute()
+        if not script.exists():
+            draft = Path(self.tmpdir) / script.name
+            draft.write_bytes(source)
+            draft.replace(script)
+        return str(script)
+
+    def _take_over_outputs(self, jobs: Iterable[JobExecutorInterface]) -> None:
+        conflicts = self._claims.conflicts(_outputs(jobs))
+        for claim in conflicts:
+            claim.take_over()
+        for claim in conflicts:
+            if not claim.try_release():
+                self.logger.warning(f"Stopping a job of an earlier run, which still writes {claim.outputs[0]}.")
+            while not claim.try_release():
+                time.sleep(_PAUSE_SECONDS_MIN)
+
+    def _try_release(self, job: JobExecutorInterface) -> bool:
+        claim = self._job_claims[job]
+        if claim.is_taken_over:
+            # If only the job failed, Snakemake would delete the other run's outputs, and might retry.
+            raise WorkflowError(
+                f"Another Snakemake has taken over the outputs of job {job.jobid} ({job.name}), "
+                "or .snakemake was deleted. Let any other run finish before you start this one again."
+            )
+        if not claim.try_release():
+            return False
+        del self._job_claims[job]
+        return True
 
     def _report_end(self, job: SubmittedJobInfo, task: Task | None) -> None:
         self._pause_seconds = _PAUSE_SECONDS_MIN
         if task is None:
-            self.report_job_error(job, msg=f"{job.external_jobid} was deleted before its outcome could be read. ")
+            self._report_failure(job, f"{job.external_jobid} was deleted before its outcome could be read. ")
         elif task.state == "completed":
             self.report_job_success(job)
         else:
@@ -118,4 +186,16 @@ class Executor(RemoteExecutor):
             with suppress(HiveError):  # the failure matters more than its log
                 lines += self._client.get_task_logs(task.id).splitlines()[-_LOG_LINES_SHOWN:]
             lines.append(f"To read the whole log: hivectl task logs {task.id}\n")
-            self.report_job_error(job, msg="\n".join(lines))
+            self._report_failure(job, "\n".join(lines))
+
+    def _report_failure(self, job: SubmittedJobInfo, message: str) -> None:
+        if job.job.is_group():  # Snakemake drops a group's message
+            self.logger.error(message)
+        self.report_job_error(job, msg=message)
+
+
+def _outputs(jobs: Iterable[JobExecutorInterface]) -> Iterator[str]:
+    """Includes the files that a group's jobs pass to each other, which the group's own ``output`` leaves out."""
+    for job in jobs:
+        for member in job.jobs if job.is_group() else [job]:
+            yield from map(str, member.output)
