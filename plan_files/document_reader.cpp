@@ -5,9 +5,11 @@
 #include <optional>
 #include <utility>
 
+#include "core/expr/strict_shell.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
+#include "core/plan_validation/strict_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/text_rules.hpp"
@@ -30,6 +32,11 @@ v1::FailurePolicy read_failure_policy(const field& where) {
   refuse(where, "must be fail_fast or continue, not " + kind_of(where.node));
 }
 
+void check_edition(const field& where) {
+  if (!where.node.is_text() || where.node.text() != "2027")
+    refuse(where, "must be 2027, not " + kind_of(where.node) + "; a later edition needs a newer release of hive");
+}
+
 /// The keys of a parameter whose fields have other names.
 const key_names parameter_field_names = {
     {".default_value", {"default"}}, {".allowed_values", {"enum"}}, {".minimum", {"min"}},    {".maximum", {"max"}},
@@ -43,8 +50,12 @@ class plan_reader {
   plan_reader(std::string_view text, std::string_view file_name, included_files& files, std::uint32_t depth)
       : text_(text), file_name_(file_name), files_(files), depth_(depth) {}
   /// Reads a plan that is written in a step.
-  plan_reader(const field& in_place, included_files& files, std::uint32_t depth)
-      : file_name_(in_place.file_name), files_(files), depth_(depth), in_place_(in_place) {}
+  plan_reader(const field& in_place, step_defaults inherited, included_files& files, std::uint32_t depth)
+      : file_name_(in_place.file_name),
+        files_(files),
+        depth_(depth),
+        in_place_(in_place),
+        defaults_(std::move(inherited)) {}
 
   packed_plan read() {
     const field root = root_of(walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); }));
@@ -64,6 +75,7 @@ class plan_reader {
     check_rules();
     check_default_interpreter();
     for (const std::size_t index : calls_) check_call(index);
+    if (has_shell_code_ && !states_strictness_) plan_.note_unchecked_shell_code();
     return std::move(plan_);
   }
 
@@ -72,7 +84,7 @@ class plan_reader {
 
   static std::vector<std::string> keys() {
     return {"name",    "failure_policy", "deadline",        "max_parallel", "limits", "params",  "defaults", "steps",
-            "finally", "result",         "finally_timeout", "description",  "labels", "outputs", "strict"};
+            "finally", "result",         "finally_timeout", "description",  "labels", "outputs", "strict",   "edition"};
   }
 
   [[nodiscard]] std::string prefix() const { return in_place_ ? in_place_->path + "." : std::string{}; }
@@ -87,8 +99,9 @@ class plan_reader {
   }
 
   void see_entry(const yaml_node& key, const yaml_node& value) {
+    if (key.text() == "edition" && !has_seen_steps_) defaults_.has_edition = true;  // read_flags() checks its value
     if (key.text() != "defaults" || value.is_null() || has_defaults_ || has_seen_steps_) return;
-    defaults_ = read_defaults({file_name_, "defaults", value, key.line()});
+    defaults_ = read_defaults({file_name_, "defaults", value, key.line()}, defaults_);
     has_defaults_ = true;
   }
 
@@ -111,7 +124,8 @@ class plan_reader {
     const map_reader map{root, keys(), extension};
     v1::PlanDocument& head = plan_.head();
     if (const auto name = map.find("name")) head.set_name(read_name(*name, limits.name_bytes_max));
-    if (const auto strict = map.find("strict")) head.set_is_strict(read_boolean(*strict));
+    const bool is_edition_late = map.find("edition") && !defaults_.has_edition;
+    read_flags(map, head);
     if (const auto policy = map.find("failure_policy")) head.set_failure_policy(read_failure_policy(*policy));
     if (const auto deadline = map.find("deadline")) head.set_deadline_ms(read_duration_ms(*deadline));
     if (const auto most = map.find("max_parallel")) {
@@ -122,8 +136,8 @@ class plan_reader {
       head.set_description(read_bounded(*text, core::description_bytes_max));
     if (const auto labels = map.find_filled("labels")) read_labels(*labels, *head.mutable_labels(), false);
     const auto defaults = map.find_filled("defaults");
-    late_defaults_ = defaults && !has_defaults_;
-    if (late_defaults_) defaults_ = read_defaults(*defaults);
+    late_defaults_ = is_edition_late || (defaults && !has_defaults_);
+    if (defaults && !has_defaults_) defaults_ = read_defaults(*defaults, defaults_);
     has_defaults_ = true;
     // What is a list was read on the way, unless it stands elsewhere.
     const field steps = map.require("steps");
@@ -146,6 +160,21 @@ class plan_reader {
     if (last && !late_defaults_ && !refused_) add_finally(*last);
   }
 
+  void read_flags(const map_reader& map, v1::PlanDocument& head) {
+    if (const auto edition = map.find("edition")) {
+      check_edition(*edition);
+      defaults_.has_edition = true;
+    }
+    const bool has_edition = defaults_.has_edition;
+    const auto strict = map.find("strict");
+    if (strict && has_edition && !read_boolean(*strict))
+      refuse(*strict, "cannot be false in a plan with an edition; write 'set +e' in code that may fail");
+    head.set_is_strict(has_edition || (strict && read_boolean(*strict)));
+    head.set_has_guarded_steps(has_edition);
+    head.set_has_hermetic_cache(has_edition);
+    states_strictness_ = has_edition || strict;
+  }
+
   /// What the plan as a whole holds.
   static void read_held(const field& where, v1::PlanDocument& head) {
     read_limits(where, *head.mutable_limits());
@@ -159,11 +188,14 @@ class plan_reader {
     for (const field& item : read_items(where)) add(item, /*is_finally=*/true);
   }
 
-  void read_sub_plan(const field& where, v1::SubPlan& sub_plan) {
+  void read_sub_plan(const map_reader& map, v1::PlanStepSpec& step) {
+    const field where = map.require("plan");
+    v1::SubPlan& sub_plan = *step.mutable_sub_plan();
     if (depth_ == core::sub_plan_depth_max) refuse(where, core::sub_plans_too_deep({}).message);
     if (!sub_plan.name().empty()) sub_plan.set_name(files_.path_of(sub_plan.name()));
     if (sub_plan.has_document()) {
-      *sub_plan.mutable_document() = adopt(plan_reader{where, files_, depth_ + 1}.read());
+      plan_reader reader{where, inherited_defaults(defaults_, map, step), files_, depth_ + 1};
+      *sub_plan.mutable_document() = adopt(reader.read());
       // Aliases can repeat a document many times over.
       in_place_bytes_ += sub_plan.document().ByteSizeLong();
       if (auto wrong = core::check_document_bounds(0, in_place_bytes_)) refuse(where, wrong->message);
@@ -184,6 +216,8 @@ class plan_reader {
     const auto document = sub_plan.has_document() ? result<const v1::PlanDocument*>{&sub_plan.document()}
                                                   : files_.load(sub_plan.name(), parse);
     if (!document) refuse_field({errc::invalid_argument, document.failure().message, path + "sub_plan"});
+    if (const auto strict = core::check_sub_plan_is_strict(plan_.head(), **document); !strict)
+      refuse_field(core::within(path, strict.failure()));
     if (auto wrong = core::check_sub_plan_arguments(step.task().payload(), plan_.head(), **document, limits))
       refuse_field({errc::invalid_argument, wrong->message, path + "arguments.*"});
   }
@@ -194,7 +228,9 @@ class plan_reader {
     if (!ignores_interpreter_ && defaults_.process.contains("interpreter") &&
         map_reader{where, step_keys()}.find("run"))
       ignores_interpreter_ = plan_.size();
-    if (step.has_sub_plan()) read_sub_plan(map_reader{where, step_keys()}.require("plan"), *step.mutable_sub_plan());
+    if (step.has_sub_plan()) read_sub_plan(map_reader{where, step_keys()}, step);
+    has_shell_code_ =
+        has_shell_code_ || (step.task().type() == process_type && expr::has_shell_code(step.task().payload()));
     has_rules_ = has_rules_ || core::has_rules(step) || step.task().type().empty() || step.task().has_fan_out();
     plan_.add(step);
   }
@@ -215,6 +251,7 @@ class plan_reader {
   /// The document of a sub-plan, whose warnings become this plan's.
   v1::PlanDocument adopt(const packed_plan& inner) {
     plan_.warnings().insert(plan_.warnings().end(), inner.warnings().begin(), inner.warnings().end());
+    if (inner.has_unchecked_shell_code()) plan_.note_unchecked_shell_code();
     return inner.document();
   }
 
@@ -304,6 +341,8 @@ class plan_reader {
   bool has_defaults_ = false;
   bool has_seen_steps_ = false;
   bool late_defaults_ = false;
+  bool has_shell_code_ = false;
+  bool states_strictness_ = false;                  // the plan has an edition, or `strict` with either value
   bool has_rules_ = false;                          // a step says more than its task and its needs
   std::optional<error> refused_;                    // the first step that is
   std::optional<std::size_t> ignores_interpreter_;  // the first step with `run`, if the defaults have an interpreter

@@ -13,6 +13,7 @@
 #include "actors/plans/warning_codes.hpp"
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
+#include "base/plan_flags.hpp"
 #include "base/syntax_scope.hpp"
 #include "core/definitions/step_defaults.hpp"
 #include "core/plan_validation/gate_warnings.hpp"
@@ -259,7 +260,7 @@ void complete_commands(const v1::PlanDocument& head, core::validated_plan valida
   document.set_max_parallel(head.max_parallel());
   document.set_finally_timeout_ms(head.finally_timeout_ms());
   document.set_description(head.description());
-  document.set_is_strict(head.is_strict());
+  copy_plan_flags(head, document);
   *document.mutable_no_cache() = head.no_cache();
   *document.mutable_labels() = head.labels();
   *document.mutable_limits() = head.limits();

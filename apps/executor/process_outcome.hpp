@@ -29,6 +29,7 @@ struct process_outcome {
   bool has_killed_background = false;  // processes that it had left running were killed
   std::uint64_t peak_memory_bytes = 0;
   std::int64_t cpu_ms = 0;
+  std::string input_error = {};  // the `why_withheld` of an input that it has opened
 };
 
 /// The result of the task: {"exit_code", "signal", "stdout", "stderr", "truncated", "stdout_truncated", "stdout_bytes",

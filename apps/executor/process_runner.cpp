@@ -17,6 +17,7 @@
 #include "apps/executor/guardian/guardian_messages.hpp"
 #include "apps/executor/process_start.hpp"
 #include "apps/executor/run_folder.hpp"
+#include "apps/executor/withheld_inputs.hpp"
 #include "base/file_io.hpp"
 #include "base/utf8.hpp"
 #include "base/wall_clock.hpp"
@@ -285,6 +286,7 @@ result<process_outcome> run_process(workplace& place, const process_payload& pay
   request.share = options.share;
   request.awaits_background = options.awaits_background;
   request.awaits_daemons = options.awaits_daemons;
+  withheld_inputs withheld{*folder, inputs};
   auto process = start_process(place, request);
   if (!process) return process.failure();
 
@@ -302,9 +304,11 @@ result<process_outcome> run_process(workplace& place, const process_payload& pay
     return error{errc::internal, "the worker's guardian process was killed", {}};
   }
   place.put_back(std::move(stream));
+  process_outcome outcome = run.outcome_of(*answer);
+  outcome.input_error = withheld.find_opened();                   // before the folder is tidied, which opens them too
   if (answer->left_pid == 0) place.put_back(std::move(*folder));  // else somebody may still be at home there
   if (answer->kind == answer_kind::refused) return start_failure(request, answer->value);
-  return run.outcome_of(*answer);
+  return outcome;
 }
 
 }  // namespace hive::executor

@@ -97,6 +97,7 @@ error cannot_write(const std::string& path) {
 
 /// Items are named 0000.json to 9999.json, so that a shell lists them in their order.
 result<void> write_input(const std::string& path, const step_input& input) {
+  if (!input.why_withheld.empty()) return ::mkdir(path.c_str(), folder_mode) == 0 ? result<void>{} : cannot_write(path);
   if (!input.has_item_files) return write_file(path, input.bytes) ? result<void>{} : cannot_write(path);
   std::string_view lines = input.bytes;
   const auto count = std::count(lines.begin(), lines.end(), '\n');
@@ -140,7 +141,7 @@ std::string input_file_name(const step_input& input, std::size_t index) {
   // A '%' that no two hex digits follow stands in no other name.
   if (name.empty() || name.size() > file_name_bytes_max) name = "%input-" + std::to_string(index);
   if (input.is_array && !input.has_item_files) name += lines_suffix;
-  return input.is_truncated ? name.append(truncated_suffix) : name;
+  return input.is_truncated && input.why_withheld.empty() ? name.append(truncated_suffix) : name;
 }
 
 result<void> run_folder::fill(const std::vector<step_input>& inputs, const std::string& script) {

@@ -21,6 +21,8 @@ struct step_input {
   bool is_array = false;
   /// Of an array: a folder `<step>` instead, with a file for each line. More than 10,000 are invalid_argument.
   bool has_item_files = false;
+  /// If this is set, an empty folder stands in for the input, so that reading it fails.
+  std::string why_withheld = {};
 };
 
 /// The file name of an input, which no other input has: the step's name with '/', '%', control letters, a leading '.'
@@ -65,6 +67,7 @@ class run_folder {
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] std::size_t files_count() const { return files_.size(); }
   [[nodiscard]] std::string inputs() const { return path_ + "/inputs"; }
+  [[nodiscard]] const std::string& input(std::size_t position) const { return files_[position]; }
   [[nodiscard]] std::string index() const { return path_ + "/inputs.json"; }
   [[nodiscard]] std::string script() const { return path_ + "/script"; }
   [[nodiscard]] std::string scratch() const { return path_ + "/tmp"; }

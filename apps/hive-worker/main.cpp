@@ -82,8 +82,12 @@ struct run_settings {
   executor::gpu_assignment gpus;
 };
 
-/// The process may need only the order or the items' states, so a missing output does not fail it.
-void warn_of_missing_outputs(task_context& task, const std::string& step, std::string_view lines) {
+bool is_guarded_step(const task_context& task) {
+  return std::ranges::count(task.spec().worker_features(), worker_feature::guarded_steps) != 0;
+}
+
+/// Empty if the lines of an array have the outputs of all its completed items.
+std::string describe_missing_outputs(const std::string& step, std::string_view lines) {
   std::string first;
   std::size_t missing = 0;
   for (std::size_t index = 0; !lines.empty(); ++index) {
@@ -92,9 +96,21 @@ void warn_of_missing_outputs(task_context& task, const std::string& step, std::s
     std::string why = output_error_of_item(line, index);
     if (!why.empty() && missing++ == 0) first = std::move(why);
   }
-  if (missing == 0) return;
-  task.log(v1::TaskLogChunk::STREAM_STDERR, "[hive: the input '" + step + "' has a null output for " +
-                                                std::to_string(missing) + " of its completed items: " + first + "]\n");
+  if (missing == 0) return {};
+  return "the input '" + step + "' has a null output for " + std::to_string(missing) +
+         " of its completed items: " + first;
+}
+
+/// The process may need only the order of steps, so an incomplete input does not keep it from starting.
+void check_input(task_context& task, executor::step_input& input) {
+  const std::string missing = input.is_array ? describe_missing_outputs(input.step_name, input.bytes) : "";
+  if (!missing.empty()) task.log(v1::TaskLogChunk::STREAM_STDERR, "[hive: " + missing + "]\n");
+  if (!is_guarded_step(task)) return;
+  input.why_withheld = missing;
+  if (input.is_truncated) {
+    input.why_withheld = "the output of step '" + input.step_name +
+                         "' was truncated; pass the data as a file, or raise that step's output_bytes_max";
+  }
 }
 
 /// Results of the steps that this one needs.
@@ -110,9 +126,7 @@ result<std::vector<executor::step_input>> collect_inputs(task_context& task, boo
   });
   if (!read)
     return error{errc::unavailable, "the results of earlier steps cannot be read: " + read.failure().message, {}};
-  for (const executor::step_input& input : inputs) {
-    if (input.is_array) warn_of_missing_outputs(task, input.step_name, input.bytes);
-  }
+  for (executor::step_input& input : inputs) check_input(task, input);
   return inputs;
 }
 
@@ -197,6 +211,8 @@ task_outcome run_payload(task_context& task, executor::workplace& place, const r
   if (outcome->ending == executor::process_ending::canceled && !task.is_time_over()) return task_canceled{};
   if (std::string killed = group ? group->describe_kill() : ""; !killed.empty())
     return apps::out_of_memory(*std::move(outcome), std::move(killed));
+  // Without the process's result, whose exit code could let an exit rule complete the step.
+  if (!outcome->input_error.empty()) return task_failure{outcome->input_error, false, {}, {}};
   apps::warn_of_killed_background(task, *outcome);
   std::string report = executor::to_json(*outcome);
   if (executor::is_success(*outcome)) return task_output{std::move(report), executor::process_result_type};
@@ -211,7 +227,7 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
     return task_returned{*std::move(refusal)};
   if (auto conflict = settings.lingering->find_conflict(task.resources()))
     return task_returned{*std::move(conflict), /*must_rest=*/true};
-  if (task.spec().input_files().empty() && task.spec().outputs().empty())
+  if (!is_guarded_step(task) && task.spec().input_files().empty() && task.spec().outputs().empty())
     return run_payload(task, place, settings, &*payload);
   apps::task_files files{task, settings.files, place.folder(), payload->cwd};
   if (auto failure = files.stage_inputs(*settings.node)) return *std::move(failure);

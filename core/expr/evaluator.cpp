@@ -61,6 +61,25 @@ result<value> select_index(const value& from, const value& index, budget& cost) 
   return elements[static_cast<std::size_t>(position)];
 }
 
+/// Refuses to compare a string with a number or a boolean.
+result<void> check_comparable(const value& left, const value& right) {
+  const value& text = left.is_string() ? left : right;
+  const value& other = left.is_string() ? right : left;
+  if (!text.is_string() || !(other.is_int() || other.is_double() || other.is_bool())) return {};
+  return refuse("the string " + shown(text.as_string()) + " never equals " + std::string{other.type_name()} +
+                "; declare the type of its column, or convert one side with int(x) or string(x)");
+}
+
+/// Checks the operands of an operator that gave `outcome`. A list may mix types if the wanted value is in it.
+result<void> check_comparison(binary_operator which, const value& left, const value& right, const value& outcome) {
+  if (which == binary_operator::equal || which == binary_operator::not_equal) return check_comparable(left, right);
+  if (which != binary_operator::in || !right.is_list() || outcome.as_bool()) return {};
+  for (const value& element : right.as_list()) {
+    if (auto checked = check_comparable(left, element); !checked) return checked;
+  }
+  return {};
+}
+
 /// Whether the errors of one side of && and || count: a bound that was reached ends everything.
 bool is_absorbed(const error& failure) { return failure.code == errc::invalid_argument; }
 
@@ -219,8 +238,12 @@ class evaluator {
     if (!left) return left.failure();
     const auto right = evaluate(what.operands[1]);
     if (!right) return right.failure();
-    return placed(what, what.kind == node_kind::index ? select_index(*left, *right, cost_)
-                                                      : apply(what.binary, *left, *right, cost_));
+    if (what.kind == node_kind::index) return placed(what, select_index(*left, *right, cost_));
+    auto outcome = apply(what.binary, *left, *right, cost_);
+    if (outcome && scope_.checks_comparisons()) {
+      if (auto checked = check_comparison(what.binary, *left, *right, *outcome); !checked) outcome = checked.failure();
+    }
+    return placed(what, std::move(outcome));
   }
 
   /// Evaluates what must be a boolean; its value does not count as live.

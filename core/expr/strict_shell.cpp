@@ -52,6 +52,16 @@ result<shell_command> shell_of_script(const value& payload) {
   return shell_command{"interpreter", interpreter, std::move(code)};
 }
 
+result<shell_command> shell_of_payload(const value& payload) {
+  return payload.member("script").is_null() ? result<shell_command>{shell_of_argv(payload)} : shell_of_script(payload);
+}
+
+/// Adds no line, so that the shell's messages keep their line numbers.
+void add_unset_check(value& code) {
+  constexpr std::string_view check = "set -u; ";
+  if (code.is_string() && !code.as_string().starts_with(check)) code = std::string{check} + code.as_string();
+}
+
 /// bash takes long options only before all others.
 std::size_t skip_long_options(const std::vector<std::string>& words, std::size_t at) {
   while (at < words.size() && words[at].starts_with("--") && words[at] != "--")
@@ -64,8 +74,7 @@ std::size_t skip_long_options(const std::vector<std::string>& words, std::size_t
 result<std::string> with_strict_shell(std::string_view payload) {
   const auto source = read_process_payload(payload);
   if (!source) return source.failure();
-  const auto shell =
-      source->member("script").is_null() ? result<shell_command>{shell_of_argv(*source)} : shell_of_script(*source);
+  const auto shell = shell_of_payload(*source);
   if (!shell) return shell.failure();
   if (shell->key.empty()) return std::string{payload};
   const std::string& name = shell->code.program;
@@ -90,6 +99,28 @@ result<std::string> with_strict_shell(std::string_view payload) {
   map changed = source->as_map();
   changed[shell->key] = std::move(words);
   return write_json(value{std::move(changed)});
+}
+
+std::string with_unset_check(std::string_view payload) {
+  const auto source = read_process_payload(payload);
+  const auto shell = source ? shell_of_payload(*source) : source.failure();
+  if (!shell || shell->key.empty()) return std::string{payload};
+  map changed = source->as_map();
+  if (shell->code.from == code_source::place::word) {
+    list words = shell->words.as_list();
+    if (shell->code.index < words.size()) add_unset_check(words[shell->code.index]);
+    changed[shell->key] = std::move(words);
+  } else {
+    add_unset_check(changed[shell->key == "argv" ? "stdin" : "script"]);
+  }
+  return write_json(value{std::move(changed)});
+}
+
+bool has_shell_code(std::string_view payload) {
+  const auto source = read_process_payload(payload);
+  if (!source) return false;
+  const auto shell = shell_of_payload(*source);
+  return !shell || !shell->key.empty();
 }
 
 }  // namespace hive::expr

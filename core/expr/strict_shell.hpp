@@ -14,4 +14,11 @@ namespace hive::expr {
 /// invalid_argument if the payload's shell cannot be made to stop.
 result<std::string> with_strict_shell(std::string_view payload);
 
+/// The payload of a process with `set -u` before its shell code, unless the code begins with that already. An option of
+/// the shell would also apply to its startup files, which seldom expect it.
+std::string with_unset_check(std::string_view payload);
+
+/// Whether the payload of a process has code for a shell.
+bool has_shell_code(std::string_view payload);
+
 }  // namespace hive::expr

@@ -71,7 +71,7 @@ bool has_input_with_parts(const context& on, expr::scope& names, const v1::TaskS
   });
 }
 
-result<void> list_files_as_items(context& on, plan_id plan, std::string& items) {
+result<void> list_files_as_items(context& on, plan_id plan, std::string& items, bool skips_hidden) {
   if (!on.has_level_20() || !items.starts_with(R"({"$file":")")) return {};
   expr::budget cost;
   const auto reference = expr::read_stored_json(items, cost);
@@ -82,7 +82,7 @@ result<void> list_files_as_items(context& on, plan_id plan, std::string& items) 
   if (auto whole = read_parts_for_items(on.tables, listing); !whole) return whole;
   expr::list values;
   for (v1::TreeEntry& entry : *listing.mutable_entries()) {
-    if (entry.kind() != v1::TreeEntry::FILE) continue;
+    if (entry.kind() != v1::TreeEntry::FILE || (skips_hidden && is_hidden_entry(entry))) continue;
     std::string path = std::exchange(*entry.mutable_path(), {});
     v1::TreeListing single;
     *single.add_entries() = std::move(entry);

@@ -16,11 +16,12 @@
 namespace hive::core {
 namespace {
 
-std::string describe_links_in(const v1::TreeListing& listing) {
+std::string describe_links_in(const v1::TreeListing& listing, bool skips_hidden) {
   constexpr int named_max = 10;
   std::string names;
   int count = 0;
   for (const v1::TreeEntry& entry : listing.entries()) {
+    if (skips_hidden && is_hidden_entry(entry)) continue;
     if (entry.kind() == v1::TreeEntry::LINK && ++count <= named_max)
       names += (count == 1 ? "" : ", ") + in_quotes(entry.path());
   }
@@ -64,7 +65,7 @@ class link_search {
     for (const v1::PlannedStep& one : steps) {
       if (!cost_.spend(1)) break;
       if (one.step().is_left_out() || is_passed_over(one.step(), names)) continue;
-      if (const std::string links = links_of(one.task().fan_out(), names); !links.empty()) {
+      if (const std::string links = links_of(one.task().fan_out(), names, head.has_guarded_steps()); !links.empty()) {
         std::string line = "step " + in_quotes(prefix + one.step().name()) + ": foreach " + links;
         if (head.is_strict()) return strict_refusal(std::move(line), "arguments");
         if (warnings_.size() < warnings_max) warnings_.push_back(std::move(line));
@@ -108,19 +109,19 @@ class link_search {
     return value ? *value : expr::value{};
   }
 
-  std::string links_of(const v1::FanOut& fan_out, expr::scope& names) {
+  std::string links_of(const v1::FanOut& fan_out, expr::scope& names, bool skips_hidden) {
     if (fan_out.items().empty() || fan_out.items().starts_with('[')) return {};
     const expr::value tree = fill(parse(fan_out.items()), names).member("$file");
     if (!tree.is_string()) return {};
-    const auto [known, is_new] = links_by_tree_.try_emplace(tree.as_string());
-    if (is_new) known->second = describe_links_in(find_(tree.as_string()));
+    const auto [known, is_new] = links_by_tree_.try_emplace({tree.as_string(), skips_hidden});
+    if (is_new) known->second = describe_links_in(find_(tree.as_string()), skips_hidden);
     return known->second;
   }
 
   const v1::PlanDocuments& documents_;
   const listing_lookup& find_;
   expr::budget cost_;
-  std::map<std::string, std::string> links_by_tree_;
+  std::map<std::pair<std::string, bool>, std::string> links_by_tree_;
   std::vector<std::string> warnings_;
 };
 // NOLINTEND(misc-no-recursion)
@@ -136,10 +137,10 @@ listing_lookup stored_listings(const table_reader& tables) {
   };
 }
 
-std::string describe_skipped_links(const std::string& items, const listing_lookup& find) {
+std::string describe_skipped_links(const std::string& items, const listing_lookup& find, bool skips_hidden) {
   if (!items.starts_with(R"({"$file":")")) return {};
   const std::vector<std::string> trees = trees_named_in(items);
-  return trees.empty() ? std::string{} : describe_links_in(find(trees.front()));
+  return trees.empty() ? std::string{} : describe_links_in(find(trees.front()), skips_hidden);
 }
 
 result<std::vector<std::string>> check_skipped_links(const v1::BeginPlan& begin,

@@ -19,7 +19,7 @@ listing_lookup stored_listings(const table_reader& tables);
 
 /// "skips the links 'a', 'b' ...", or nothing unless `items` is the JSON of a folder with links. The text goes into
 /// logs, so it can change only with a new rules level.
-std::string describe_skipped_links(const std::string& items, const listing_lookup& find);
+std::string describe_skipped_links(const std::string& items, const listing_lookup& find, bool skips_hidden);
 
 /// Up to ten warnings about the folders among a plan's arguments, also where it passes them to sub-plans.
 /// invalid_argument if the step that would skip links is in a strict plan.

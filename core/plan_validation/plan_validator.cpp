@@ -15,6 +15,7 @@
 #include "core/plan_validation/checked_plan.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/plan_validation/expression_check.hpp"
+#include "core/plan_validation/join_rules.hpp"
 #include "core/plan_validation/matrix_rules.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/plan_steps.hpp"
@@ -252,6 +253,9 @@ result<sorted_steps> check_all(plan_steps& steps, const core_limits& limits) {
   if (order.size() < graph.needs.size()) return name_cycle(steps, graph, find_cycle(graph, order));
   if (auto checked = check_parameters(steps.head(), limits); !checked) return checked.failure();
   if (auto checked = check_expressions({steps, *index, graph.needs, order}); !checked) return checked.failure();
+  if (steps.head().has_guarded_steps()) {
+    if (auto checked = check_joins({steps, *index, graph.needs, order}); !checked) return checked.failure();
+  }
   if (steps.head().is_strict()) {
     if (auto made = make_steps_strict(steps, limits); !made) return made.failure();
   }
@@ -302,6 +306,9 @@ result<void> check_head(const v1::PlanDocument& document, const core_limits& lim
   if (!v1::FailurePolicy_IsValid(document.failure_policy())) {
     return invalid("failure_policy", "unknown value " + std::to_string(static_cast<int>(document.failure_policy())));
   }
+  if (document.has_guarded_steps() && !document.is_strict()) return invalid("has_guarded_steps", "needs is_strict");
+  if (document.has_hermetic_cache() && !document.has_guarded_steps())
+    return invalid("has_hermetic_cache", "needs has_guarded_steps");
   v1::TaskSpec held;
   *held.mutable_limits() = document.limits();
   *held.mutable_labels() = document.labels();

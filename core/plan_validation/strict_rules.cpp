@@ -31,11 +31,21 @@ result<void> require_feature(v1::TaskSpec& task, const std::string& name) {
   return {};
 }
 
+result<void> set_shell_payload(v1::TaskSpec& task, std::string payload, const core_limits& limits) {
+  if (payload.size() > limits.payload_bytes_max) {
+    return invalid("task.payload", "has more than " + std::to_string(limits.payload_bytes_max) +
+                                       " bytes with the options of its strict shell");
+  }
+  task.set_payload(std::move(payload));
+  return {};
+}
+
 result<void> make_step_strict(v1::PlanStepSpec& step, const v1::PlanDocument& head, const expr::type_lookup& types,
                               const core_limits& limits) {
   if (const auto found = find_unreachable_step(step)) return strict_refusal(found->message, found->field);
   if (auto made = make_task_strict(*step.mutable_task(), limits); !made) return made;
-  return check_strict_code(step, head, types);
+  if (auto checked = check_strict_code(step, head, types); !checked) return checked;
+  return head.has_guarded_steps() ? guard_task(*step.mutable_task(), !step.has_templates(), limits) : result<void>{};
 }
 
 }  // namespace
@@ -47,12 +57,20 @@ result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits) {
   if (task.type() != "process") return {};
   auto payload = expr::with_strict_shell(task.payload());
   if (!payload) return invalid("task.payload", payload.failure().message);
-  if (payload->size() > limits.payload_bytes_max) {
-    return invalid("task.payload", "has more than " + std::to_string(limits.payload_bytes_max) +
-                                       " bytes with the options of its strict shell");
-  }
-  task.set_payload(*std::move(payload));
+  if (auto set = set_shell_payload(task, *std::move(payload), limits); !set) return set;
   return require_feature(task, std::string{worker_feature::background_wait});
+}
+
+result<void> guard_task(v1::TaskSpec& task, bool is_filled, const core_limits& limits) {
+  if (task.type() != "process") return {};
+  if (auto added = require_feature(task, std::string{worker_feature::guarded_steps}); !added) return added;
+  return is_filled ? set_shell_payload(task, expr::with_unset_check(task.payload()), limits) : result<void>{};
+}
+
+result<void> check_sub_plan_is_strict(const v1::PlanDocument& caller, const v1::PlanDocument& sub_plan) {
+  if (!caller.has_guarded_steps() || sub_plan.is_strict()) return {};
+  return error{errc::invalid_argument,
+               "a plan with an edition can run only strict sub-plans; add 'edition: 2027' to the sub-plan", "sub_plan"};
 }
 
 result<void> make_steps_strict(plan_steps& steps, const core_limits& limits) {

@@ -6,6 +6,7 @@
 
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
+#include "base/plan_flags.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/plan_units.hpp"
@@ -118,7 +119,7 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_result(document.result());
   plan.spec.set_max_parallel(document.max_parallel());
   plan.spec.set_finally_timeout_ms(document.finally_timeout_ms());
-  plan.spec.set_is_strict(document.is_strict());
+  copy_plan_flags(document, plan.spec);
   plan.spec.set_description(document.description());
   if (on.has_level_20()) *plan.spec.mutable_no_cache() = document.no_cache();
   if (on.has_level_20()) {

@@ -10,6 +10,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include "base/item_only.hpp"
+#include "base/plan_flags.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
@@ -178,7 +179,7 @@ bool has_source_hashes(const v1::PlanDocuments& documents) {
 v1::PlanSpec spec_with_head(v1::PlanSpec spec, const v1::PlanDocument& head) {
   spec.set_arguments(head.arguments());
   *spec.mutable_number_spellings() = head.number_spellings();
-  spec.set_is_strict(head.is_strict());
+  copy_plan_flags(head, spec);
   return spec;
 }
 
@@ -242,6 +243,9 @@ std::string step_changes::find(std::uint32_t earlier_index, std::uint32_t next_i
   }
   if (!has_same_payload || work.SerializeAsString() != work_of_step(was).SerializeAsString())
     return "its definition has changed";
+  const bool depends_on_guards = is.task().type() == "process" || is.task().has_fan_out();
+  if (depends_on_guards && old_.spec.has_guarded_steps() != new_.spec.has_guarded_steps())
+    return "the plan's edition has changed";
   const std::string& old_hash = was.task().cache().source_hash();
   const std::string& new_hash = is.task().cache().source_hash();
   if ((old_hash.starts_with(item_only_prefix) && !new_hash.starts_with(item_only_prefix)) ||

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/argument_limits.hpp"
+#include "base/plan_flags.hpp"
 #include "core/expr/json.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
@@ -76,7 +77,7 @@ v1::BeginPlan read_begin(const table_reader& tables, plan_id id, const v1::PlanS
   v1::PlanDocument& head = *begin.mutable_document();
   head.set_name(spec.name());
   head.set_description(spec.description());
-  head.set_is_strict(spec.is_strict());
+  copy_plan_flags(spec, head);
   head.set_failure_policy(spec.failure_policy());
   head.set_deadline_ms(spec.deadline_ms());
   head.set_finally_timeout_ms(spec.finally_timeout_ms());

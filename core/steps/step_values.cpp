@@ -140,7 +140,9 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
     }
   }
   if (plan_.spec.is_strict() && (step.has_templates() || step.has_placement())) {
-    if (auto made = make_task_strict(spec, on_.state.limits); !made) return without_own_name(made.failure());
+    result<void> made = make_task_strict(spec, on_.state.limits);
+    if (made && plan_.spec.has_guarded_steps()) made = guard_task(spec, /*is_filled=*/true, on_.state.limits);
+    if (!made) return without_own_name(made.failure());
   }
   if (auto allowed = check_scope(step, spec); !allowed) return allowed;
   return step.has_templates() ? keep_own_secrets(source, spec) : result<void>{};
@@ -323,12 +325,13 @@ result<void> step_values::fill_json(std::string& json, const char* field) {
 result<item_values> step_values::list(const v1::FanOut& fan_out) {
   v1::FanOut made = fan_out;
   result<void> filled = fill_json(*made.mutable_items(), "foreach");
+  const bool skips_hidden = plan_.spec.has_guarded_steps();
   if (filled && on_.has(feature::reported_links)) {
-    const std::string links = describe_skipped_links(made.items(), stored_listings(on_.tables));
+    const std::string links = describe_skipped_links(made.items(), stored_listings(on_.tables), skips_hidden);
     if (!links.empty() && plan_.spec.is_strict()) return strict_refusal(links, "foreach");
     if (!links.empty()) notes_ += "[hive: foreach " + links + "]\n";
   }
-  if (filled) filled = list_files_as_items(on_, plan_.id, *made.mutable_items());
+  if (filled) filled = list_files_as_items(on_, plan_.id, *made.mutable_items(), skips_hidden);
   // The files of a large folder take more room than an expression can produce.
   if (on_.has(feature::folder_parts) && made.items().size() > expr::budget::result_bytes_max) cost_.widen();
   for (auto& axis : *made.mutable_axes()) {

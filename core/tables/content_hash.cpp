@@ -12,6 +12,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include "base/plan_flags.hpp"
 #include "base/spec_hints.hpp"
 #include "base/type_module.hpp"
 
@@ -149,7 +150,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t 
   rest.set_max_parallel(document.max_parallel());
   rest.set_finally_timeout_ms(document.finally_timeout_ms());
   rest.set_description(document.description());
-  rest.set_is_strict(document.is_strict());
+  copy_plan_flags(document, rest);
   *rest.mutable_no_cache() = document.no_cache();
   *rest.mutable_labels() = document.labels();
   *rest.mutable_targets() = document.targets();

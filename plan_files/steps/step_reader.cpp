@@ -342,15 +342,30 @@ void read_labels(const field& where, google::protobuf::RepeatedPtrField<v1::Labe
   }
 }
 
-step_defaults read_defaults(const field& where) {
+step_defaults read_defaults(const field& where, step_defaults defaults) {
   const map_reader map{where, concatenated(concatenated(shared_keys, process_default_keys), {"cache"})};
-  step_defaults defaults;
   read_shared_fields(map, defaults.step);
   read_process_fields(map, defaults.process);
   v1::PlanStepSpec cached;
+  if (defaults.cache) *cached.mutable_task()->mutable_cache() = *defaults.cache;
   read_file_fields(map, {}, cached);
-  if (cached.task().has_cache()) defaults.cache = cached.task().cache();
+  defaults.cache = cached.task().has_cache() ? std::optional{cached.task().cache()} : std::nullopt;
   return defaults;
+}
+
+step_defaults inherited_defaults(step_defaults outer, const map_reader& map, const v1::PlanStepSpec& step) {
+  if (!outer.has_edition) return {};
+  // The inner steps get these from their step when it runs, and that may override them.
+  v1::TaskSpec& task = *outer.step.mutable_task();
+  task.clear_queue();
+  task.clear_priority();
+  task.clear_fairness();
+  const std::string type = outer.step.placement().type();
+  outer.step.clear_placement();
+  if (!type.empty()) outer.step.mutable_placement()->set_type(type);
+  // Polling and cleanup must run every time. The only `cache` that such a step can have is `false`.
+  if (step.has_repeat() || step.is_finally() || map.find("cache")) outer.cache.reset();
+  return outer;
 }
 
 v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults, const local_file_finder& find,
@@ -363,6 +378,7 @@ v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults, co
     for (const auto& need : read_texts(*needs, limits.step_needs_max, limits.name_bytes_max)) step.add_needs(need);
   }
   read_own_fields(map, *step.mutable_task());
+  step.set_fails_plan(is_finally && defaults.has_edition);
   read_rules(map, step);
   if (is_no_work(step)) {
     step.mutable_task()->clear_type();

@@ -13,6 +13,7 @@ struct step_defaults {
   v1::PlanStepSpec step;
   json process = json::object();         // keys of a process payload; used by process steps only
   std::optional<v1::CachePolicy> cache;  // used only by steps that can have one
+  bool has_edition = false;              // the plan's own, or an inherited one
 };
 
 /// What a step may say.
@@ -28,8 +29,11 @@ std::optional<field> find_named(const map_reader& map, const key_names& names, c
 /// The key of `step` that sets the field at `path`, such as `if` for "steps[3].condition".
 std::optional<field> find_step_key(const map_reader& step, const std::string& path);
 
-/// Reads the mapping `defaults:`.
-step_defaults read_defaults(const field& where);
+/// Reads the mapping `defaults:`, which overrides `defaults` as a step's keys do.
+step_defaults read_defaults(const field& where, step_defaults defaults);
+
+/// The defaults of a plan that is written in `step`, whose keys are `map`. Without an edition, there are none.
+step_defaults inherited_defaults(step_defaults outer, const map_reader& map, const v1::PlanStepSpec& step);
 
 /// Reads one item of `steps:`. Names of needs are not resolved here.
 v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults, const local_file_finder& find = {},

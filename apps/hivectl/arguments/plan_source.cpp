@@ -1,5 +1,7 @@
 #include "apps/hivectl/arguments/plan_source.hpp"
 
+#include <unistd.h>
+
 #include <iostream>
 #include <utility>
 
@@ -50,6 +52,10 @@ std::vector<std::string> print_plan_warnings(const packed_plan& plan, const sour
   if (options.from == "wfformat") return {};
   auto lines = options.from == "hive" ? plan_files::find_warnings(plan) : plan_files::find_result_warnings(plan);
   for (const std::string& line : lines) std::cerr << "warning: " << one_line(line) << "\n";
+  if (plan.has_unchecked_shell_code() && ::isatty(STDERR_FILENO) == 1) {
+    std::cerr << "hint: shell code in this plan goes on after a command has failed; put 'edition: 2027' at the top of "
+                 "the file to stop that, or 'strict: false' to keep it\n";
+  }
   return lines;
 }
 

@@ -10,6 +10,7 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/file_tree.hpp"
+#include "base/plan_flags.hpp"
 #include "base/utf8.hpp"
 #include "core/plan_documents/skipped_links.hpp"
 #include "core/plan_validation/plan_validator.hpp"
@@ -103,7 +104,7 @@ result<void> local_files::check_links(const packed_plan& plan, bool warns) {
   auto valid = core::validate_plan(plan.document(), {});
   if (!valid) return {};  // the node decides, by its own limits
   v1::BeginPlan begin;
-  begin.mutable_document()->set_is_strict(plan.head().is_strict());
+  copy_plan_flags(plan.head(), *begin.mutable_document());
   begin.mutable_document()->set_arguments(std::move(valid->arguments));
   *begin.mutable_documents() = std::move(valid->documents);
   const auto lines = core::check_skipped_links(begin, valid->steps, [this](const std::string& tree) {

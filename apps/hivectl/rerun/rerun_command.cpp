@@ -13,6 +13,7 @@
 #include "apps/hivectl/parameters/parameter_options.hpp"
 #include "apps/hivectl/rerun/forecast_output.hpp"
 #include "apps/hivectl/results/plan_outputs.hpp"
+#include "base/plan_flags.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "plan_files/plan_files.hpp"
@@ -44,7 +45,7 @@ result<v1::PlanDocument> parameters_of(client& connection, const v1::RerunPlanRe
   v1::PlanDocument head;
   if (request.has_document()) {
     *head.mutable_parameters() = request.document().parameters();
-    head.set_is_strict(request.document().is_strict());
+    copy_plan_flags(request.document(), head);
     return core::without_required_parameters(std::move(head));  // the others keep their values
   }
   v1::GetPlanStatusRequest query;
@@ -53,7 +54,7 @@ result<v1::PlanDocument> parameters_of(client& connection, const v1::RerunPlanRe
   const auto status = connection.get_execution_plan_status(std::move(query));
   if (!status) return status.failure();
   core::infer_parameters(status->plan().spec().arguments(), head);
-  head.set_is_strict(status->plan().spec().is_strict());
+  copy_plan_flags(status->plan().spec(), head);
   for (v1::PlanParameter& parameter : *head.mutable_parameters()) {
     for (const v1::PlanParameter& declared : status->parameters()) {
       if (declared.name() != parameter.name() || core::stated_type(declared) == v1::PlanParameter::TYPE_UNSPECIFIED)

@@ -74,6 +74,7 @@ const std::vector<declared_fields>& key_declarations() {
       {"StepPlacement", outside, "queue priority fairness_key fairness_weight same_worker_as is_same_worker_soft"},
       {"PlanDocument", by_field, "steps"},
       {"PlanDocument", indirect, "name parameters arguments number_spellings is_strict sub_plans result outputs"},
+      {"PlanDocument", indirect, "has_guarded_steps has_hermetic_cache"},
       {"PlanDocument", outside, "failure_policy deadline_ms max_parallel targets limits finally_timeout_ms"},
       {"PlanDocument", outside, "description labels no_cache"},
 
