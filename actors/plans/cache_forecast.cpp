@@ -9,6 +9,7 @@
 #include "core/records/step_end.hpp"
 #include "core/rerun/nested_work.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/step_references.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive {
@@ -40,6 +41,10 @@ class forecast_reader {
       return foreseen(StepForecast::OUTCOME_SKIP, core::views::name_of(status.reason()));
     if (!uses_cache) return foreseen(StepForecast::OUTCOME_RUN, "it does not use the cache");
     if (bypasses_cache(step)) return foreseen(StepForecast::OUTCOME_RUN, "it bypasses the cache");
+    if (const std::string need = find_forcing_need(index); !need.empty()) {
+      return foreseen(StepForecast::OUTCOME_RUN,
+                      core::in_quotes(need) + " runs first, and the step does not refer to its files or values");
+    }
     if (is_skipped || status.unmet_needs() != 0) return behind_needs(step);
     if (status.array_id() != 0 || status.sub_plan().plan_id() != 0) return of_parts(index, status);
     return of_lookup(status);
@@ -54,6 +59,16 @@ class forecast_reader {
     const auto& names = plan_.begin.document().no_cache();
     return std::any_of(names.begin(), names.end(),
                        [&](const auto& name) { return name == "*" || name == step.name(); });
+  }
+
+  /// A need that makes the step miss the cache, whatever its result is; empty if there is none.
+  [[nodiscard]] std::string find_forcing_need(std::uint32_t index) const {
+    if (!plan_.begin.document().has_hermetic_cache() || !plan_.steps[index].step().condition().empty()) return {};
+    for (const core::unreferenced_need& need : core::unreferenced_needs(tables_, first_ + index)) {
+      const v1::TaskStatus status = core::views::read_status(tables_, need.task).value();
+      if (status.state() == v1::TASK_STATE_QUEUED && !status.is_array() && !status.has_sub_plan()) return need.name;
+    }
+    return {};
   }
 
   [[nodiscard]] StepForecast behind_needs(const v1::PlanStep& step) const {

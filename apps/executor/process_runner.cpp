@@ -89,6 +89,7 @@ environment make_environment(const process_payload& payload, const run_identity&
   set_only_if(is_scheduled, "HIVE_FIRE_TIME", identity.fire_time);
   set_only_if(!identity.trace_parent.empty(), "TRACEPARENT", identity.trace_parent);
   set_only_if(!identity.trace_state.empty(), "TRACESTATE", identity.trace_state);
+  for (const std::string& name : identity.withheld_variables) erase_variable(variables, name);
   return variables;
 }
 

@@ -152,6 +152,7 @@ executor::run_identity identity_of(const task_context& task) {
   identity.item_count = task.item_count();
   identity.schedule = task.spec().made_for().schedule();
   identity.fire_time = task.spec().made_for().fire_time();
+  identity.withheld_variables.assign(task.withheld_variables().begin(), task.withheld_variables().end());
   if (auto trace = parse_trace_parent(task.spec().trace_parent())) {
     trace->span_id =
         span_id_of(trace->trace_id, task.id().value, static_cast<std::uint32_t>(task.attempt().value), span_part::run);

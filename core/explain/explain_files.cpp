@@ -1,14 +1,39 @@
 #include "core/explain/explain_files.hpp"
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "core/explain/worker_fit.hpp"
+#include "core/files/cache_key.hpp"
+#include "core/files/needed_runs.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/scope/step_references.hpp"
 
 namespace hive::core {
 namespace {
 
-void explain_cache(const table_reader& tables, const v1::TaskStatus& status, v1::ExplainTaskResponse& answer) {
+void explain_needed_runs(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                         v1::ExplainTaskResponse& answer) {
+  constexpr std::size_t names_max = 10;
+  const std::uint64_t step = is_item(status) ? read_array(tables, status.array_id()).task_id() : id.value;
+  std::vector<std::string> names;
+  for (const unreferenced_need& need : unreferenced_needs(tables, step)) names.push_back("'" + need.name + "'");
+  if (names.size() > names_max) {
+    names.resize(names_max);
+    names.emplace_back("others");
+  }
+  const auto plan = views::read_plan(tables, status.plan_id());
+  if (plan && !runs_above(tables, *plan).empty()) names.emplace_back("a need of the step that runs this sub-plan");
+  if (names.empty()) return;
+  answer.add_details("The step runs again after each run of " + views::join_with_and(names) +
+                     ", whose files and values it does not refer to. To avoid that, pass it the data that it reads, "
+                     "or cache what it needs.");
+}
+
+void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                   v1::ExplainTaskResponse& answer) {
   const v1::CacheStatus& cache = status.cache();
   if (status.reason() == v1::REASON_SAME_KEY_RUNNING) {
     const std::uint64_t runner = read_cache_runner(tables, cache.key());
@@ -27,11 +52,20 @@ void explain_cache(const table_reader& tables, const v1::TaskStatus& status, v1:
     answer.add_details("The cache missed. Compared with the last entry of this step, the key differs in: " +
                        views::join_with_and({cache.changed().begin(), cache.changed().end()}) + ".");
   }
+  if (std::find(cache.changed().begin(), cache.changed().end(), needed_runs_part) != cache.changed().end())
+    explain_needed_runs(tables, id, status, answer);
+  if (const auto& withheld = cache.withheld_variables(); !withheld.empty() && status.failures() != 0) {
+    answer.add_details("The step does not get " + views::join_with_and({withheld.begin(), withheld.end()}) +
+                       ", which its cache key does not cover. If a script reads such a variable, name it in the "
+                       "step's command, for example as an argument.");
+  }
   if (cache.has_other_source()) {
     answer.add_details(
         "The result is not stored in the cache, because the worker's function has another source or version than the "
         "submitted one, or the worker did not report its source. Run the same code on both sides. For a stub or an "
         "older worker, set cache.version.");
+    if (status.lineage().is_hermetic())
+      answer.add_details("The values in the function's closure and its defaults must also be the same on both sides.");
     if (is_item(status)) {
       answer.add_details(
           "The same happens if an item reads `inputs` where the plan builder cannot see it. In that case, set "
@@ -47,7 +81,7 @@ void explain_cache(const table_reader& tables, const v1::TaskStatus& status, v1:
 
 void explain_files(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool has_scope,
                    v1::ExplainTaskResponse& answer) {
-  if (status.has_cache() && status.reason() != v1::REASON_DEPENDENCIES) explain_cache(tables, status, answer);
+  if (status.has_cache() && status.reason() != v1::REASON_DEPENDENCIES) explain_cache(tables, id, status, answer);
   if (status.state() == v1::TASK_STATE_COMPLETED) return;
   const v1::TaskSpec spec = views::read_spec_without_payload(tables, id.value).value_or(v1::TaskSpec{});
   for (const v1::FileInput& input : spec.input_files()) {

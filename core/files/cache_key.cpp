@@ -11,9 +11,12 @@
 #include "base/markers.hpp"
 #include "core/expr/json.hpp"
 #include "core/files/cache_key_20.hpp"
+#include "core/files/needed_runs.hpp"
+#include "core/records/limit_table.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/earlier_items.hpp"
+#include "core/scope/step_references.hpp"
 #include "core/state/plan_record.hpp"
 
 namespace hive::core {
@@ -23,7 +26,8 @@ namespace {
 struct key_texts {
   std::string type, payload, capabilities, worker_labels, inputs, item, files, outputs, on_exit, version, source;
   std::string item_index, item_count, step, schedule, fire_time;
-  std::string queue;  // only in a plan with a scope
+  std::string queue;                 // only in a plan with a scope or a hermetic cache
+  std::string edition, needed_runs;  // only with a hermetic cache
 };
 
 struct named_key_text {
@@ -31,7 +35,7 @@ struct named_key_text {
   std::string key_texts::*text;
 };
 
-constexpr std::array<named_key_text, 17> key_parts_table{{
+constexpr std::array<named_key_text, 19> key_parts_table{{
     {"type", &key_texts::type},
     {"payload", &key_texts::payload},
     {"requires", &key_texts::capabilities},
@@ -49,7 +53,12 @@ constexpr std::array<named_key_text, 17> key_parts_table{{
     {cache_variable::schedule, &key_texts::schedule},
     {cache_variable::fire_time, &key_texts::fire_time},
     {"queue", &key_texts::queue},
+    {"edition", &key_texts::edition},
+    {needed_runs_part, &key_texts::needed_runs},
 }};
+/// Every key has the parts before the queue. Empty parts at its end are left out, so that a new part changes no old
+/// key.
+constexpr std::size_t key_parts_min = 16;
 
 // CacheStatus.key_parts has a short hash of each part, or nothing for an empty one, and then this separator.
 constexpr char part_end = '.';
@@ -64,6 +73,17 @@ std::string_view take_key_part(std::string_view& parts) {
 bool reads_variable(const v1::TaskSpec& spec, std::string_view name) {
   const auto& listed = spec.cache().vary();
   return std::find(listed.begin(), listed.end(), name) != listed.end() || mentions_name(spec.payload(), name);
+}
+
+/// Whether the step gets only what its key covers. An uncached step gets everything.
+bool is_confined(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
+  return status.lineage().is_hermetic() && spec.has_cache();
+}
+
+bool gets_inputs(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
+  return !is_confined(status, spec) || spec.type() != "process" || may_have_markers(spec) ||
+         spec.payload().find(inputs_variable_prefix) != std::string::npos ||
+         spec.cache().source_hash().starts_with(whole_list_prefix);
 }
 
 bool is_result_record(const expr::map& fields) {
@@ -138,14 +158,49 @@ void add_item_texts(const table_reader& tables, task_id id, const v1::TaskStatus
   const v1::TaskStatus head = views::read_status(tables, row.task_id()).value_or(v1::TaskStatus{});
   const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
   // A function is handed its item, and nothing shows whether it looks at the path.
-  const bool keeps_prefix = filled.type() != "process" || reads_variable(filled, cache_variable::item) ||
-                            mentions_name(filled.payload(), "hive_item");
-  to.item = item_for_key(item_reader{tables, status.array_id(), row}.at(index), head.lineage(), keeps_prefix);
+  const bool reads_item = filled.type() != "process" || reads_variable(filled, cache_variable::item) ||
+                          mentions_name(filled.payload(), "hive_item");
+  const expr::value item = item_reader{tables, status.array_id(), row}.at(index);
+  // The columns that a command takes through templates are in its payload and files.
+  const bool is_withheld = is_confined(status, filled) && item.is_map() && !reads_item;
+  if (!is_withheld) to.item = item_for_key(item, head.lineage(), /*keeps_prefix=*/reads_item);
   if (reads_variable(filled, cache_variable::item_index)) to.item_index = std::to_string(index);
   if (reads_variable(filled, cache_variable::item_count)) to.item_count = std::to_string(row.count());
+  if (!gets_inputs(status, filled)) return;
   add_needs_texts("needs", head.lineage().item_needs(), to);
   if (!row.items_of().empty())
     add_needs_texts("earlier", digest_of_earlier_items(tables, id, status, /*is_side_effects_only=*/false), to);
+}
+
+/// Lists the variables that the step would have, but that have no text in its key.
+void withhold_variables(const v1::TaskStatus& status, const v1::TaskSpec& filled, const key_texts& texts,
+                        v1::CacheStatus& to) {
+  const auto withhold_if = [&to](bool is_uncovered, std::string_view name) {
+    if (is_uncovered) to.add_withheld_variables(std::string{name});
+  };
+  withhold_if(is_item(status) && texts.item.empty(), cache_variable::item);
+  withhold_if(is_item(status) && texts.item_index.empty(), cache_variable::item_index);
+  withhold_if(is_item(status) && texts.item_count.empty(), cache_variable::item_count);
+  withhold_if(texts.step.empty(), cache_variable::step);
+  withhold_if(filled.has_made_for() && texts.schedule.empty(), cache_variable::schedule);
+  withhold_if(filled.has_made_for() && texts.fire_time.empty(), cache_variable::fire_time);
+  withhold_if(!gets_inputs(status, filled), cache_variable::inputs_dir);
+  withhold_if(!gets_inputs(status, filled), cache_variable::inputs_index);
+}
+
+v1::CacheStatus hash_key_texts(const key_texts& texts) {
+  std::size_t count = key_parts_table.size();
+  while (count > key_parts_min && (texts.*key_parts_table.at(count - 1).text).empty()) --count;
+  v1::CacheStatus made;
+  std::string hashes;
+  for (std::size_t i = 0; i < count; ++i) {
+    const std::string& text = texts.*key_parts_table.at(i).text;
+    const std::string hash = text.empty() ? text : sha256_bytes(text);
+    add_sized(hashes, hash);
+    made.mutable_key_parts()->append(to_hex(std::string_view{hash}.substr(0, short_hash_bytes))).push_back(part_end);
+  }
+  made.set_key(sha256_hex(hashes));
+  return made;
 }
 
 }  // namespace
@@ -169,18 +224,28 @@ std::string item_for_key(const expr::value& item, const v1::Lineage& array, bool
 std::string digest_of_earlier_items(const table_reader& tables, task_id id, const v1::TaskStatus& item,
                                     bool is_side_effects_only) {
   const v1::Array row = read_array(tables, item.array_id());
-  const std::uint64_t first_step = row.task_id() - item.step_index();
   lineage_digest digest;
   for (const std::string& name : row.items_of()) {
-    const auto index = tables.get(table::plan_step_name, step_name_key(plan_id{item.plan_id()}, name));
-    const auto source = index ? views::read_status(tables, first_step + read_u32(*index, 0)) : std::nullopt;
-    if (!source) continue;
-    const auto found =
-        find_earlier_item(tables, item.array_id(), static_cast<std::uint32_t>(id.value - item.array_id()), *source);
-    const auto earlier = found && found->is_set() ? views::read_status(tables, found->value) : std::nullopt;
-    const v1::Lineage& left = earlier ? earlier->lineage() : source->lineage();
-    if (!is_side_effects_only || !left.has_outputs()) digest.add_digest(name, left.outcome());
+    const auto earlier = read_earlier_task(tables, id, item, name);
+    if (!earlier) continue;
+    const v1::Lineage& left = earlier->status.lineage();
+    if (!is_side_effects_only) {
+      digest.add_digest(name, left.outcome());
+    } else if (!left.has_outputs()) {
+      digest.add_digest(name, work_done_by(left));
+    }
   }
+  return digest.finish();
+}
+
+const std::string& work_done_by(const v1::Lineage& task) { return task.work().empty() ? task.outcome() : task.work(); }
+
+std::string side_effects_of(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  if (!is_item(status)) return status.lineage().side_effects();
+  lineage_digest digest;
+  if (const auto head = views::read_status(tables, read_array(tables, status.array_id()).task_id()))
+    digest.add_digest("needs", head->lineage().side_effects());
+  digest.add_digest("earlier", digest_of_earlier_items(tables, id, status, /*is_side_effects_only=*/true));
   return digest.finish();
 }
 
@@ -190,25 +255,24 @@ v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::T
   add_spec_texts(filled, texts);
   add_marker_places(tables, status, filled, step, texts);
   if (reads_variable(filled, cache_variable::step)) texts.step = step.name();
-  if (const auto plan = views::read_plan(tables, status.plan_id()); plan && plan->has_scope())
+  if (status.lineage().is_hermetic()) {
+    texts.edition = "hermetic";
+    texts.queue = filled.queue().empty() ? std::string{default_queue} : filled.queue();
+  } else if (const auto plan = views::read_plan(tables, status.plan_id()); plan && plan->has_scope()) {
     add_sized(texts.queue, filled.queue());
+  }
   // A hit does not pass through the exit rules, so it must come from a step with the same ones.
   for (const v1::ExitRule& rule : step.on_exit()) add_sized(texts.on_exit, rule.SerializeAsString());
-  if (is_item(status)) {
-    add_item_texts(tables, id, status, filled, texts);
-  } else {
+  if (is_item(status)) add_item_texts(tables, id, status, filled, texts);
+  if (!gets_inputs(status, filled)) {
+    add_needs_texts("side effects", side_effects_of(tables, id, status), texts);
+  } else if (!is_item(status)) {
     add_needs_texts("needs", status.lineage().needs(), texts);
   }
-  v1::CacheStatus made;
-  std::string hashes;
-  for (const named_key_text& part : key_parts_table) {
-    const std::string& text = texts.*part.text;
-    if (text.empty() && part.text == &key_texts::queue) continue;
-    const std::string hash = text.empty() ? text : sha256_bytes(text);
-    add_sized(hashes, hash);
-    made.mutable_key_parts()->append(to_hex(std::string_view{hash}.substr(0, short_hash_bytes))).push_back(part_end);
-  }
-  made.set_key(sha256_hex(hashes));
+  if (!is_confined(status, filled)) return hash_key_texts(texts);
+  texts.needed_runs = needed_runs_of(tables, id, status);
+  v1::CacheStatus made = hash_key_texts(texts);
+  withhold_variables(status, filled, texts, made);
   return made;
 }
 

@@ -13,8 +13,11 @@
 /// for every field whether the key covers it.
 namespace hive::core {
 
-/// The key of a step or an item, with its parts. `filled` is its spec after templates. The step, or the item's array,
-/// must have its lineage (core/files/lineage.hpp).
+/// How `explain` names the part for core/files/needed_runs.hpp.
+inline constexpr std::string_view needed_runs_part = "the runs of its needs";
+
+/// The key of a step or an item, with its parts and the variables that it withholds. `filled` is its spec after
+/// templates. The step, or the item's array, must have its lineage (core/files/lineage.hpp).
 v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                              const v1::TaskSpec& filled, const v1::PlanStep& step);
 
@@ -27,6 +30,12 @@ std::string item_for_key(const expr::value& item, const v1::Lineage& array, bool
 /// A digest of the outcomes of the earlier items that an item gets through `items_of`.
 std::string digest_of_earlier_items(const table_reader& tables, task_id id, const v1::TaskStatus& item,
                                     bool is_side_effects_only);
+
+/// What a task has done, for a later step that does not get its whole result: Lineage.work, or else its outcome.
+const std::string& work_done_by(const v1::Lineage& task);
+
+/// What the needs of a step or an item may have left in a shared folder. The step must record its `side_effects`.
+std::string side_effects_of(const table_reader& tables, task_id id, const v1::TaskStatus& status);
 
 /// Whether the text has the name, other than as the start of a longer name.
 bool mentions_name(std::string_view text, std::string_view name);

@@ -10,25 +10,17 @@
 #include "base/item_only.hpp"
 #include "base/markers.hpp"
 #include "core/files/cache_key.hpp"
+#include "core/files/needed_runs.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/item_lister.hpp"
+#include "core/scope/step_references.hpp"
 
 namespace hive::core {
 namespace {
 
 constexpr std::uint64_t work_a_need = 20;
 constexpr int searched_needs_max = 100;
-
-/// For JSON text that begins with `HIVE_INPUTS_`: the name in `HIVE_INPUTS_DIR/NAME`, or nothing if it is not literal.
-std::string input_name_at(std::string_view text) {
-  constexpr std::string_view variable = "HIVE_INPUTS_DIR";
-  if (!text.starts_with(variable)) return {};
-  const std::size_t slash = text.find_first_not_of(R"(}\")", variable.size());
-  if (slash == std::string_view::npos || text[slash] != '/') return {};
-  text.remove_prefix(slash + 1);
-  return std::string{text.substr(0, text.find_first_of(R"( /\"';|&<>)`)"))};
-}
 
 /// Whether each item may read the whole result of this need. A function may, unless base/item_only.hpp applies. A
 /// command may unless each use of the inputs names another need: `grep -r x $HIVE_INPUTS_DIR` reads them all.
@@ -39,7 +31,7 @@ bool reads_whole_need(const table_reader& tables, const v1::TaskSpec& spec, cons
   const std::string& hash = spec.cache().source_hash();
   if (hash.starts_with(whole_list_prefix)) return true;
   if (spec.type() != "process") return without_lister_prefix(hash) == hash;
-  constexpr std::string_view inputs = "HIVE_INPUTS_";
+  constexpr std::string_view inputs = inputs_variable_prefix;
   const std::string_view payload = spec.payload();
   std::size_t at = payload.find(inputs);
   if (hash.starts_with(item_only_prefix)) {
@@ -87,14 +79,7 @@ void note_item_shape(const table_reader& tables, plan_id plan, std::uint64_t fir
 /// What the needs of the step or item that runs a sub-plan may have left in a shared folder.
 std::string side_effects_above(const table_reader& tables, const v1::PlanSpec& plan) {
   const auto caller = plan.parent_step_id() == 0 ? std::nullopt : views::read_status(tables, plan.parent_step_id());
-  if (!caller) return plan.outer_side_effects();
-  if (!is_item(*caller)) return caller->lineage().side_effects();
-  lineage_digest digest;
-  if (const auto head = views::read_status(tables, read_array(tables, caller->array_id()).task_id()))
-    digest.add_digest("needs", head->lineage().side_effects());
-  digest.add_digest("earlier", digest_of_earlier_items(tables, task_id{plan.parent_step_id()}, *caller,
-                                                       /*is_side_effects_only=*/true));
-  return digest.finish();
+  return caller ? side_effects_of(tables, task_id{plan.parent_step_id()}, *caller) : plan.outer_side_effects();
 }
 
 /// A need has no outcome if it was canceled before it was decided, or is being retried.
@@ -103,6 +88,10 @@ std::string outcome_of_need(const v1::TaskStatus& need) {
   lineage_digest digest;
   digest.add_value(std::to_string(need.state()));
   return digest.finish();
+}
+
+std::string work_of_need(const v1::TaskStatus& need) {
+  return is_final(need.state()) && !need.lineage().work().empty() ? need.lineage().work() : outcome_of_need(need);
 }
 
 v1::Lineage lineage_of_needs(const table_reader& tables, const v1::PlanSpec& plan, const v1::TaskStatus& status,
@@ -114,6 +103,7 @@ v1::Lineage lineage_of_needs(const table_reader& tables, const v1::PlanSpec& pla
     left_out = needs_left_out(tables, *spec, step);
     note_item_shape(tables, plan_id{status.plan_id()}, first_step, spec->fan_out(), made);
   }
+  const bool has_side_effects = step.sub_plan() != 0 || plan.has_hermetic_cache();
   lineage_digest needs;
   needs.add_digest({}, side_effects_above(tables, plan));
   lineage_digest item_needs = needs;
@@ -126,11 +116,13 @@ v1::Lineage lineage_of_needs(const table_reader& tables, const v1::PlanSpec& pla
     needs.add_digest(need->name(), outcome);
     if (left_out.contains(need->name())) continue;
     if (status.is_array()) item_needs.add_digest(need->name(), outcome);
-    if (step.sub_plan() != 0 && !ended->lineage().has_outputs()) side_effects.add_digest(need->name(), outcome);
+    if (has_side_effects && !ended->lineage().has_outputs())
+      side_effects.add_digest(need->name(), work_of_need(*ended));
   }
   made.set_needs(needs.finish());
   if (status.is_array()) made.set_item_needs(item_needs.finish());
-  if (step.sub_plan() != 0) made.set_side_effects(side_effects.finish());
+  made.set_is_hermetic(plan.has_hermetic_cache());
+  if (has_side_effects) made.set_side_effects(side_effects.finish());
   made.set_is_in_sub_plan(plan.parent_step_id() != 0);
   return made;
 }
@@ -183,6 +175,12 @@ void record_needs(context& on, const plan_record& plan, v1::TaskStatus& status) 
   const v1::PlanStep step = require_plan_step(on, plan.id, status.step_index());
   on.work_done += work_a_need * static_cast<std::uint64_t>(step.needs_size());
   v1::Lineage made = lineage_of_needs(on.tables, plan.spec, status, step);
+  if (made.is_hermetic() && (step.is_cached() || step.sub_plan() != 0)) {
+    on.work_done += work_a_need * static_cast<std::uint64_t>(step.needs_size());
+    note_needed_runs(on.tables, plan.spec, step_task(plan, status.step_index()), made);
+  }
+  made.set_work(status.lineage().work());
+  made.set_run(status.lineage().run());
   made.set_outcome(status.lineage().outcome());
   made.set_share(status.lineage().share());
   made.set_has_outputs(status.lineage().has_outputs());

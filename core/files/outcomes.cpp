@@ -1,11 +1,13 @@
 #include "core/files/outcomes.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "core/expr/json.hpp"
 #include "core/files/cache_key.hpp"
 #include "core/files/lineage.hpp"
+#include "core/files/needed_runs.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/item_names.hpp"
@@ -40,8 +42,24 @@ bool add_result(context& on, task_id id, lineage_digest& digest) {
   return has_output;
 }
 
+/// A range of a share's bytes, and so of a sum's. Only hermetic tasks have more than the first.
+struct share_section {
+  std::size_t offset;
+  std::size_t bytes;
+};
+constexpr share_section outcome_section{0, 2 * digest_half_bytes};
+constexpr share_section work_section{2 * digest_half_bytes, digest_half_bytes};
+constexpr share_section run_section{3 * digest_half_bytes, digest_half_bytes};
+
+/// Empty if no member has that section.
+std::string sum_of_members(const context& on, std::uint64_t array_or_plan, share_section section) {
+  const std::string_view all = on.tables.get(table::cache, share_sum_row(array_or_plan)).value_or("");
+  const std::string_view part = all.substr(std::min(all.size(), section.offset), section.bytes);
+  return std::string{part.substr(0, part.find_last_not_of('\0') + 1)};
+}
+
 void add_members(const context& on, std::uint64_t array_or_plan, lineage_digest& digest) {
-  digest.add_digest("members", on.tables.get(table::cache, share_sum_row(array_or_plan)).value_or(""));
+  digest.add_digest("members", sum_of_members(on, array_or_plan, outcome_section));
 }
 
 /// Whether the task's key may not describe the work that it did.
@@ -91,6 +109,43 @@ void compute_outcome(context& on, task_id id, v1::TaskStatus& status) {
   status.mutable_lineage()->set_outcome(digest.finish());
 }
 
+/// Whether a task has ended without running, waiting or starting anything.
+bool has_done_nothing(const context& on, const v1::TaskStatus& status) {
+  const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
+  if (status.is_array()) return status.array_id() == 0 || read_array(on.tables, status.array_id()).count() == 0;
+  if (status.state() == v1::TASK_STATE_SKIPPED) return status.attempt() == 0;
+  return step.needs_no_worker() && !step.has_wait() && step.sub_plan() == 0;
+}
+
+/// An array or a sub-plan stands for its members, and a task that has done nothing for its needs.
+void compute_work_and_run(const context& on, task_id id, v1::TaskStatus& status) {
+  const std::uint64_t owner = status.is_array() ? status.array_id() : status.sub_plan().plan_id();
+  std::string runs =
+      has_done_nothing(on, status) ? runs_passed_on(on.tables, id, status) : sum_of_members(on, owner, run_section);
+  if (runs.empty()) return status.mutable_lineage()->set_run(own_run(id, status));
+  status.mutable_lineage()->set_run(std::move(runs));
+  if (status.round() != 0 || is_key_unreliable(on, id, status)) return;  // only its outcome says so
+  lineage_digest work;
+  work.add_value(std::to_string(status.state()));
+  work.add_value(side_effects_of(on.tables, id, status));
+  work.add_value(sum_of_members(on, owner, work_section));
+  status.mutable_lineage()->set_work(work.finish());
+}
+
+/// Appends the task's work and run to its share. A named item adds the same wherever it stands in its array.
+void add_hermetic_sections(const context& on, task_id id, const v1::TaskStatus& status, std::string& share) {
+  std::string place = std::to_string(status.step_index());
+  if (is_item(status) && status.reason() != v1::REASON_INTERNAL_ERROR)
+    place = item_label(on.tables, status.array_id(), static_cast<std::uint32_t>(id.value - status.array_id()));
+  share.resize(work_section.offset);
+  for (const std::string& value : {work_done_by(status.lineage()), recorded_run(id, status)}) {
+    lineage_digest digest;
+    digest.add_value(place);
+    digest.add_value(value);
+    share += digest.finish();
+  }
+}
+
 /// The outcome at its place. A later step also gets each item's value and name.
 std::string share_of(const context& on, task_id id, const v1::TaskStatus& status) {
   const auto index = is_item(status) ? static_cast<std::uint32_t>(id.value - status.array_id()) : status.step_index();
@@ -127,21 +182,35 @@ void set_share(context& on, v1::TaskStatus& status, std::string share) {
 
 void record_outcome(context& on, task_id id, v1::TaskStatus& status) {
   const bool is_copied = status.reused_task_id() != 0 && !status.has_rerun() && !status.lineage().outcome().empty();
+  if (!is_copied || status.reason() == v1::REASON_INTERNAL_ERROR) {
+    status.mutable_lineage()->clear_work();
+    status.mutable_lineage()->clear_run();
+  }
   if (status.reason() == v1::REASON_INTERNAL_ERROR) {  // reading the task's rows may be what failed
     lineage_digest unknown;
     unknown.add_value(to_string(id));
     status.mutable_lineage()->set_outcome(unknown.finish());
   } else if (!is_copied) {
     compute_outcome(on, id, status);
+    if (status.lineage().is_hermetic()) compute_work_and_run(on, id, status);
   }
-  if (is_item(status) || status.lineage().is_in_sub_plan()) set_share(on, status, share_of(on, id, status));
+  if (!is_item(status) && !status.lineage().is_in_sub_plan()) return;
+  std::string share = share_of(on, id, status);
+  if (status.lineage().is_hermetic()) add_hermetic_sections(on, id, status, share);
+  set_share(on, status, std::move(share));
 }
 
-void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::TaskStatus& status) {
+void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::TaskStatus& status, bool is_hermetic) {
+  if (is_hermetic) {
+    status.mutable_lineage()->set_is_hermetic(true);
+    status.mutable_lineage()->set_work(source.lineage().work());
+    status.mutable_lineage()->set_run(source.lineage().run());
+  }
   status.mutable_lineage()->set_outcome(source.lineage().outcome());
   status.mutable_lineage()->set_has_outputs(source.lineage().has_outputs());
   if (!is_item(status)) return;  // a step ends later, when its plan runs
-  if (source.lineage().share().empty()) return record_outcome(on, id, status);
+  if (source.lineage().share().empty() || source.lineage().is_hermetic() != is_hermetic)
+    return record_outcome(on, id, status);
   set_share(on, status, source.lineage().share());
 }
 

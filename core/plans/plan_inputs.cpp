@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/cache_variables.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/scope/item_lister.hpp"
 #include "core/scope/item_records.hpp"
@@ -46,6 +47,9 @@ void fill_step_inputs(const context& on, task_id id, const v1::TaskStatus& statu
   const plan_id plan{status.plan_id()};
   v1::PlanStep step = require_plan_step(on, plan, status.step_index());
   withhold_lister(on.tables, status, step);
+  const auto& withheld = status.cache().withheld_variables();
+  *assignment.mutable_withheld_variables() = withheld;
+  if (std::find(withheld.begin(), withheld.end(), cache_variable::inputs_dir) != withheld.end()) step.clear_needs();
   assignment.set_step_name(step.name());
   const std::uint64_t id_of_first = id.value - status.step_index();
   if (before != nullptr && fits(*before, step, id_of_first)) {

@@ -15,6 +15,7 @@
 #include "core/definitions/definitions.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/files/lineage.hpp"
+#include "core/files/needed_runs.hpp"
 #include "core/journal/retried_calls.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/plan_documents/document_rows.hpp"
@@ -129,6 +130,10 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   }
   if (command.rerun_of_plan_id() != 0 && on.has(feature::lineage_keys))
     plan.spec.set_outer_side_effects(side_effects_for_rerun(on.tables, plan_id{command.rerun_of_plan_id()}));
+  if (command.rerun_of_plan_id() != 0 && document.has_hermetic_cache()) {
+    if (const auto earlier = views::read_plan(on.tables, command.rerun_of_plan_id()))
+      plan.spec.set_outer_runs(runs_above(on.tables, *earlier));
+  }
   if (auto taken = take_scope(on, command, plan.spec); !taken) return taken.failure();
   plan.spec.set_idempotency_key(command.idempotency_key());
   plan.spec.set_content_hash(command.content_hash());

@@ -1,11 +1,13 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "core/rerun/nested_work.hpp"
 #include "core/rerun/stored_plan.hpp"
+#include "core/scope/step_references.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -20,7 +22,11 @@ inline std::string warn_of_unseen_work(const plan_draft& plan, const std::vector
     const v1::PlanStep& step = planned.step();
     if (step.is_left_out() || step.has_reuse()) continue;
     const std::string* writer = is_chosen[index] && planned.task().type() == "process" ? &step.name() : nullptr;
+    // With a hermetic cache, any other need makes the step run.
+    const bool needs_reference = plan.begin.document().has_hermetic_cache() && cached.finds_in(planned);
+    const auto referenced = needs_reference ? referenced_steps(planned.task(), step) : std::set<std::string>{};
     for (const std::uint32_t need : step.needs()) {
+      if (needs_reference && !referenced.contains(plan.steps[need].step().name())) continue;
       if (writer == nullptr) writer = writers[need];
     }
     if (writer != nullptr && !is_chosen[index] && cached.finds_in(planned)) {

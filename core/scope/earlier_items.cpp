@@ -113,4 +113,18 @@ void narrow_inputs(const table_reader& tables, std::uint64_t array, const v1::Ar
   }
 }
 
+std::optional<earlier_task> read_earlier_task(const table_reader& tables, task_id id, const v1::TaskStatus& item,
+                                              const std::string& source) {
+  const auto index = tables.get(table::plan_step_name, key{}.u64(item.plan_id()).bytes(source));
+  if (!index) return std::nullopt;
+  const std::uint32_t source_index = read_u32(*index, 0);
+  const task_id step_id{read_array(tables, item.array_id()).task_id() - item.step_index() + source_index};
+  auto step = views::read_status(tables, step_id.value);
+  if (!step) return std::nullopt;
+  const auto found =
+      find_earlier_item(tables, item.array_id(), static_cast<std::uint32_t>(id.value - item.array_id()), *step);
+  auto earlier = found && found->is_set() ? views::read_status(tables, found->value) : std::nullopt;
+  return earlier ? earlier_task{*found, *std::move(earlier)} : earlier_task{step_id, *std::move(step)};
+}
+
 }  // namespace hive::core

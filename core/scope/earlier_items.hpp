@@ -44,4 +44,13 @@ void narrow_input(const table_reader& tables, std::uint64_t array, std::uint32_t
 /// Does so for all sources in an item's assignment.
 void narrow_inputs(const table_reader& tables, std::uint64_t array, const v1::Array& row, v1::TaskAssignment& message);
 
+struct earlier_task {
+  task_id id;
+  v1::TaskStatus status;
+};
+
+/// The item of the step `source` that `item` continues, or that step itself if it has no such item.
+std::optional<earlier_task> read_earlier_task(const table_reader& tables, task_id id, const v1::TaskStatus& item,
+                                              const std::string& source);
+
 }  // namespace hive::core

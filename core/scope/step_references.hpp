@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/tables/table.hpp"
+#include "hive/v1/plan.pb.h"
+
+/// Finds the steps whose files or values a step refers to. docs/use/cache-keys.md lists the ways to do so.
+namespace hive::core {
+
+/// The start of HIVE_INPUTS_DIR and HIVE_INPUTS_INDEX.
+inline constexpr std::string_view inputs_variable_prefix = "HIVE_INPUTS_";
+
+/// For JSON text that begins with `HIVE_INPUTS_`: the name in `HIVE_INPUTS_DIR/NAME`, or nothing if it is not literal.
+std::string input_name_at(std::string_view text);
+
+/// The names of those steps. The templates of `spec` may have been filled in.
+std::set<std::string> referenced_steps(const v1::TaskSpec& spec, const v1::PlanStep& step);
+
+struct unreferenced_need {
+  std::uint64_t task = 0;
+  std::string name;
+};
+
+/// The other needs of the stored step `task`, which only have to end before it.
+std::vector<unreferenced_need> unreferenced_needs(const table_reader& tables, std::uint64_t task);
+
+}  // namespace hive::core
