@@ -100,7 +100,8 @@ def test_only_plain_functions_join_the_edition_when_they_are_added(app):
 
 
 def test_a_plan_is_strict_and_names_its_steps_without_the_app(app):
-    plan, written_out = app.plan("p", deadline="1m"), PlanBuilder("p", deadline=60, strict=True)
+    flags = {"strict": True, "has_guarded_steps": True, "has_hermetic_cache": True, "failure_policy": None}
+    plan, written_out = app.plan("p", deadline="1m"), PlanBuilder("p", deadline=60, **flags)
     plan.call(app.task(echo), 1)
     written_out.step("echo", "shop.echo", {"value": 1})
     expected = written_out.document()

@@ -11,9 +11,21 @@ import { childEnv, freePorts, gate, launch, newApp, ownNode, pathOf, sharedNode,
 const { client, server, warnings } = await sharedNode();
 const specOf = async (handle: Promise<Handle>) => (await (await handle).get()).spec;
 
+test("a failed cleanup fails only an app's plan, unless the step says otherwise", () => {
+  const app = newApp({}, "shop");
+  const plans = [app.plan("day"), app.plan("day", { strict: false }), new PlanBuilder("day", { strict: true })];
+  const chosen = plans.map((plan) => {
+    plan.call("release", 1, { isFinally: true });
+    plan.add({ name: "notify", is_finally: true, fails_plan: false });
+    return plan.document().steps?.filter((step) => step.fails_plan).map((step) => step.name);
+  });
+  expect(chosen).toEqual([["release"], [], []]);
+});
+
 test("an app's requests equal those with written-out options", () => {
   const app = newApp({}, "shop");
-  const [short, long] = [app.plan("day"), new PlanBuilder("day", { strict: true })];
+  const flags = { has_guarded_steps: true, has_hermetic_cache: true, strict: true };
+  const [short, long] = [app.plan("day"), new PlanBuilder("day", flags)];
   const checked = { key: "42", is_type_checked: true };
   short.call(app.task<number>("ship"), 1, { unique: { key: "42", on_conflict: "replace" } });
   long.call("shop.ship", 1, { name: "ship", unique: { key: "shop.ship:42", on_conflict: "replace" } });

@@ -211,6 +211,7 @@ _FIELD_OF_1_2 = re.compile(
 )
 _FIELD_OF_1_3 = re.compile(
     r"(^|\.)(retention|context_labels|keeps_merged_key|retry\.fallback_attempts|unique\.(keeps_signals|is_type_checked)"
+    r"|has_guarded_steps|has_hermetic_cache"
     r"|reasons?|error_contains|ran_on_version|min_failures|slowest_first|with_retried|unique_key|is_automatic)$"
 )
 

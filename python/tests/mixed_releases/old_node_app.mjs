@@ -11,7 +11,7 @@ app.add(parent);
 await app.start();
 
 const input = { task: { retry: { fallback_attempts: 1 } } }; // a payload must stay as it is
-const plan = app.plan("day");
+const plan = app.plan("day", { strict: false });
 const step = plan.call(echo, input);
 const results = [await echo.run(input), await parent.run(input), await (await plan.submit()).result({ step })];
 deepEqual(results, Array(3).fill([input, "Ada"]));
@@ -24,4 +24,7 @@ equal((await outbox.find(emptyTable, "row")).id, sent.id);
 
 await rejects(echo.submit(1, { retention: "1h" }), /needs release 1\.3\.0/);
 await rejects(echo.find("17"), /needs release 1\.3\.0/);
+const withEdition = app.plan("day");
+withEdition.call(echo, 1);
+await rejects(withEdition.submit(), /needs release 1\.3\.0/);
 await app.stop();

@@ -55,7 +55,8 @@ def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path, 
     ship = app.task("ship")(lambda ctx: ctx.labels["tenant"])
     released = workflow("released")(lambda ctx: ctx.call(ship)).with_options(client=app.client)
     app.add(released)
-    plan = app.plan()
+    plan, with_edition = app.plan(strict=False), app.plan()
+    with_edition.call(ship)
     plan.call(ship)
     with database.transaction() as connection:
         key = outbox.submit(connection, ship.with_options(unique="17"))
@@ -67,7 +68,7 @@ def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path, 
         assert [handle.result(SECONDS) for handle in handles] == ["acme"] * 4
     app.workflow("order")(lambda ctx: ctx.signal("paid")).keyed("17").signal("paid")
     assert [caplog.text.count(consequence) for consequence in app_fields.FIELDS.values()] == [1] * 4
-    for call in (lambda: ship.find("17"), ship.with_options(retention="1h").submit):
+    for call in (lambda: ship.find("17"), ship.with_options(retention="1h").submit, with_edition.submit):
         with pytest.raises(InvalidArgumentError, match=r"needs release 1\.3\.0"):
             call()
 

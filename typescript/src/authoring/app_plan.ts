@@ -7,12 +7,13 @@ import { PlanBuilder } from "../client/plan.js";
 
 export type AppPlanFields = ConstructorParameters<typeof PlanBuilder>[1];
 
-/** What `app.plan` returns: a strict {@link PlanBuilder} that can submit itself. */
+/** What `app.plan` returns: a {@link PlanBuilder} that has the app's edition, and can submit itself. */
 export class AppPlan extends PlanBuilder<DurationText> {
   readonly [APP]: AppSender<Client>;
 
   constructor(app: AppSender<Client>, name: string, fields: AppPlanFields) {
-    super(name, { ...fields, strict: fields?.strict ?? true });
+    const strict = fields?.strict ?? true;
+    super(name, { ...(strict && { has_guarded_steps: true, has_hermetic_cache: true }), ...fields, strict });
     this[APP] = app;
   }
 

@@ -236,7 +236,7 @@ const FIELDS_OF_1_2 = [
 ];
 /** The fields that an app adds to its tasks without being asked. */
 const APP_FIELDS = /\b(context_labels|keeps_merged_key|retry\.fallback_attempts|unique\.keeps_signals)$/;
-const FIELDS_OF_1_3 = [APP_FIELDS, /\b(retention|unique\.is_type_checked)$/, /^(unique_key|idempotency_key)$/];
+const FIELDS_OF_1_3 = [APP_FIELDS, /\b(retention|has_guarded_steps|has_hermetic_cache|unique\.is_type_checked)$/, /^(unique_key|idempotency_key)$/];
 
 /** Whether an older node has refused a field of a later release. Only its words tell that from an invalid value. */
 export function isNewerField({ field = "", message }: { field?: string; message: string }): boolean {

@@ -197,7 +197,8 @@ export class PlanBuilder<Time extends Duration = Duration> {
     if (this.#steps.has(step.name)) throw invalid("name", `the plan already has a step named ${step.name}`);
     const used = stepsIn(step.task?.payload);
     const needs = used.length > 0 ? { needs: [...new Set([...(step.needs ?? []), ...used])] } : {};
-    this.#steps.set(step.name, { task: {}, ...step, ...needs });
+    const cleanup = step.is_finally && this.#head.has_guarded_steps ? { fails_plan: step.fails_plan ?? true } : {};
+    this.#steps.set(step.name, { task: {}, ...step, ...needs, ...cleanup });
     return new StepRef(step.name, undefined, step.task?.fan_out !== undefined);
   }
 

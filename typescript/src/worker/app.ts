@@ -168,7 +168,7 @@ export class Hive extends Worker {
     this.#submitHooks.push(hook);
   }
 
-  /** Begins a strict plan. Add steps with `call` and `map`, and start it with `submit`. */
+  /** Begins a plan with the app's edition. Add steps with `call` and `map`, and start it with `submit`. */
   plan(name: string, fields?: AppPlanFields): AppPlan {
     return new AppPlan(this.#sender, name, fields);
   }

@@ -17,6 +17,12 @@ EDITION = 2027
 
 FUNCTION_DEFAULTS: Mapping[str, Any] = {"strict": True, "submit_timeout": OutsideTasks(5.0)}
 WORKER_DEFAULTS: Mapping[str, Any] = {"check_modules": True}
+PLAN_DEFAULTS: Mapping[str, Any] = {
+    "strict": True,
+    "has_guarded_steps": True,
+    "has_hermetic_cache": True,
+    "failure_policy": None,  # as in a plan file that names none
+}
 START_METHOD = "spawn"
 
 _MAX_ATTEMPTS = 10  # about four minutes with the node's default backoff

@@ -96,6 +96,8 @@ class PlanBuilder:
         check_plain_payload(payload)
         if self._app is not None:
             check_options(options)
+        if options.get("is_finally") and self._head.get("has_guarded_steps"):
+            options.setdefault("fails_plan", True)
         needed = _names_of(needs)
         if options.get("items") is not None:
             options["items"] = _with_expressions(options["items"], needed)

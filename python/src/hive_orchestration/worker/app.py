@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, overload
 
 from ..authoring.app_link import AppLink
 from ..authoring.durable_options import DURABLE_OPTIONS, WORKFLOW_DEFAULTS
-from ..authoring.edition import START_METHOD, WORKER_DEFAULTS, check_edition
+from ..authoring.edition import PLAN_DEFAULTS, START_METHOD, WORKER_DEFAULTS, check_edition
 from ..authoring.plan_builder import PlanBuilder
 from ..authoring.submission import SubmitHook, check_hook
 from ..authoring.tasks import TaskFunction, TaskMaker
@@ -178,8 +178,10 @@ class Hive(Worker):
         return hook
 
     def plan(self, name: str = "", **options: Any) -> PlanBuilder:
-        """A strict :class:`PlanBuilder` with these options, which submits through :attr:`client`."""
-        options.setdefault("strict", True)
+        """A :class:`PlanBuilder` with these options, which submits through :attr:`client`. The plan follows the rules
+        of a plan file with the app's edition, unless you pass ``strict=False``."""
+        if options.get("strict", True):
+            options = {**PLAN_DEFAULTS, **options}
         return PlanBuilder(name, **options, _app=self._link)
 
     def __enter__(self) -> Hive:
