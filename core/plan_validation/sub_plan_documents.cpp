@@ -112,6 +112,9 @@ class document_collector {
     validated_.insert(&written);
     v1::PlanDocument& document = inheriting_.emplace_back(written);
     copy_plan_flags(outer, document);
+    for (v1::PlanStepSpec& step : *document.mutable_steps()) {
+      if (step.is_finally() && !written.has_guarded_steps()) step.set_fails_plan(true);
+    }
     return document;
   }
 

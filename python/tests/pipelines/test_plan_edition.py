@@ -1,0 +1,298 @@
+"""`edition: 2027` in plan files, and the same rules for `app.plan()` and over HTTP."""
+
+import json
+import os
+import pty
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+from file_rig import Rig, program
+from waiting_for import eventually
+
+from hive_orchestration import Hive, PlanBuilder
+from hive_orchestration.testing import Server
+
+EDITION = "edition: 2027\n"
+STRICT = "strict: true\n"
+ONCE = "failure_policy: continue\ndefaults: {retry: {max_attempts: 1}}\n"
+UNSET = "echo out/$SAMPEL"
+FLAGS = dict.fromkeys(("is_strict", "has_guarded_steps", "has_hermetic_cache"), True)
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    with Server() as node, Rig([node], tmp_path_factory.mktemp("edition")) as made:
+        made.start_worker()
+        yield made
+        made.check_tables()
+
+
+def listed(**steps):
+    return f"steps: {json.dumps([{'name': name, **step} for name, step in steps.items()])}\n"
+
+
+def failures(rig, text, *arguments):
+    """The reason of each step that has not completed."""
+    steps = rig.run(text, *arguments)[1]
+    return {name: step["reason_text"] for name, step in steps.items() if step["state"] != "completed"}
+
+
+def refusal(rig, text):
+    ended = rig.try_submit(text, "--dry-run")
+    return ended.stderr if ended.returncode else ""
+
+
+def post(rig, route, body):
+    url = f"{rig.nodes[0].url}/api/v1/{route}"
+    request = urllib.request.Request(url, json.dumps(body).encode(), {"Content-Type": "application/json"})
+    try:
+        response = urllib.request.urlopen(request, timeout=30)
+    except urllib.error.HTTPError as refused:
+        response = refused
+    with response:
+        return json.load(response)
+
+
+def test_a_file_cannot_name_another_edition_or_turn_strict_off(shared):
+    steps = listed(a={})
+    assert ":2: edition: must be 2027, not '2030'" in refusal(shared, "edition: 2030\n" + steps)
+    assert "strict: cannot be false" in refusal(shared, EDITION + "strict: false\n" + steps)
+    inline = listed(a={"plan": {"strict": False, "steps": [{"name": "b"}]}})
+    assert "steps[0].plan.strict: cannot be false" in refusal(shared, inline + EDITION)
+    assert not refusal(shared, EDITION + STRICT + steps)
+
+
+@pytest.mark.parametrize("missing", ["is_strict", "has_guarded_steps"])
+def test_a_flag_needs_the_one_before_it(shared, missing):
+    document = {**FLAGS, missing: False, "steps": [{"name": "a"}]}
+    assert f"needs {missing}" in post(shared, "plans", {"document": document})["detail"]
+
+
+def test_an_unset_variable_is_an_error_in_all_shell_code(shared):
+    failing = {
+        "run": {"run": UNSET},
+        "script": {"script": f"#!/bin/sh\n{UNSET}"},
+        "stdin": {"argv": ["bash"], "stdin": UNSET},
+        "wrapped": {"script": UNSET, "interpreter": ["env", "bash"]},
+        "items": {"run": UNSET + " ${{ item }}", "foreach": [1]},
+        "raw": {"run": "${{ raw('" + UNSET + "') }}"},
+        "chosen_type": {"type": "${{ 'process' }}", "payload": {"script": UNSET}},
+        "inline": {"plan": {"steps": [{"name": "a", "run": UNSET}]}},
+    }
+    startup = shared.write("startup.sh", f"{UNSET}\nREADY=1\n")
+    text = ONCE + listed(
+        **failing,
+        turned_off={"run": f"set +u; source {startup}; set -u"},
+        startup_file={"run": 'test "$READY" = 1', "env": {"BASH_ENV": str(startup)}},
+        other_language={"script": "BEGIN { print 1 }", "interpreter": ["awk", "-f"]},
+    )
+    assert not failures(shared, STRICT + text)
+    failed = failures(shared, EDITION + text)
+    assert failed.keys() == failing.keys()
+    assert "line 2: SAMPEL: unbound variable" in failed["script"]
+
+
+def test_each_item_and_attempt_has_an_empty_folder_unless_it_sets_cwd(shared, tmp_path):
+    run = 'test -z "$(ls -A)"; touch scratch; pwd >> "$RUNS"; test "$HIVE_ATTEMPT" = 2'
+    each = {"foreach": ["x", "y"], "run": run, "retry": {"backoff": "1ms"}}
+    assert not failures(shared, EDITION + listed(each=each, placed={"cwd": str(tmp_path), "run": "touch kept"}))
+    folders = set(shared.runs())
+    assert len(folders) == 4
+    assert not any(map(os.path.exists, folders))
+    assert (tmp_path / "kept").exists()
+
+
+def test_only_a_step_that_opens_cut_output_fails(shared):
+    cut = {"run": "seq 1000", "output_bytes_max": 100}
+    readers = {
+        "glob": {"needs": "long", "run": 'cat "$HIVE_INPUTS_DIR"/* | wc -l'},
+        "ignored": {"needs": "long", "run": 'echo $(cat "$HIVE_INPUTS_DIR/long")', "on_exit": {"0": "complete"}},
+        "search": {"needs": "long", "run": 'find "$HIVE_INPUTS_DIR" -type f -exec cat {} +'},
+        "lines": {"needs": "each", "run": 'cat "$HIVE_INPUTS_DIR/each.jsonl"'},
+        "files": {"needs": "each", "inputs": "files", "run": 'cat "$HIVE_INPUTS_DIR"/each/*'},
+    }
+    other = {"needs": ["long", "each", "short"], "run": 'grep 1 "$HIVE_INPUTS_DIR/short"'}
+    text = ONCE + listed(long=cut, each={**cut, "foreach": [1]}, short={"run": "echo 1"}, other=other, **readers)
+    assert not failures(shared, STRICT + text)
+    failed = failures(shared, EDITION + text)
+    assert failed.keys() == readers.keys()
+    assert all("truncated" in reason for reason in failed.values()), failed
+
+
+@pytest.mark.parametrize(
+    ("head", "option", "state"),
+    [
+        (STRICT, "", "completed"),
+        (EDITION, "", "failed"),
+        (EDITION, "fails_plan: false", "completed"),
+        (EDITION, "allow_failure: true", "completed"),
+    ],
+)
+def test_a_failed_cleanup_fails_the_plan(shared, head, option, state):
+    plan, _ = shared.run(f"steps: [{{name: a}}]\nfinally: [{{name: release, run: exit 65, {option}}}]\n{head}")
+    assert shared.state(plan) == state
+
+
+@pytest.mark.parametrize(
+    "test",
+    [
+        {"if": "false"},
+        {"needs": "maybe"},
+        {"needs": ["build", "maybe"], "when": "all_completed"},
+        {"needs": "build", "when": "failed"},
+        {"run": "exit 5", "on_exit": {"5": "skip"}},
+        {"wait": {"signal": "go", "timeout": "1s", "on_timeout": "skip"}},
+    ],
+)
+def test_a_step_that_could_run_without_a_need_must_say_when(shared, test):
+    def plan(**more):
+        return listed(deploy={"needs": ["build", "test"], **more}, build={}, maybe={"if": "false"}, test=test)
+
+    assert 'step "deploy" would also run if "test" is skipped' in refusal(shared, EDITION + plan())
+    assert not refusal(shared, EDITION + plan(when="completed"))
+    assert not refusal(shared, STRICT + plan())
+
+
+def test_needs_that_are_skipped_together_or_never_need_no_when(shared):
+    steps = listed(
+        maybe={"if": "false"},
+        left={"needs": "maybe"},
+        right={"needs": "maybe"},
+        diamond={"needs": ["left", "right", "maybe"]},
+        anyway={"needs": "diamond", "when": "none_failed"},
+        either={"needs": ["anyway", "maybe"], "when": "completed"},
+        last={"needs": ["anyway", "either"]},
+    )
+    assert not refusal(shared, EDITION + steps)
+
+
+def test_text_cannot_be_compared_with_a_number_or_a_boolean(shared):
+    wrong = {"number": "s.status == 1", "double": "1.0 != s.status", "flag": "s.id == true", "list": "s.status in [1]"}
+    right = {"text": "s.status == '1'", "converted": "int(s.status) == 1", "typed": "s.n == 2", "null": "s.id != null"}
+    steps = {name: {"if": f"size(params.rows.filter(s, {test})) >= 0"} for name, test in {**wrong, **right}.items()}
+    text = ONCE + "params: {rows: {type: list, columns: {id: string, n: integer}}}\n" + listed(**steps)
+    sheet = ("-p", f"rows=@{shared.write('sheet.csv', os.linesep.join(['id,status,n', 'T1,1,2']))}")
+    assert not failures(shared, STRICT + text, *sheet)
+    failed = failures(shared, EDITION + text, *sheet)
+    assert failed.keys() == wrong.keys()
+    assert "the string '1' never equals an integer; declare the type of its column" in failed["number"]
+
+
+def test_foreach_skips_hidden_files_and_links(shared):
+    names = [".DS_Store", "a.csv", "b/.checkpoints/c.csv", "b/c.csv"]
+    for name in names:
+        shared.write(f"data/{name}", name)
+    each = {"foreach": "${{ params.data }}", "run": 'echo ${{ item.path }} >> "$RUNS"'}
+    text = "params: {data: {type: object}}\n" + listed(each=each)
+    shared.run(STRICT + text, "-p", "data=@data")
+    assert shared.runs() == names
+    (shared.folder / "data/.latest").symlink_to("a.csv")
+    shared.run(EDITION + text, "-p", "data=@data")
+    assert shared.runs() == ["a.csv", "b/c.csv"]
+
+
+def test_an_inline_sub_plan_inherits_the_defaults_key_by_key(shared):
+    text = """
+steps:
+  - name: outer
+    queue: default
+    plan:
+      defaults: {env: {B: inner}}
+      steps: [{name: inner, plan: {steps: [{name: a, run: 'echo ${A-none} $B >> "$RUNS"'}]}}]
+defaults: {env: {A: outer, B: outer}, queue: unserved}
+"""
+    for head, line in [(STRICT, "none"), (EDITION, "outer inner")]:
+        assert not failures(shared, head + text)
+        assert shared.runs() == [line]
+
+
+def test_cleanup_and_polling_do_not_inherit_the_cache(shared):
+    def call(name, **head):
+        return {"name": name, "plan": {**head, "steps": [{"name": "a", "run": f'echo {name} >> "$RUNS"'}]}}
+
+    steps = listed(
+        cached=call("cached"),
+        own=call("own", defaults={"cache": False}),
+        off={**call("off"), "cache": False},
+        poll={**call("poll"), "repeat": {"until": "true", "max": 1}},
+    )
+    for first in (["cached"], []):
+        shared.run(f"{EDITION}defaults: {{cache: true}}\n{steps}finally: [{json.dumps(call('last'))}]")
+        assert shared.runs() == [*first, "last", "off", "own", "poll"]
+
+
+@pytest.mark.parametrize("reference", ["inner.yaml", {"definition": "inner"}])
+def test_other_sub_plans_must_be_strict(shared, reference):
+    for head, is_accepted in [("", False), (STRICT, True), (EDITION, True)]:
+        shared.ctl("plan", "define", shared.write("inner.yaml", head + listed(a={})))
+        ended = shared.try_submit(EDITION + listed(a={"plan": reference}))
+        assert (ended.returncode == 0) == is_accepted
+        assert ("can run only strict sub-plans" in ended.stderr) != is_accepted
+
+
+def test_the_edition_holds_however_the_plan_is_started(shared):
+    path = shared.write_plan(EDITION + listed(a={"run": '[[ -o nounset ]]; echo ${{ plan.id }} >> "$RUNS"'}))
+
+    def check_run():
+        eventually(lambda: (runs := shared.folder / "runs").exists() and runs.read_text(), "the step runs")
+        (plan,) = shared.runs()
+        shared.wait(plan)
+        assert shared.json("plan", "status", plan)["plan"]["spec"].items() >= FLAGS.items()
+        return plan
+
+    assert "detail" not in post(shared, "plan_files", {"file": {"text": path.read_text()}})
+    shared.ctl("plan", "rerun", check_run(), "--from", "a")
+    check_run()
+    shared.ctl("plan", "define", path)
+    shared.ctl("plan", "start", "test")
+    check_run()
+    shared.ctl("schedule", "create", "yearly", "--cron", "@yearly", "--plan", path)
+    shared.ctl("schedule", "trigger", "yearly")
+    check_run()
+
+
+def test_a_rerun_that_adds_the_edition_repeats_its_commands(shared):
+    text = ONCE + listed(a={"run": UNSET + " ${{ 1 }}"}, b={})
+    plan, _ = shared.run(STRICT + text)
+    ended = shared.try_ctl("plan", "rerun", plan, "--from", "b", "--file", shared.write_plan(EDITION + text), "--wait")
+    assert "unbound variable" in ended.stdout + ended.stderr
+
+
+def test_a_command_waits_for_a_worker_with_the_feature(shared):
+    spec = {"name": "old", "slots": 1, "queues": ["old"], "features": ["background_wait"], "supports_files": True}
+    assert "detail" not in post(shared, "workers", spec)
+    plan = shared.submit(EDITION + listed(a={"run": "true", "queue": "old"}))
+    assert "'guarded_steps', from release 1.3.0" in shared.explain(plan, "a")
+
+
+def test_the_plan_of_an_app_has_the_edition_and_passes_it_on(shared):
+    plan, inner = Hive("shop", edition=2027, url=shared.nodes[0].url).plan(), PlanBuilder()
+    inner.step("a", "process", {"argv": ["true"]})
+    inner.step("release", "process", {"script": UNSET}, is_finally=True, max_attempts=1)
+    plan.step("a", "process", {"argv": ["true"]})
+    plan.sub_plan("last", inner, is_finally=True)
+    submitted = plan.submit().plan_id
+    assert "unbound variable" in shared.wait(submitted)["last"]["reason_text"]
+    assert shared.state(submitted) == "failed"
+
+
+@pytest.mark.parametrize(
+    ("text", "hints"),
+    [
+        (listed(a={"run": "true"}, b={"script": "true"}), 1),
+        (STRICT + listed(a={"plan": {"steps": [{"name": "b", "run": "true"}]}}), 1),
+        (listed(a={"argv": ["true"]}), 0),
+        ("strict: false\n" + listed(a={"run": "true"}), 0),
+        (listed(a={"plan": {"steps": [{"name": "b", "run": "true"}]}}) + EDITION, 0),
+    ],
+)
+def test_shell_code_without_an_edition_gets_one_hint_on_a_terminal(shared, text, hints):
+    command = [program("hivectl"), "plan", "submit", "--dry-run", shared.write_plan(text)]
+    ends = pty.openpty()
+    with open(ends[0], "rb") as screen, open(ends[1], "wb", buffering=0) as terminal:
+        subprocess.run(command, env=shared.environment, stdout=subprocess.PIPE, stderr=terminal, timeout=60, check=True)
+        terminal.write(b"end\n")
+        assert sum(b"edition: 2027" in line for line in iter(screen.readline, b"end\r\n")) == hints
+    assert "edition: 2027" not in shared.try_submit(text, "--dry-run").stderr
