@@ -1,6 +1,6 @@
 # Ends early, and well, when there is nothing to do: an exit code says so.
 name: nothing_to_do
-strict: true
+edition: 2027
 params: {new_files: 0}
 steps:
   - name: look
