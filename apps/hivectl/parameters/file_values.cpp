@@ -11,6 +11,7 @@
 #include "apps/hivectl/output/transfer_line.hpp"
 #include "apps/hivectl/parameters/column_names.hpp"
 #include "apps/hivectl/parameters/sample_sheet.hpp"
+#include "apps/hivectl/parameters/sheet_cells.hpp"
 #include "base/argument_limits.hpp"
 #include "base/file_tree.hpp"
 #include "core/expr/text_template.hpp"
@@ -79,6 +80,7 @@ result<std::vector<path_cell>> take_path_cells(const v1::PlanParameter& paramete
       path_cell cell{&*value, folder / written, name_of_record(i) + ": column " + in_quotes(column.name())};
       std::error_code why;
       const auto facts = std::filesystem::status(cell.path, why);
+      if (why && column.is_optional() && written == missing_value_mark) continue;
       if (why) return missing_path(cell, written, why);
       *value = reference_json(any_hash, is_regular_file(facts) ? file_size(cell.path, why) : 0);
       cells.push_back(std::move(cell));
@@ -129,6 +131,7 @@ result<void> resolve_sheet(const v1::PlanParameter& parameter, const std::filesy
   const std::string place = path.string() + ": ";
   if (!sheet) return error{sheet.failure().code, place + sheet.failure().message, {}};
   for (const std::string& line : sheet->warnings) std::cerr << "warning: " << one_line(place + line) << "\n";
+  if (!sheet->note.empty()) std::cerr << "note: " << one_line(place + sheet->note) << "\n";
   value = std::move(sheet->records);
   const auto line_of = [&](std::size_t i) { return place + "line " + std::to_string(sheet->lines[i]); };
   std::error_code unknown;  // a pipe has no folder

@@ -14,6 +14,7 @@ struct sample_sheet {
   plan_files::json records = plan_files::json::array();
   std::vector<std::size_t> lines;  // of each record
   std::vector<std::string> warnings;
+  std::string note;  // says which row is the header, if no declared column confirms it
 };
 
 /// Reads a CSV file as docs/use/sample-sheets.md describes it. Errors name the line, but not the file.

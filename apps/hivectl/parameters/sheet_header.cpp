@@ -49,21 +49,29 @@ header_candidate take_as_header(const csv_row& row, char separator, const v1::Pl
   return made;
 }
 
-result<header_candidate> choose_header(std::string_view text, const v1::PlanParameter& parameter) {
-  const std::string_view first = text.substr(0, text.find_first_of("\r\n"));
+/// Whether a line begins like "a" "b", as R's write.table() writes it by default.
+bool has_space_separators(std::string_view line) {
+  return line.starts_with('"') && line.substr(std::min(line.find('"', 1), line.size())).starts_with(R"(" ")");
+}
+
+result<header_candidate> choose_header(const sheet_source& source, const v1::PlanParameter& parameter) {
+  const std::string_view first = source.text.substr(0, source.text.find_first_of("\r\n"));
   const bool names_separator = first.starts_with("sep=") && first.size() == 5;  // as Excel reads it
   std::optional<header_candidate> best;
   std::vector<error> failures;
-  const std::string_view separators = names_separator ? first.substr(4) : sheet_separators;
+  std::string_view separators = names_separator ? first.substr(4) : sheet_separators;
+  if (has_space_separators(first)) separators = " ";
   for (const char separator : separators) {
     std::vector<csv_row> above;
-    const auto read = read_csv_rows(text, separator, names_separator ? 2 : 1, [&](const csv_row& row) {
-      if (header_candidate next = take_as_header(row, separator, parameter); !best || next.is_better_than(*best)) {
+    const auto read = read_csv_rows(source, separator, names_separator ? 2 : 1, [&](const csv_row& row) {
+      header_candidate next = take_as_header(row, separator, parameter);
+      const bool is_comment = source.is_lenient && next.found.empty() && row.is_plain_comment();
+      if (!is_comment && (!best || next.is_better_than(*best))) {
         next.above = above;
         best = std::move(next);
       }
       above.push_back(row);
-      return !parameter.columns().empty() && above.size() < header_rows_max;
+      return (is_comment || !parameter.columns().empty()) && above.size() < header_rows_max;
     });
     if (!read) failures.push_back(read.failure());
   }
@@ -99,6 +107,8 @@ result<void> skip_title_rows(header_candidate& chosen) {
   sheet_header& header = chosen.header;
   const auto required = std::ranges::count_if(chosen.found, [](const auto* column) { return !column->is_optional(); });
   for (const csv_row& row : chosen.above) {
+    if (row.is_comment && !row.is_plain_comment())
+      header.warnings.push_back(at_sheet_line(row.line, "skipped the comment " + in_quotes(join(row.cells))).message);
     if (row.is_comment) continue;
     if (row.filled_cells() > 1 || (required < 2 && row.cells.size() >= header.columns.size()))
       return at_sheet_line(row.line, "is above the header in line " + std::to_string(header.row.line) +
@@ -110,11 +120,11 @@ result<void> skip_title_rows(header_candidate& chosen) {
 }
 
 /// Without declared columns, a title looks like the header of a single column.
-result<void> check_single_column(std::string_view text, const sheet_header& header) {
+result<void> check_single_column(const sheet_source& source, const sheet_header& header) {
   bool has_wider_row = false;
   for (const char separator : sheet_separators) {
-    std::ignore = read_csv_rows(text, separator, header.row.line, [&](const csv_row& row) {
-      has_wider_row = has_wider_row || row.filled_cells() > 1;
+    std::ignore = read_csv_rows(source, separator, header.row.line, [&](const csv_row& row) {
+      has_wider_row = has_wider_row || (row.filled_cells() > 1 && !row.is_plain_comment());
       return !has_wider_row;
     });
   }
@@ -124,16 +134,39 @@ result<void> check_single_column(std::string_view text, const sheet_header& head
       "looks like a title, because later rows have more cells; delete it, or declare the parameter's columns");
 }
 
+/// R's write.csv() and pandas leave the header's first cell empty. write.table() leaves it out, which looks like an
+/// unquoted separator in every row, so it counts only if the rows are numbered and commas are not the separator.
+void find_row_names(const sheet_source& source, sheet_header& header) {
+  std::size_t count = 0;
+  bool has_first_value = false;
+  bool has_last_value = false;
+  bool is_numbered = header.separator != ',';
+  std::ignore = read_csv_rows(source, header.separator, header.row.line, [&](const csv_row& row) {
+    if (row.line == header.row.line || row.is_comment) return true;
+    has_first_value = has_first_value || !row.cells.front().empty();
+    has_last_value = has_last_value || !row.cells.back().empty();
+    is_numbered =
+        is_numbered && row.cells.size() == header.row.cells.size() + 1 && row.cells.front() == std::to_string(++count);
+    return is_numbered || !has_first_value;
+  });
+  if (is_numbered && has_last_value) header.columns.emplace(header.columns.begin());
+  header.has_row_names = has_first_value && !header.columns.empty() && header.columns.front().name.empty();
+  if (header.has_row_names)
+    header.warnings.emplace_back("left out the first column, which has no name; to keep it, name it in the header");
+}
+
 }  // namespace
 
-result<sheet_header> find_sheet_header(std::string_view text, const v1::PlanParameter& parameter) {
-  auto chosen = choose_header(text, parameter);
+result<sheet_header> find_sheet_header(const sheet_source& source, const v1::PlanParameter& parameter) {
+  auto chosen = choose_header(source, parameter);
   if (!chosen) return chosen.failure();
   auto checked = check_column_names(*chosen, parameter);
   if (checked) checked = skip_title_rows(*chosen);
   if (checked && chosen->found.empty() && chosen->header.row.filled_cells() == 1)
-    checked = check_single_column(text, chosen->header);
+    checked = check_single_column(source, chosen->header);
   if (!checked) return checked.failure();
+  chosen->header.is_confirmed = !chosen->found.empty();
+  find_row_names(source, chosen->header);
   return std::move(chosen->header);
 }
 

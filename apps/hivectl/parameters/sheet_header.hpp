@@ -20,9 +20,11 @@ struct sheet_header {
   csv_row row;
   std::vector<sheet_column> columns;  // up to the last one with a name
   std::vector<std::string> warnings;
+  bool has_row_names = false;  // the first column has values but no name, as R and pandas write it
+  bool is_confirmed = false;   // it names a declared column
 };
 
 /// Finds a sheet's separator and the row that names its columns. `parameter` must outlive the result.
-result<sheet_header> find_sheet_header(std::string_view text, const v1::PlanParameter& parameter);
+result<sheet_header> find_sheet_header(const sheet_source& source, const v1::PlanParameter& parameter);
 
 }  // namespace hive::hivectl

@@ -89,7 +89,7 @@ FAULTS = {
     'line 1: two columns are named "id"': SHEET.replace("note", "ID"),
     "line 1: is above the header in line 2": "006,a.fq,,1,\n" + SHEET,
     "line 2: has 6 cells": SHEET.replace("Köln", "Köln, DE"),
-    "line 2: has a value in column 1": ",id,r1,lane\n0,a,a.fq,1\n",
+    "line 2: has a value in column 2": "id,,r1,lane\n0,a,a.fq,1\n",
     'line 2: column "lane": "1.000" is not an integer': SHEET.replace(",1,", ",1.000,"),
     'line 2: column "r1": is empty': SHEET.replace("a.fq", ""),
     'line 2: column "r1": cannot read in/c.fq': SHEET.replace("a.fq", "c.fq"),
@@ -100,7 +100,7 @@ FAULTS = {
     "line 4: repeats the header": SHEET + SHEET,
     "line 4: is a second header": SHEET + "note,R2,R1,lane,ID\n",
     "line 2: is a second header": "id,r1,lane,note\nlane,id,r1,remark\n",
-    "line 2: has 3 cells": "id,r1,lane,r2\n7,a.fq,1\n",
+    "line 2: has 3 cells": "id,r1,r2,lane\n7,a.fq,b.fq\n",
 }
 
 
@@ -122,7 +122,81 @@ def test_numbers_are_never_guessed(shared):
     plan = plan_with("{samples: {columns: {x: number, ok: boolean}}}")
     assert read_sheet(shared, "x,ok\n1.234,TRUE\n3,no\n", plan) == [{"x": 1.234, "ok": True}, {"x": 3, "ok": False}]
     assert '"1.234" is ambiguous' in refusal_of(shared, "x;ok\n1.234;1\n", plan)
-    assert '"1,5" is not a number' in refusal_of(shared, "x;ok\n1,5;1\n", plan)
+    assert '"1.234,5" is not a number' in refusal_of(shared, "x;ok\n1.234,5;1\n", plan)
+    assert [row["x"] for row in read_sheet(shared, "x;ok\n1,234;1\n1,5;1\n", plan)] == [1.234, 1.5]
+    for other in ("2", "1.5"):
+        assert 'line 2: "1,234" is ambiguous' in refusal_of(shared, f"x;ok\n1,234;1\n{other};1\n", plan)
+    assert 'line 2: "1.234" is ambiguous' in refusal_of(shared, "x\tok\n1.234\t1\n1,5\t1\n", plan)
+
+
+IDS = plan_with("{samples: {columns: {id: string}}}")
+WRITTEN_BY = {
+    "Illumina": ("[Header],\r\n" + "Date,today\r\n" * 60 + ",\r\n[Data],\r\nid,x\r\nA,1\r\nB,\r\n", ""),
+    "Illumina 2": (
+        "[Header]\nVersion,2\n[Cloud_Data]\nid\nC\n[BCLConvert_Data]\nid,x\nA,1\nB,\n\n[Cloud_Settings]\na,b\n",
+        'read only "[BCLConvert_Data]"',
+    ),
+    "write.csv": ('"","id","x"\n"1","A",1\n"2","B",""\n', "left out the first column"),
+    "write.table": ('"id" "x"\n"1" "A" 1\n"2" "B" ""\n', "left out the first column"),
+    "pandas": (",id,x\n0,A,1\n1,B,\n", "left out the first column"),
+    "QIIME": ("id\tx\n#q2:types\tnumeric\nA\t1\n#C\t3\nB\t\n", "line 4: skipped as a comment"),
+    "an editor": ('# the "new" ones\nid\tx\nA\t1\nB\n', "line 4: fewer cells than the header"),
+    "a commenter": ("id,x\n#cases\nA,1\n# C,3\nB,\n", "lines 2, 4: skipped as a comment"),
+}
+
+
+def records_and_notices(rig, sheet, plan):
+    ended = rig.try_submit(plan, "-p", f"samples=@{rig.write('in/sheet.csv', sheet)}")
+    assert ended.returncode == 0, ended.stderr
+    return arguments_of(rig, ended.stdout.split()[0])["samples"], ended.stderr
+
+
+@pytest.mark.parametrize("plan", [IDS, pytest.param(UNDECLARED, marks=pytest.mark.long)], ids=["declared", "not"])
+@pytest.mark.parametrize("writer", WRITTEN_BY)
+def test_sheets_are_read_as_other_programs_write_them(shared, writer, plan):
+    sheet, warning = WRITTEN_BY[writer]
+    found, notices = records_and_notices(shared, sheet, plan)
+    assert found == [{"id": "A", "x": "1"}, {"id": "B", "x": ""}]
+    assert warning in notices if warning else "warning" not in notices
+
+
+def test_rows_that_may_have_shifted_are_refused(shared):
+    for sheet, message in {
+        "id,x\nA 1\n": "line 2: has 1 cell",
+        ",id,x\nA,1\n": "line 2: has 2 cells",
+        "id,x\n1,1,5\n2,2,5\n": "line 2: has 3 cells",
+        "[Header]\r\na,b\r\n[Data]\r\nid,x\r\nA,1,2\r\n": "line 5: has 3 cells",
+        "#id\tx\nA\t1\n#x\tid\n2\tB\n": "line 3: is a second header",
+    }.items():
+        assert message in refusal_of(shared, sheet, IDS)
+
+
+def test_quotes_within_a_cell_of_a_tab_separated_sheet_are_text(shared):
+    assert [row["x"] for row in read_sheet(shared, 'id\tx\nA\t-a "T"\nB\t"a\tb"\n', IDS)] == ['-a "T"', "a\tb"]
+
+
+def test_na_is_null_in_an_optional_column_unless_it_is_text_or_a_file(shared):
+    columns = ", ".join(f"{kind}: {{type: {kind}, optional: true}}" for kind in ("string", "file", "integer"))
+    plan = plan_with(f"{{samples: {{columns: {{{columns}}}}}}}")
+    found = read_sheet(shared, "string,file,integer\nNA,NA,NA\nx,,1e+05\n", plan)
+    assert found[0] == {"string": "NA", "file": None, "integer": None}
+    assert found[1]["integer"] == 100_000
+    assert "cannot read in/NA" in refusal_of(shared, SHEET.replace("a.fq", "NA"))
+    file = shared.write("in/NA", "abc")
+    assert read_sheet(shared, "file\nNA\n", plan)[0]["file"]["bytes"] == 3
+    file.unlink()
+
+
+def test_a_header_that_no_declared_column_confirms_is_named(shared):
+    for sheet, kind, expected in (
+        ("A\nB\n", "warning", {"A": "B"}),
+        ("# new, all\nid,x\n", "warning", {"# new": "id", "all": "x"}),
+        ("A,1\nB,2\n", "note", {"A": "B", "1": "2"}),
+    ):
+        found, notices = records_and_notices(shared, sheet, UNDECLARED)
+        assert found == [expected]
+        assert f'{kind}: {shared.folder}/in/sheet.csv: line 1: took "{", ".join(expected)}" as the header' in notices
+    assert 'line 1: skipped the comment "#7, a"' in records_and_notices(shared, "#7,a\nid,x\n8,b\n", IDS)[1]
 
 
 @pytest.mark.long
