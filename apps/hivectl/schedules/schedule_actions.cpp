@@ -237,6 +237,37 @@ void print_firings(const session& context, const v1::ScheduleStatus& status) {
   context.out.print(rows);
 }
 
+/// A time without a zone is in UTC. Warns if that is another day for the schedule, or selects other runs.
+void warn_of_missing_zone(const cron::calendar& times, const char* option, const std::string& text,
+                          std::int64_t unix_ms) {
+  constexpr std::size_t date_length = 10;
+  const bool has_zone = text.size() > date_length && !parse_time(text + "Z");
+  if (has_zone) return;
+  const cron::time_zone& zone = times.zone();
+  const std::int64_t local_unix_ms = zone.first_moment(unix_ms / 1'000) * 1'000 + unix_ms % 1'000;
+  const bool is_same_day = zone.text_of(unix_ms).starts_with(text.substr(0, date_length));
+  if (is_same_day && times.next(unix_ms - 1) == times.next(local_unix_ms - 1)) return;
+  std::cerr << "warning: " << option << " " << text << " is in UTC, which is " << zone.text_of(unix_ms)
+            << " in the schedule's time zone; for its local time, write " << zone.text_of(local_unix_ms) << "\n";
+}
+
+/// Prints the time of each of a backfill's runs to stderr. `fired` is empty if the node has refused the backfill.
+void report_backfill(client& connection, const trigger_schedule_options& options,
+                     const v1::TriggerScheduleRequest& request, const v1::TriggerScheduleResponse& fired) {
+  const auto found = connection.get_schedule(options.name);
+  const auto times = found ? cron::calendar::make(found->schedule().spec()) : result<cron::calendar>{found.failure()};
+  if (!times) {
+    if (!fired.task_ids().empty())
+      std::cerr << "warning: cannot show the times of the runs: " << one_line(times.failure().message) << "\n";
+    return;
+  }
+  auto at = times->next(request.from_unix_ms() - 1);
+  for (int i = 0; at && i < fired.task_ids_size(); ++i, at = times->next(*at))
+    std::cerr << to_string(task_id{fired.task_ids(i)}) << " runs for " << times->zone().text_of(*at) << "\n";
+  warn_of_missing_zone(*times, "--from", options.from, request.from_unix_ms());
+  warn_of_missing_zone(*times, "--to", options.to, request.to_unix_ms());
+}
+
 }  // namespace
 
 int set_schedule(session& context, const set_schedule_options& options) {
@@ -378,7 +409,10 @@ int trigger_schedule(session& context, const trigger_schedule_options& options) 
   }
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  const auto fired = connection->trigger_schedule(std::move(request));
+  const auto fired = connection->trigger_schedule(request);
+  // The time zone can also be why the node has refused the range.
+  if (!options.from.empty() && (fired || fired.failure().code == errc::invalid_argument))
+    report_backfill(*connection, options, request, fired ? *fired : v1::TriggerScheduleResponse{});
   if (!fired) return fail(context, fired.failure());
   if (!context.out.is_table()) return print_data(context, *fired);
   for (const std::uint64_t id : fired->task_ids()) context.out.print_line(to_string(task_id{id}));

@@ -80,3 +80,18 @@ def test_the_rerun_of_a_workflow_keeps_the_scheduled_time(bare_rig):
     again = client.rerun_task(tasks[0], "one").task_id
     time = bare_rig.json("task", "get", again)["spec"]["made_for"]
     assert (time["schedule"], time["fire_time"], bare_rig.state(again)) == ("s", DAYS[0], "queued")
+
+
+def test_a_backfill_prints_its_times_and_warns_of_dates_that_are_not_local(bare_rig):
+    rig = bare_rig
+    for name, zone in (("east", "Asia/Shanghai"), ("utc", "UTC")):
+        rig.ctl("schedule", "create", name, "--cron", "@daily", "--time-zone", zone, "--", "true")
+    dates = ("--from", "2024-07-13", "--to", "2024-07-14")
+    ended = rig.try_ctl("schedule", "backfill", "east", *dates)
+    time, start, end = ended.stderr.splitlines()
+    assert time == f"{ended.stdout.strip()} runs for 2024-07-14T00:00:00+08:00"
+    assert start.startswith("warning: --from 2024-07-13 is in UTC")
+    ended = rig.try_ctl("schedule", "backfill", "east", "--from", start.split()[-1], "--to", end.split()[-1])
+    assert ended.stderr == f"{ended.stdout.strip()} runs for 2024-07-13T00:00:00+08:00\n"
+    ended = rig.try_ctl("schedule", "backfill", "utc", *dates)
+    assert ended.stderr == f"{ended.stdout.strip()} runs for 2024-07-13T00:00:00Z\n"
