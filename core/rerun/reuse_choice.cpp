@@ -13,6 +13,7 @@
 #include "core/records/file_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/step_end.hpp"
+#include "core/rerun/earlier_uploads.hpp"
 #include "core/rerun/edited_needs.hpp"
 #include "core/rerun/guarded_steps.hpp"
 #include "core/rerun/kept_approvals.hpp"
@@ -446,6 +447,7 @@ result<v1::RerunPlanResponse> choose_reuse(const table_reader& tables, const sto
     if (const std::string reused = chooser.first_reused_input(); !reused.empty())
       response.add_warnings(set_up_warning(earlier.id, reused));
   }
+  warn_of_earlier_uploads(next, request, response);
   begin.set_rerun_of_plan_id(earlier.id.value);
   // A step that was asked to run must not take its result from the cache instead.
   v1::PlanDocument& head = *begin.mutable_document();

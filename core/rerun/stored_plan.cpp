@@ -18,15 +18,6 @@
 namespace hive::core {
 namespace {
 
-result<expr::map> read_arguments(const std::string& json) {
-  expr::budget cost;
-  if (are_large_arguments(json.size())) cost.widen();
-  const auto parsed = expr::read_json(json.empty() ? "{}" : json, cost);
-  if (!parsed) return invalid("arguments", "are not JSON: " + parsed.failure().message);
-  if (!parsed->is_map()) return invalid("arguments", "must be an object with a value for each parameter");
-  return parsed->as_map();
-}
-
 /// Takes back what the rules have filled into a step.
 void restore_written(v1::PlanStep& step, v1::TaskSpec& task) {
   if (step.has_made_from()) restore_templates(step, task);
@@ -93,6 +84,15 @@ v1::BeginPlan read_begin(const table_reader& tables, plan_id id, const v1::PlanS
 }
 
 }  // namespace
+
+result<expr::map> read_arguments(const std::string& json) {
+  expr::budget cost;
+  if (are_large_arguments(json.size())) cost.widen();
+  const auto parsed = expr::read_json(json.empty() ? "{}" : json, cost);
+  if (!parsed) return invalid("arguments", "are not JSON: " + parsed.failure().message);
+  if (!parsed->is_map()) return invalid("arguments", "must be an object with a value for each parameter");
+  return parsed->as_map();
+}
 
 result<stored_plan> read_stored_plan(const table_reader& tables, plan_id id) {
   auto status = views::read_plan_status(tables, id.value);

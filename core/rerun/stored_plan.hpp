@@ -5,6 +5,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "core/expr/value.hpp"
 #include "core/tables/table.hpp"
 #include "core/validation/limits.hpp"
 #include "hive/v1/command.pb.h"
@@ -29,6 +30,9 @@ struct stored_plan {
 
 /// not_found, or failed_precondition if the plan has not ended.
 result<stored_plan> read_stored_plan(const table_reader& tables, plan_id id);
+
+/// Parses a plan's arguments. Empty text gives none.
+result<expr::map> read_arguments(const std::string& json);
 
 /// Sets the arguments of `document`, which has the parameters of the new plan: those of the request, and for the other
 /// parameters the earlier values, unless these were the defaults.

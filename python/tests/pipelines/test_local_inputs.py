@@ -160,3 +160,23 @@ def test_every_command_takes_a_parameter_file_and_follows_links(rig):
         if store:
             rig.ctl(*store.split())
         assert runs_of(rig, *start.split()) == [str(number)], (store, start)
+
+
+def test_a_rerun_names_the_earlier_uploads_that_it_uses(rig):
+    rig.write("x", "1")
+    file = rig.write_plan("""
+        params: {data: {type: object}, n: 1}
+        steps:
+          - {name: a, files: {a.sh: {local: x}, data: "${{ params.data }}"}, argv: ["true"]}
+          - {name: b, plan: {steps: [{name: c, files: {c.sh: {local: x}}, argv: ["true"]}]}}
+        """)
+    plan = rig.json("plan", "submit", file, "-p", "data=@x", "--wait")["id"]
+
+    def warnings(*options):
+        return rig.try_ctl("plan", "rerun", plan, "--failed", "--wait", *options).stderr.splitlines()
+
+    scripts, data = warnings()
+    assert 'earlier upload of "a.sh", "c.sh"; after an edit, add --file' in scripts
+    assert 'earlier uploads for parameter "data"; after an edit, add -p' in data
+    assert warnings("--file", file) == [data]
+    assert warnings("-p", "data=@x") == [scripts]
