@@ -19,6 +19,7 @@
 #include "apps/hivectl/parameters/parameter_options.hpp"
 #include "apps/hivectl/rerun/forecast_output.hpp"
 #include "apps/hivectl/rerun/rerun_command.hpp"
+#include "apps/hivectl/results/failure_report.hpp"
 #include "apps/hivectl/results/plan_outputs.hpp"
 #include "base/duration.hpp"
 #include "base/normal_word.hpp"
@@ -220,6 +221,7 @@ int show_status(session& context, const std::string& text, bool with_steps, bool
       const auto plan = watch_plan(connection, id, 0, true);
       if (!plan) return plan.failure();
       print_plan(context.out, *plan);
+      report_first_failure(connection, id);
       return plan->status().state() == v1::PLAN_STATE_COMPLETED ? 0 : exit_not_completed;
     }
     auto status = connection.get_execution_plan_status(id, false);

@@ -72,9 +72,10 @@ result<path_state> confined_folder::inspect(const std::string& path) const {
     return failure("read", path);
   }
   // Unlike the time of the last write, the time of the last change cannot be set back.
-  return path_state{kind_of_mode(facts.st_mode), std::to_string(facts.st_ino) + " " + std::to_string(facts.st_size) +
-                                                     " " + std::to_string(facts.st_ctim.tv_sec) + " " +
-                                                     std::to_string(facts.st_ctim.tv_nsec)};
+  return path_state{kind_of_mode(facts.st_mode),
+                    std::to_string(facts.st_ino) + " " + std::to_string(facts.st_size) + " " +
+                        std::to_string(facts.st_ctim.tv_sec) + " " + std::to_string(facts.st_ctim.tv_nsec),
+                    static_cast<std::uint64_t>(facts.st_size)};
 }
 
 result<unique_fd> confined_folder::open_file(const std::string& path, int flags) const {
@@ -115,7 +116,7 @@ result<void> confined_folder::remove(std::string path) const {
     return parent.is_open() && ::unlinkat(parent.get(), last_name_of(path), flags) == 0;
   };
   const bool is_removed = unlink(0) || (errno == EISDIR && unlink(AT_REMOVEDIR));
-  if (!is_removed) return errno == ENOENT || errno == ENOTEMPTY ? result<void>{} : failure("remove", path);
+  if (!is_removed && errno != ENOENT) return errno == ENOTEMPTY ? result<void>{} : failure("remove", path);
   for (std::size_t end = path.rfind('/'); end != std::string::npos; end = path.rfind('/')) {
     path.resize(end);
     if (!unlink(AT_REMOVEDIR)) break;

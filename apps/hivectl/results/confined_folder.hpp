@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <ctime>
 #include <filesystem>
 #include <string>
@@ -15,6 +16,7 @@ struct path_state {
   enum class kind { absent, file, folder, link, other };
   kind what = kind::absent;
   std::string stamp;  // changes whenever a file or link does
+  std::uint64_t bytes = 0;
 };
 
 /// A folder whose operations never follow a link, and refuse a path that leaves it. Errors have the field "path".
@@ -38,7 +40,7 @@ class confined_folder {
   /// Sets the modification time, if the file system allows it.
   void set_time(const std::string& path, std::timespec time) const;
 
-  /// Removes a file, link or empty folder, and the folders above it that become empty. Leaves a folder with content.
+  /// Removes any file, link or empty folder at the path, and the empty folders above it. Leaves a folder with content.
   [[nodiscard]] result<void> remove(std::string path) const;
 
   /// The error for errno.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ctime>
 #include <filesystem>
+#include <iostream>
 #include <map>
 #include <set>
 #include <system_error>
@@ -10,6 +11,8 @@
 #include <vector>
 
 #include "apps/hivectl/files/file_arguments.hpp"
+#include "apps/hivectl/output/output.hpp"
+#include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/results/output_record.hpp"
 #include "base/file_tree.hpp"
 #include "base/text.hpp"
@@ -69,6 +72,7 @@ class folder_update {
       if (done) done = (this->*stage)();
     }
     discard_downloads();
+    report_archive();
     return done ? result<update_counts>{counts_} : done.failure();
   }
 
@@ -230,10 +234,41 @@ class folder_update {
     return content && *content == change.present ? result<void>{} : refusal({path});
   }
 
+  /// Each update has an archive of its own, so that no archived result replaces another.
+  result<void> choose_archive() {
+    for (std::uint64_t number = 1; archive_.empty(); ++number) {
+      const std::string path = std::string{output_state_folder} + "/earlier/" + std::to_string(number);
+      const auto state = folder_.inspect(path);
+      if (!state) return state.failure();
+      if (state->what == path_kind::absent) archive_ = path;
+    }
+    return {};
+  }
+
+  /// The node may have purged the plan that made a result, so this can be its only copy.
+  result<void> archive(const std::string& path) {
+    const auto state = folder_.inspect(path);
+    if (!state) return state.failure();
+    if (state->what == path_kind::absent || state->what == path_kind::folder) return {};
+    if (auto chosen = choose_archive(); !chosen) return chosen;
+    if (auto moved = folder_.move(path, archive_ + "/" + path); !moved) return moved;
+    ++archived_count_;
+    archived_bytes_ += state->bytes;
+    return {};
+  }
+
+  void report_archive() const {
+    if (archived_count_ == 0) return;
+    std::cerr << "note: moved " << plural(archived_count_, "earlier result") << " (" << byte_count(archived_bytes_)
+              << ") that this run did not produce to " << one_line(as_utf8((folder_.root() / archive_).string()))
+              << "\n";
+  }
+
   result<void> remove_stale() {
     for (auto& [path, change] : changes_) {
       if (!change.needs_removal()) continue;
       if (auto checked = check_untouched(path, change); !checked) return checked;
+      if (auto archived = archive(path); !archived) return archived;
       if (auto removed = folder_.remove(path); !removed) return removed;
       if (change.wanted.empty()) ++counts_.removed;
       change.is_ours = false;
@@ -278,6 +313,9 @@ class folder_update {
   std::string downloads_ = std::string{output_state_folder} + "/downloads";
   std::map<std::string, path_change> changes_;
   std::uint64_t staged_count_ = 0;
+  std::string archive_;  // empty until it is needed
+  std::uint64_t archived_count_ = 0;
+  std::uint64_t archived_bytes_ = 0;
   // One time for all files, because tools distrust an index that is older than its data.
   std::timespec written_at_{};
   update_counts counts_;

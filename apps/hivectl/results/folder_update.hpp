@@ -17,6 +17,7 @@ struct update_counts {
 
 /// Makes the folder hold the named files of `outputs`, and nothing else that an earlier update wrote. If that would
 /// replace or remove something that the user has made or changed, fails with already_exists and changes nothing.
+/// Moves the earlier results that `outputs` lacks to a hidden folder, and names that on stderr.
 /// Downloads everything before the first change. The caller holds the folder's lock, and has checked the names.
 result<update_counts> update_folder(const confined_folder& folder, const file_client& files,
                                     const std::string& plan_name, const v1::TaskResult& outputs);

@@ -115,7 +115,7 @@ result<void> output_folder::announce(const v1::Plan& plan) const {
 result<update_counts> output_folder::write(const client& connection, const v1::Plan& plan,
                                            const v1::TaskResult& outputs) const {
   auto counts = update_folder(folder_, file_client{connection}, plan.spec().name(), outputs);
-  if (!counts) return counts;
+  if (!counts || plan.status().state() != v1::PLAN_STATE_COMPLETED) return counts;
   if (const auto removed = folder_.remove(notice_name); !removed) return removed.failure();
   return counts;
 }

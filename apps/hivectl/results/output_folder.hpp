@@ -26,7 +26,7 @@ class output_folder {
   [[nodiscard]] result<void> check_partial(const v1::TaskResult& outputs) const;
   /// Checks the plan, and puts a notice into the folder that its content is out of date.
   [[nodiscard]] result<void> announce(const v1::Plan& plan) const;
-  /// Writes the outputs of the announced plan, and removes the notice.
+  /// Writes the outputs of the announced plan, and removes the notice if it has completed.
   [[nodiscard]] result<update_counts> write(const client& connection, const v1::Plan& plan,
                                             const v1::TaskResult& outputs) const;
 

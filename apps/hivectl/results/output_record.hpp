@@ -9,7 +9,7 @@
 
 namespace hive::hivectl {
 
-/// Within an output folder: the record, the lock and unfinished downloads.
+/// Within an output folder: the record, the lock, earlier results and unfinished downloads.
 inline constexpr const char* output_state_folder = ".hive-outputs";
 inline constexpr std::size_t output_paths_max = 2'000'000;
 

@@ -8,6 +8,7 @@
 #include "apps/hivectl/arguments/id_arguments.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "apps/hivectl/results/failure_report.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -41,7 +42,16 @@ result<void> check_partial_plan(client& connection, const v1::Plan& plan, const 
   return *is_partial ? folder.check_partial(outputs) : result<void>{};
 }
 
-/// The result of a plan that has completed. Says which of its outputs are null.
+bool has_completed(const v1::Plan& plan) { return plan.status().state() == v1::PLAN_STATE_COMPLETED; }
+
+/// A failed plan with guarded steps keeps the outputs of those sub-plans of an array that have completed.
+bool has_stored_outputs(client& connection, const v1::Plan& plan) {
+  if (plan.status().state() != v1::PLAN_STATE_FAILED || !plan.spec().has_guarded_steps()) return has_completed(plan);
+  const auto task = connection.get_task(task_id{plan.id()}, {/*with_payload=*/false, /*with_result=*/true});
+  return task && std::ranges::any_of(task->result().files(), [](const auto& one) { return !one.name().empty(); });
+}
+
+/// The result of a plan that has stored outputs. Says which outputs and items it lacks.
 result<v1::TaskResult> read_plan_outputs(client& connection, const v1::Plan& plan) {
   if (plan.spec().outputs().empty() && plan.spec().rerun_of_plan_id() != 0) {
     const auto is_partial = is_partial_plan(connection, plan);
@@ -57,12 +67,15 @@ result<v1::TaskResult> read_plan_outputs(client& connection, const v1::Plan& pla
   }
   const auto task = connection.get_task(task_id{plan.id()}, {/*with_payload=*/false, /*with_result=*/true});
   if (!task) return task.failure();
-  if (task->status().state() != v1::TASK_STATE_COMPLETED)
+  if (task->status().state() != (has_completed(plan) ? v1::TASK_STATE_COMPLETED : v1::TASK_STATE_FAILED))
     return error{errc::failed_precondition, "the plan is running again; wait until it has completed", {}};
   for (const v1::Label& output : plan.spec().outputs()) {
     if (std::ranges::none_of(task->result().files(), [&](const auto& one) { return one.name() == output.key(); }))
-      std::cerr << "note: the output '" << one_line(output.key()) << "' is null, and is left out\n";
+      std::cerr << "note: the output '" << one_line(output.key())
+                << (has_completed(plan) ? "' is null, and is left out\n" : "' was not produced\n");
   }
+  report_failed_items(connection, plan);
+  if (!has_completed(plan)) std::cerr << "warning: the outputs are incomplete, because the plan failed\n";
   return task->result();
 }
 
@@ -71,7 +84,7 @@ std::string describe_update(const std::string& output_dir, const update_counts& 
          std::to_string(counts.unchanged) + " unchanged, " + std::to_string(counts.removed) + " removed";
 }
 
-int list_plan_outputs(const session& context, const v1::TaskResult& outputs) {
+void list_plan_outputs(const session& context, const v1::TaskResult& outputs) {
   auto list = nlohmann::ordered_json::array();
   table rows{{"NAME", "SIZE", "FILE"}, {}};
   for (const v1::NamedFile& one : outputs.files()) {
@@ -79,9 +92,7 @@ int list_plan_outputs(const session& context, const v1::TaskResult& outputs) {
     list.push_back({{"name", one.name()}, {"$file", one.file().tree()}, {"bytes", one.file().bytes()}});
     rows.rows.push_back({one.name(), byte_count(one.file().bytes()), one.file().tree()});
   }
-  if (!context.out.is_table()) return print_data(context, list);
-  context.out.print(rows);
-  return 0;
+  context.out.is_table() ? context.out.print(rows) : context.out.print_value(list);
 }
 
 result<update_counts> write_plan_outputs(client& connection, const v1::Plan& plan, const v1::TaskResult& outputs,
@@ -100,19 +111,23 @@ int show_plan_outputs(const session& context, client& connection, const plan_out
   const auto status = connection.get_execution_plan_status(*id, false);
   if (!status) return fail(context, status.failure());
   const v1::Plan& plan = status->plan();
-  if (plan.status().state() != v1::PLAN_STATE_COMPLETED) {
+  if (!has_stored_outputs(connection, plan)) {
     std::cerr << "error: only a completed plan has outputs, and this one's state is " << name_of(plan.status().state())
               << "\nnext:  hivectl file list " << to_string(*id) << " shows the files of its steps\n";
     return exit_not_completed;
   }
   const auto outputs = read_plan_outputs(connection, plan);
   if (!outputs) return fail(context, outputs.failure());
-  if (options.output_dir.empty()) return list_plan_outputs(context, *outputs);
+  const int exit_code = has_completed(plan) ? 0 : exit_not_completed;
+  if (options.output_dir.empty()) {
+    list_plan_outputs(context, *outputs);
+    return exit_code;
+  }
   const auto counts = write_plan_outputs(connection, plan, *outputs, options.output_dir);
   if (!counts) return fail(counts.failure(), {});
-  return print_outcome(context,
-                       {{"written", counts->written}, {"unchanged", counts->unchanged}, {"removed", counts->removed}},
-                       describe_update(options.output_dir, *counts));
+  print_outcome(context, {{"written", counts->written}, {"unchanged", counts->unchanged}, {"removed", counts->removed}},
+                describe_update(options.output_dir, *counts));
+  return exit_code;
 }
 
 }  // namespace
@@ -157,16 +172,23 @@ int plan_waiter::wait(const session& context, client& connection, plan_id id, bo
   const auto plan = watch_plan(connection, id, 0, is_shown);
   if (!plan) return fail(context, plan.failure());
   print_plan(context.out, *plan);
-  if (plan->status().state() != v1::PLAN_STATE_COMPLETED) {
-    if (folder_) std::cerr << "warning: " << one_line(output_dir_) << " is out of date: the plan did not complete\n";
-    return exit_not_completed;
+  if (has_completed(*plan)) return folder_ ? write_outputs(connection, *plan) : 0;
+  report_first_failure(connection, id);
+  if (folder_ && has_stored_outputs(connection, *plan)) {
+    write_outputs(connection, *plan);
+  } else if (folder_) {
+    std::cerr << "warning: " << one_line(output_dir_) << " is out of date: the plan did not complete\n";
   }
-  if (!folder_) return 0;
-  const auto outputs = read_plan_outputs(connection, *plan);
-  if (const auto checked = outputs ? check_partial_plan(connection, *plan, *outputs, *folder_) : result<void>{};
+  return exit_not_completed;
+}
+
+int plan_waiter::write_outputs(client& connection, const v1::Plan& plan) const {
+  const plan_id id{plan.id()};
+  const auto outputs = read_plan_outputs(connection, plan);
+  if (const auto checked = outputs ? check_partial_plan(connection, plan, *outputs, *folder_) : result<void>{};
       !checked)
     return fail(checked.failure(), "hivectl plan outputs " + to_string(id) + " --output-dir OTHER_FOLDER");
-  const auto counts = outputs ? folder_->write(connection, *plan, *outputs) : result<update_counts>{outputs.failure()};
+  const auto counts = outputs ? folder_->write(connection, plan, *outputs) : result<update_counts>{outputs.failure()};
   if (!counts)
     return fail(counts.failure(), "hivectl plan outputs " + to_string(id) + " --output-dir " + one_line(output_dir_));
   std::cerr << describe_update(output_dir_, *counts) << "\n";

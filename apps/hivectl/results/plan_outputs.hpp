@@ -25,6 +25,9 @@ class plan_waiter {
   int wait(const session& context, client& connection, plan_id id, bool is_shown) const;
 
  private:
+  /// Prints what it has done or why it could not, and returns the exit status.
+  int write_outputs(client& connection, const v1::Plan& plan) const;
+
   std::string output_dir_;
   std::optional<output_folder> folder_;
 };

@@ -14,6 +14,7 @@
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
+#include "apps/hivectl/results/failure_report.hpp"
 #include "base/text.hpp"
 #include "core/plan_validation/result_warnings.hpp"
 
@@ -234,6 +235,7 @@ int create_task(session& context, const create_task_options& options) {
   const auto task = watch_task(*connection, created->id, 0, options.is_watching);
   if (!task) return fail(context, task.failure());
   print_task(context, *task);
+  if (task->has_items()) report_first_failure(*connection, created->id);
   return status_of(*task);
 }
 

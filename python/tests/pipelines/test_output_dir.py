@@ -49,6 +49,18 @@ def test_only_changes_are_written_and_stale_results_go(rig):
     assert content_of(results) == {"out": "folder", "out/notes": "mine", "qc": "folder", "qc/report.txt": "3"}
 
 
+def test_the_results_of_earlier_batches_are_moved_aside(rig):
+    produce(rig, "mkdir -p out/jan; echo 1 | tee out/jan/a out/sum")
+    ended = produce(rig, "mkdir out; echo 2 | tee out/feb out/sum")
+    assert "1 earlier result (2 B) that this run did not produce to results/.hive-outputs/earlier/1" in ended.stderr
+    assert content_of(rig.folder / "results/out") == {"feb": "2", "sum": "2"}
+    assert "moved 2 earlier results" in produce(rig, "echo 3 > out").stderr
+    assert "note: moved" not in produce(rig, "echo 4 > out").stderr
+    earlier = rig.folder / "results/.hive-outputs/earlier"
+    kept = {str(path.relative_to(earlier)): path.read_text() for path in earlier.rglob("*") if path.is_file()}
+    assert kept == {"1/out/jan/a": "1\n", "2/out/feb": "2\n", "2/out/sum": "2\n"}
+
+
 @pytest.mark.long
 def test_every_kind_of_output_replaces_every_other(rig):
     made = []

@@ -1,0 +1,51 @@
+"""What hivectl prints to stderr about the failures within a plan."""
+
+import json
+
+LANES = """
+strict: true
+steps:
+  - {name: optional, run: exit 65, allow_failure: true}
+  - name: sample
+    needs: optional
+    foreach: [S1]
+    name_by: ${{ item }}
+    plan:
+      strict: true
+      steps:
+        - name: lane
+          foreach: [x, y]
+          max_failures: ALLOWED
+          run: if [ ${{ item }} = y ]; then echo bad reads >&2; exit 65; fi; touch o
+          outputs: {o: o}
+      outputs: {o: steps.lane.files.o}
+outputs: {calls: steps.sample.files.o}
+"""
+FAILURE = 'sample[S1]/lane[1] "y" failed: exit code 65: bad reads'
+
+
+def test_a_failed_wait_shows_the_innermost_cause_and_commands_that_work(rig):
+    ended = rig.try_submit(LANES.replace("ALLOWED", "0"), "--wait", "-o", "json")
+    assert ended.returncode == 3
+    cause, logs, rerun = ended.stderr.splitlines()
+    assert cause == f"cause: {FAILURE}"
+    assert rig.try_ctl(*logs.split()[2:]).stderr == "bad reads\n"
+    assert cause in rig.try_ctl(*rerun.split()[2:6], "--wait").stderr
+    assert cause in rig.try_ctl("plan", "status", "--watch", json.loads(ended.stdout)["id"]).stderr
+
+
+def test_a_failed_array_names_its_item_and_a_deadline_blames_no_step(rig):
+    ended = rig.try_ctl("task", "create", "--array", "7-7", "--wait", "--", "sh", "-c", "exit 65")
+    assert "cause: item[0] 7 failed: exit code 65" in ended.stderr
+    ended = rig.try_submit("deadline: 1ms\nsteps: [{name: a, wait: 1h}]", "--wait")
+    assert ended.stderr.startswith("next:  hivectl plan status --steps task-")
+
+
+def test_items_that_dropped_out_of_the_outputs_are_named_also_if_they_are_reused(rig):
+    first = rig.try_submit(LANES.replace("ALLOWED", "1"), "--output-dir", "results", "-o", "json")
+    plan = json.loads(first.stdout)["id"]
+    again = rig.try_ctl("plan", "rerun", plan, "--failed", "--output-dir", "results")
+    for ended in (first, again, rig.try_ctl("plan", "outputs", plan)):
+        assert ended.returncode == 0
+        assert f"warning: a result is missing, because {FAILURE}\n" in ended.stderr
+        assert ended.stderr.count("warning") == 1
