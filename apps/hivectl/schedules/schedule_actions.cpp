@@ -251,7 +251,7 @@ void warn_of_missing_zone(const cron::calendar& times, const char* option, const
             << " in the schedule's time zone; for its local time, write " << zone.text_of(local_unix_ms) << "\n";
 }
 
-/// Prints the time of each of a backfill's runs to stderr. `fired` is empty if the node has refused the backfill.
+/// Prints to stderr the time of each run in `fired`, and any warnings about the range.
 void report_backfill(client& connection, const trigger_schedule_options& options,
                      const v1::TriggerScheduleRequest& request, const v1::TriggerScheduleResponse& fired) {
   const auto found = connection.get_schedule(options.name);
@@ -412,7 +412,8 @@ int trigger_schedule(session& context, const trigger_schedule_options& options) 
   const auto fired = connection->trigger_schedule(request);
   // The time zone can also be why the node has refused the range.
   if (!options.from.empty() && (fired || fired.failure().code == errc::invalid_argument))
-    report_backfill(*connection, options, request, fired ? *fired : v1::TriggerScheduleResponse{});
+    report_backfill(*connection, options, request,
+                    fired && context.out.is_table() ? *fired : v1::TriggerScheduleResponse{});
   if (!fired) return fail(context, fired.failure());
   if (!context.out.is_table()) return print_data(context, *fired);
   for (const std::uint64_t id : fired->task_ids()) context.out.print_line(to_string(task_id{id}));
