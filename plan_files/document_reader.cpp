@@ -143,7 +143,7 @@ class plan_reader {
     const field steps = map.require("steps");
     const auto items = read_items(steps);
     for (std::size_t i = 0; !late_defaults_ && i < items.size(); ++i) add_step(i, items[i].node);
-    if (const auto params = map.find_filled("params")) read_parameters(*params, head);
+    read_params(map, head);
     if (const auto result = map.find("result")) head.set_result(read_expression(*result));
     if (const auto outputs = map.find_filled("outputs")) {
       for (const auto& [name, value] : read_entries(*outputs)) {
@@ -175,6 +175,17 @@ class plan_reader {
     states_strictness_ = has_edition || strict;
   }
 
+  /// A plan in place that declares no parameters takes those that its step passes.
+  void read_params(const map_reader& map, v1::PlanDocument& head) const {
+    if (const auto params = map.find_filled("params")) return read_parameters(*params, head);
+    if (!passed_params_ || !passed_params_->node.is_mapping()) return;
+    for (const auto& [name, value] : read_entries(*passed_params_)) {
+      if (const auto named = core::check_name(name, limits.name_bytes_max, "name"); !named)
+        refuse(value, named.failure().message);
+      head.add_parameters()->set_name(name);
+    }
+  }
+
   /// What the plan as a whole holds.
   static void read_held(const field& where, v1::PlanDocument& head) {
     read_limits(where, *head.mutable_limits());
@@ -195,6 +206,7 @@ class plan_reader {
     if (!sub_plan.name().empty()) sub_plan.set_name(files_.path_of(sub_plan.name()));
     if (sub_plan.has_document()) {
       plan_reader reader{where, inherited_defaults(defaults_, map, step), files_, depth_ + 1};
+      if (defaults_.has_edition) reader.passed_params_ = map.find_filled("params");
       *sub_plan.mutable_document() = adopt(reader.read());
       // Aliases can repeat a document many times over.
       in_place_bytes_ += sub_plan.document().ByteSizeLong();
@@ -334,7 +346,8 @@ class plan_reader {
   included_files& files_;
   std::uint32_t depth_;
   std::optional<field> in_place_;
-  std::vector<std::size_t> calls_;  // the steps that run a file, or a plan in place
+  std::optional<field> passed_params_;  // of the step that contains this plan
+  std::vector<std::size_t> calls_;      // the steps that run a file, or a plan in place
   std::uint64_t in_place_bytes_ = 0;
   packed_plan plan_;
   step_defaults defaults_;

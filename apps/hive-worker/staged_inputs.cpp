@@ -99,8 +99,10 @@ std::optional<task_outcome> staged_inputs::claim_paths(const std::function<void(
   const auto known = node_.get_task(task_.id());
   input_list::contents own{
       task_.attempt().value, known ? known->status().created_unix_ms() : 0, input_list::mount_of(folder_), {}, {}, {}};
-  for (const v1::FileInput& input : task_.spec().input_files())
+  for (const v1::FileInput& input : task_.spec().input_files()) {
+    if (input.keeps_name()) continue;
     own.add(input.path(), input.has_file() ? input.file().tree() : std::string{input_list::no_tree});
+  }
   std::string waits_for;
   for (auto pause = claim_pause_min; !task_.is_canceled(); pause = std::min(pause * 2, claim_pause_max)) {
     bool has_claimed = false;
@@ -138,6 +140,7 @@ staged_inputs::claim_result staged_inputs::try_claim(input_list::contents own) {
   std::optional<task_failure> conflict;
   std::map<std::string, input_list::entry> shared;
   for (const v1::FileInput& input : task_.spec().input_files()) {
+    if (input.keeps_name()) continue;
     if (earlier.attempt != 0)
       executor::remove_folder(download_folder(folder_ / input.path(), task_.id(), earlier.attempt).string());
     const input_list::entry& entry = own.entries.at(input_list::key_of(input.path()));
@@ -203,6 +206,7 @@ void staged_inputs::check_if_running(other_list& other) const {
 
 std::string staged_inputs::find_obstacle(const std::vector<other_list>& others, input_list::contents& own) const {
   for (const v1::FileInput& input : task_.spec().input_files()) {
+    if (input.keeps_name()) continue;
     const std::string key = input_list::key_of(input.path());
     input_list::entry& wanted = own.entries.at(key);
     const std::int64_t modified_ns = modified_ns_of(folder_ / input.path());

@@ -27,7 +27,9 @@ inline bool has_only_utf8(const v1::FanOut& one) {
   return has_only_utf8(one.axes()) &&
          has_only_utf8(one.number_spellings()) &&
          has_only_utf8(one.name_by()) &&
-         has_only_utf8(one.items_of());
+         has_only_utf8(one.items_of()) &&
+         has_only_utf8(one.group_by()) &&
+         has_only_utf8(one.order_by());
 }
 
 inline bool has_only_utf8(const v1::LimitUse& one) {

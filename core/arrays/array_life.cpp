@@ -54,10 +54,26 @@ bool tells_losses(v1::Reason reason) {
          reason == v1::REASON_PLAN_DEADLINE || reason == v1::REASON_PLAN_ENDED_EARLY;
 }
 
+/// " (a, b)": the first items of a guarded step that failed or were canceled, if they have names and all have started.
+std::string name_bad_items(const context& on, const v1::TaskStatus& status, const v1::Array& row) {
+  constexpr int names_max = 10;
+  if (!row.has_names() || row.failed() + row.canceled() == 0 || waiting_items(row) != 0) return {};
+  const auto plan = views::read_plan(on.tables, status.plan_id());
+  if (!plan || !plan->has_guarded_steps()) return {};
+  std::string names;
+  int count = 0;
+  scan_items(on.tables, status.array_id(), item_kind::bad, 0, [&](std::uint32_t index) {
+    names += count == 0 ? "" : ", ";
+    names += count == names_max ? "..." : item_label(on.tables, status.array_id(), index);
+    return count++ < names_max;
+  });
+  return " (" + names + ")";
+}
+
 /// The counts of items that did not complete. The cause follows if it would otherwise be hard to find.
 stored_text describe_end(const context& on, const v1::TaskStatus& status, const v1::Array& row,
                          const std::optional<error>& missing_output) {
-  const stored_text counts = hive_text(on, describe_losses(row));
+  const stored_text counts = hive_text(on, describe_losses(row) + name_bad_items(on, status, row));
   if (missing_output) {
     const stored_text cause = hive_text(on, *missing_output);
     return row.completed() + row.skipped() == row.count() ? cause : counts.followed_by("; ", cause);

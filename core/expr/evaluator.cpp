@@ -275,11 +275,16 @@ class evaluator {
     return evaluate(what.operands[*holds ? 1 : 2]);
   }
 
+  static bool makes_text(const function& called) {
+    return called.name == "string" || called.name == "join" || called.name == "quote" || called.name == "raw";
+  }
+
   result<value> call(const node& what) {
     std::vector<value> arguments;
     arguments.reserve(what.operands.size());
     for (const node& operand : what.operands) {
       auto argument = evaluate(operand);
+      if (argument && makes_text(*what.called)) argument = scope_.with_paths(*argument, cost_);
       if (!argument) return argument;
       arguments.push_back(std::move(*argument));
     }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/utf8.hpp"
+#include "core/expr/process_words.hpp"
 #include "core/expr/shell/shell_context.hpp"
 
 namespace hive::expr {
@@ -16,7 +17,7 @@ error refuse_expression(const expression& embedded, const std::string& problem) 
   return {errc::invalid_argument, "${{ " + shown_source(embedded) + " }}: in a strict plan, " + problem, {}};
 }
 
-result<void> add_literal(const expression& embedded, std::string text, shell_code& code) {
+result<void> add_literal(const expression& embedded, const value& what, std::string text, shell_code& code) {
   if (embedded.is_call_of("raw")) {
     code.text += text;
     return {};
@@ -30,6 +31,8 @@ result<void> add_literal(const expression& embedded, std::string text, shell_cod
   }
   one.source = shown_source(embedded);
   one.text = std::move(text);
+  one.is_list = what.is_list();
+  if (one.is_list) one.words = words_of(what);
   code.text += shell_hole;
   code.values.push_back(std::move(one));
   code.expressions.push_back(&embedded);
@@ -47,15 +50,16 @@ result<shell_code> make_literal_code(const text_template& source, const std::str
     if (part.text.find(shell_hole) != std::string::npos) return has_nul;
     code.text += part.text;
     for (const expression& embedded : part.embedded) {
-      auto text = text_of(embedded);
-      if (!text) return text.failure();
-      if (text->find(shell_hole) != std::string::npos) return has_nul;
-      bytes += text->size();
+      const auto what = text_of(embedded);
+      if (!what) return what.failure();
+      std::string text = to_text(*what);
+      if (text.find(shell_hole) != std::string::npos) return has_nul;
+      bytes += text.size();
       if (bytes > budget::result_bytes_max) return result_too_large();
       if (is_shell) {
-        if (auto added = add_literal(embedded, *std::move(text), code); !added) return added.failure();
-      } else if (embedded.is_call_of("raw") || is_plain_integer(*text)) {
-        code.text += *text;
+        if (auto added = add_literal(embedded, *what, std::move(text), code); !added) return added.failure();
+      } else if (embedded.is_call_of("raw") || is_plain_integer(text)) {
+        code.text += text;
       } else {
         return not_literal_for(program, shown_source(embedded));
       }

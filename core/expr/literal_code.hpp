@@ -11,8 +11,8 @@
 // Private to core/expr: the shell code of a strict plan, in which every value is literal.
 namespace hive::expr {
 
-/// The text of an expression: its value, or a sample when a plan is checked.
-using text_source = std::function<result<std::string>(const expression&)>;
+/// The text of an expression: its value, or a sample when a plan is checked. A list may become several words.
+using text_source = std::function<result<value>(const expression&)>;
 
 /// Shell code with its values filled in.
 struct shell_code {

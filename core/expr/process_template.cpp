@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/edition.hpp"
+#include "core/expr/file_value.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/literal_code.hpp"
 #include "core/expr/process_words.hpp"
@@ -89,21 +90,22 @@ result<shell_code> make_shell_code(const text_template& source, const code_field
     if (part.text.find(shell_hole) != std::string::npos) return has_nul;
     code.text += part.text;
     for (const expression& embedded : part.embedded) {
-      auto text = text_of(embedded);
-      if (!text) return text.failure();
-      if (text->find(shell_hole) != std::string::npos) return has_nul;
-      bytes += text->size();
+      const auto what = text_of(embedded);
+      if (!what) return what.failure();
+      std::string text = to_text(*what);
+      if (text.find(shell_hole) != std::string::npos) return has_nul;
+      bytes += text.size();
       if (bytes > budget::result_bytes_max) return result_too_large();
       shell_value one;
       one.has_quote = embedded.calls("quote");
       one.is_quote = embedded.is_call_of("quote");
       one.is_trusted = embedded.unquoted_references().empty();
-      if (text->empty() || (one.is_trusted && !one.has_quote)) {
-        code.text += *text;
+      if (text.empty() || (one.is_trusted && !one.has_quote)) {
+        code.text += text;
         continue;
       }
       one.source = shown_source(embedded);
-      one.text = *std::move(text);
+      one.text = std::move(text);
       code.text += shell_hole;
       code.values.push_back(std::move(one));
       code.expressions.push_back(&embedded);
@@ -133,6 +135,16 @@ value with_numbers_as_text(const value& what, const json_place& place) {
   return value{std::move(words)};
 }
 
+/// The value of a template that no shell reads.
+result<value> fill_data(const text_template& source, const json_place& place, scope& from, budget& cost) {
+  const auto what = source.evaluate(from, cost);
+  const auto shown = what ? from.with_paths(*what, cost) : what;
+  if (!shown) return shown.failure();
+  if (place.key == "stdin" && is_file(*what) && shown->is_string())
+    return error{errc::invalid_argument, "would be the file's path, not its content; write < FILE in the command", {}};
+  return with_numbers_as_text(*shown, place);
+}
+
 /// In a strict plan: the code at `place` with literal values; nothing if no shell reads it.
 result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>& fields, const text_template& source,
                                                   const json_place& place, const text_source& text_of, budget& cost) {
@@ -149,12 +161,13 @@ result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>&
 }
 
 result<filled_process> fill_fields(std::string_view payload, const std::vector<code_field>& fields, scope& from,
-                                   budget& cost, bool is_strict = false) {
+                                   budget& cost, bool is_strict = false, bool splits_lists = false) {
   filled_process filled;
-  const text_source evaluate = [&](const expression& embedded) -> result<std::string> {
-    const auto what = embedded.evaluate(from, cost);
-    if (!what) return what.failure();
-    return to_text(*what);
+  const text_source evaluate = [&](const expression& embedded) -> result<value> {
+    auto what = embedded.evaluate(from, cost);
+    if (what) what = from.with_paths(*what, cost);
+    if (!what || splits_lists) return what;
+    return value{to_text(*what)};
   };
   const template_filler fill = [&](const text_template& source, const json_place& place) -> result<value> {
     if (is_strict) {
@@ -163,10 +176,7 @@ result<filled_process> fill_fields(std::string_view payload, const std::vector<c
       if (const std::optional<shell_code>& literal = *code) return value{literal->text};
     }
     const code_field* const field = field_at(fields, place);
-    if (field == nullptr || !field->is_shell || is_one_expression(source)) {
-      const auto what = source.evaluate(from, cost);
-      return what ? with_numbers_as_text(*what, place) : what;
-    }
+    if (field == nullptr || !field->is_shell || is_one_expression(source)) return fill_data(source, place, from, cost);
     auto code = make_shell_code(source, *field, evaluate, cost);
     if (!code) return code.failure();
     for (const shell_value& one : code->values) {
@@ -199,8 +209,8 @@ result<void> add_risks(const text_template& source, const code_field& field, std
     }
     return {};
   }
-  const text_source sample = [](const expression& embedded) -> result<std::string> {
-    return std::string{embedded.calls("quote") ? "'x y'" : "x"};
+  const text_source sample = [](const expression& embedded) -> result<value> {
+    return value{embedded.calls("quote") ? "'x y'" : "x"};
   };
   budget cost;
   const auto code = make_shell_code(source, field, sample, cost);
@@ -217,8 +227,8 @@ result<std::vector<code_risk>> find_risks(std::string_view payload, const type_l
   if (!source) return source.failure();
   const std::vector<code_field> fields = find_code_fields(*source);
   if (fields.empty()) return risks;
-  const text_source sample = [&](const expression& embedded) -> result<std::string> {
-    return literal_sample(embedded, strict_types);
+  const text_source sample = [&](const expression& embedded) -> result<value> {
+    return value{literal_sample(embedded, strict_types)};
   };
   const template_filler check = [&](const text_template& found, const json_place& place) -> result<value> {
     if (strict_types) {
@@ -244,19 +254,20 @@ result<std::vector<code_risk>> find_risks(std::string_view payload, const type_l
 
 }  // namespace
 
-result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost, bool is_strict) {
+result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost, bool is_strict,
+                                             bool splits_lists) {
   if (!has_second_edition() || !may_have_templates(payload)) return fill_fields(payload, {}, from, cost);
   const auto source = read_process_payload(payload);
   if (!source) return source.failure();
   std::vector<code_field> fields = find_code_fields(*source);
   const bool is_computed = has_computed_program(*source, fields) || (is_strict && source->is_string());
-  if (!is_computed) return fill_fields(payload, fields, from, cost, is_strict);
+  if (!is_computed) return fill_fields(payload, fields, from, cost, is_strict, splits_lists);
   // The first pass costs the same work as the second, and a step pays only for one.
   budget trial = cost;
   auto plain = fill_fields(payload, {}, from, trial);
   const auto known = plain ? read_process_payload(plain->payload) : result<value>{plain.failure()};
   if (known) fields = find_code_fields(*known);
-  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost, is_strict);
+  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost, is_strict, splits_lists);
   cost = trial;
   return known ? std::move(plain) : result<filled_process>{known.failure()};
 }

@@ -18,8 +18,9 @@ struct filled_process {
 
 /// As fill_json_template(), but values in shell code cannot start commands (shell/shell_script.hpp). In the first
 /// edition, the two functions do the same. With `is_strict`, every value in shell code is literal (literal_code.hpp).
+/// With `splits_lists` too, a list that is a whole unquoted argument gives one word for each element.
 result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost,
-                                             bool is_strict = false);
+                                             bool is_strict = false, bool splits_lists = false);
 
 /// A value that can become code, whatever hive does.
 struct code_risk {

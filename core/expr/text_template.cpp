@@ -77,7 +77,8 @@ result<value> text_template::evaluate(scope& from, budget& cost) const {
     const std::size_t before = text.size();
     text += each.text;
     for (const expression& embedded : each.embedded) {
-      const auto what = embedded.evaluate(from, cost);
+      auto what = embedded.evaluate(from, cost);
+      if (what) what = from.with_paths(*what, cost);
       if (!what) return what.failure();
       if (!pay_for_text(*what, cost)) return out_of_work(cost);
       text += expr::to_text(*what);

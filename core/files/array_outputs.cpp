@@ -129,8 +129,9 @@ class output_gather {
     const int part = static_cast<int>(state_.next_part());
     const int parts = listing.parts_size();
     if (part < parts) listing = require_listing(on_.tables, listing.parts(part).file().tree());
-    folders_[state_.next_output()].add(
-        in_item_folder(std::move(listing), item_->folder, path_of(output, item_->index)));
+    const bool has_name = on_.has(feature::guarded_steps) && !made->file_name().empty();
+    const std::string path = has_name ? made->file_name() : path_of(output, item_->index);
+    folders_[state_.next_output()].add(in_item_folder(std::move(listing), item_->folder, path));
     return part + 1 < parts;
   }
 

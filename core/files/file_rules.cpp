@@ -54,6 +54,8 @@ std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spe
   if (!on.has_level_20()) return std::nullopt;
   if (!spec.fan_out().items_of().empty())
     return invalid(path + "fan_out.items_of", "only the steps of a plan can take the items of another step");
+  if (!spec.fan_out().group_by().empty())
+    return invalid(path + "fan_out.group_by", "only the steps of a plan can group their items");
   if (spec.has_cache()) return invalid(path + "cache", "only the steps of a plan can have a cache");
   for (int i = 0; i < spec.files_size(); ++i) {
     if (auto failure = check_whole_file(on, spec.files(i), path + "files" + index_path(i))) return failure;

@@ -6,45 +6,21 @@
 #include "base/file_tree.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
-#include "core/files/declared_files.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/files/output_paths.hpp"
+#include "core/files/step_inputs.hpp"
 #include "core/files/trees.hpp"
 #include "core/records/folder_items.hpp"
 #include "core/validation/file_fields.hpp"
-#include "core/validation/text_rules.hpp"
 
 namespace hive::core {
-namespace {
-
-result<v1::FileRef> find_file(const context& on, const expr::value& reference, const std::string& field) {
-  const expr::value hash = reference.member("$file");
-  if (!hash.is_string())
-    return invalid_field(field, "must be a file, such as steps.NAME.files.OUTPUT, got " +
-                                    std::string{reference.type_name()} +
-                                    " (-p NAME=@PATH uploads a parameter that has `type: object`)");
-  return find_declared_file(on, hash.as_string(), field);
-}
-
-}  // namespace
 
 result<void> fill_files(const context& on, expr::scope& names, expr::budget& cost, v1::TaskSpec& spec) {
   if (!on.has_level_20()) return {};
-  for (v1::FileInput& input : *spec.mutable_input_files()) {
-    if (input.source().empty()) continue;
-    const std::string field = "files." + input.path();
-    const auto source = expr::text_template::parse(input.source());
-    const auto value = source ? source->evaluate(names, cost) : result<expr::value>{source.failure()};
-    if (!value) return error{value.failure().code, value.failure().message, field};
-    input.clear_file();
-    if (value->is_null()) continue;
-    auto file = find_file(on, *value, field);
-    if (!file) return file.failure();
-    *input.mutable_file() = *std::move(file);
-  }
   if (on.has(feature::output_patterns)) {
     if (auto filled = fill_output_paths(names, cost, spec); !filled) return filled;
   }
+  if (auto checked = check_derived_inputs(spec); !checked) return checked;
   // The list only has to send the step to a worker that supports files: the plan holds whatever is beyond its limit.
   for (const std::string& hash : trees_named_in(spec.payload())) {
     if (spec.files_size() == spec_files_max) break;

@@ -9,7 +9,7 @@
 /// Files in the templates of steps.
 namespace hive::core {
 
-/// Evaluates the sources of the input files, and lists the files that the filled payload names.
+/// Evaluates the paths of the outputs, and lists the files that the filled payload names.
 result<void> fill_files(const context& on, expr::scope& names, expr::budget& cost, v1::TaskSpec& spec);
 
 /// If `items` is the reference to a tree, replaces it by a JSON list with an item for each file. Each file becomes a

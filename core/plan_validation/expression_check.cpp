@@ -154,6 +154,8 @@ class expression_checker {
     if (auto checked = check_text(step.task().title(), check, "task.title"); !checked) return checked;
     for (int i = 0; i < step.task().input_files_size(); ++i) {
       const std::string path = "task.input_files" + index_path(i) + ".source";
+      if (step.task().input_files(i).keeps_name() && !graph_.steps.head().has_guarded_steps())
+        return invalid(path, "files keep their names only in a plan with an edition; add one, or give each a path");
       if (auto checked = check_text(step.task().input_files(i).source(), check, path); !checked) return checked;
     }
     if (auto checked = check_output_templates(step.task(), check); !checked) return checked;

@@ -10,6 +10,7 @@
 #include "base/wording.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/spelling.hpp"
+#include "core/plan_validation/item_groups.hpp"
 #include "core/validation/fan_out_rules.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -205,6 +206,11 @@ result<item_values> list_items(const v1::FanOut& made, expr::budget& cost, array
   if (!further) return further.failure();
   items.list = *std::move(values);
   items.list.insert(items.list.end(), further->begin(), further->end());
+  if (!made.group_by().empty()) {
+    auto groups = group_records(made, items.list, cost);
+    if (!groups) return groups.failure();
+    items.list = *std::move(groups);
+  }
   if (items.list.size() > items_max)
     return invalid_field("items", reworded("an array can have at most " + std::to_string(items_max) + " items",
                                            "there are more than " + std::to_string(items_max)));

@@ -87,6 +87,19 @@ result<std::string> make_item_name(const std::string& name_by, const expr::text_
   return name;
 }
 
+/// The error for two groups of one name.
+error split_group(const v1::FanOut& fan_out, const std::string& name, const expr::value& one,
+                  const expr::value& other) {
+  std::string columns;
+  for (const std::string& column : fan_out.group_by()) {
+    if (expr::write_json(one.member(column)) != expr::write_json(other.member(column)))
+      columns += (columns.empty() ? "" : ", ") + in_quotes(column);
+  }
+  return invalid_field("group_by", "the rows of " + in_quotes(name) + " differ in " + columns +
+                                       "; correct them, or tell the groups apart with name_by, as in "
+                                       "${{ item.patient }}-${{ item.sample }}");
+}
+
 /// The items, if no step has to run before they are known.
 std::optional<item_values> items_at_submit(v1::FanOut fan_out, const v1::PlanDocument& head) {
   expr::budget cost;
@@ -129,6 +142,7 @@ result<void> name_items(const v1::FanOut& fan_out, item_values& items) {
     auto name = make_item_name(fan_out.name_by(), *parsed, item, index, cost);
     if (!name) return bad_naming("the item at index " + std::to_string(index) + ": " + name.failure().message);
     if (const auto [other, is_new] = indices.emplace(*name, index); !is_new) {
+      if (!fan_out.group_by().empty()) return split_group(fan_out, *name, items.list[other->second], item);
       return bad_naming("the items at index " + std::to_string(other->second) + " and " + std::to_string(index) +
                         " are both named " + in_quotes(*name) +
                         "; rename one, or combine fields, as in ${{ item.sample }}-${{ item.lane }}");

@@ -141,6 +141,8 @@ void restore_templates(const v1::PlanStep& step, v1::TaskSpec& task) {
   const v1::TaskSpec& source = step.made_from();
   task.set_title(source.title());
   task.set_payload(source.payload());
+  auto& inputs = *task.mutable_input_files();
+  while (!inputs.empty() && inputs.rbegin()->is_derived()) inputs.RemoveLast();
   if (has_requirement_templates(source)) copy_requirements(source, task);
   copy_placement(step.placement(), source, task);
 }

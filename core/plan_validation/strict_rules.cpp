@@ -40,9 +40,18 @@ result<void> set_shell_payload(v1::TaskSpec& task, std::string payload, const co
   return {};
 }
 
+/// A guarded array of sub-plans goes on after a failure by default, but not if the plan itself asks for fail_fast.
+void apply_written_fail_fast(v1::PlanStepSpec& step, const v1::PlanDocument& head) {
+  if (!head.has_guarded_steps() || head.failure_policy() != v1::FAILURE_POLICY_FAIL_FAST) return;
+  if (!step.has_sub_plan() || !step.task().has_fan_out()) return;
+  v1::FanOut& items = *step.mutable_task()->mutable_fan_out();
+  if (!items.has_max_failures() && !items.has_max_failures_percent()) items.set_max_failures(0);
+}
+
 result<void> make_step_strict(v1::PlanStepSpec& step, const v1::PlanDocument& head, const expr::type_lookup& types,
                               const core_limits& limits) {
   if (const auto found = find_unreachable_step(step)) return strict_refusal(found->message, found->field);
+  apply_written_fail_fast(step, head);
   if (auto made = make_task_strict(*step.mutable_task(), limits); !made) return made;
   if (auto checked = check_strict_code(step, head, types); !checked) return checked;
   return head.has_guarded_steps() ? guard_task(*step.mutable_task(), !step.has_templates(), limits) : result<void>{};

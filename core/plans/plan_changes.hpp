@@ -20,7 +20,7 @@ bool admit_function(context& on, task_id id, v1::TaskStatus& status);
 
 /// Stores the result of a sub-plan that has no `result`: the outputs of the steps that no other step needs.
 void put_default_result(context& on, const plan_record& plan, v1::TaskStatus& parent);
-/// Adds the plan's `outputs` to the result of its parent task.
+/// Adds the plan's `outputs` to the result of its parent task. A failed plan has only those from arrays of sub-plans.
 result<void> put_plan_outputs(context& on, const plan_record& plan, v1::TaskStatus& parent);
 /// Gives `to` the result of `from`, with its files. Does not store the status.
 void copy_result(context& on, task_id from, task_id to, v1::TaskStatus& status);

@@ -189,10 +189,8 @@ bool reopen_plan(context& on, plan_record& plan, v1::TaskStatus& parent, const s
   arm_deadline(on, plan);
   emit_plan(on, "plan.retried", plan, message.cut(on.state.limits.reason_text_bytes_max));
   if (parent.has_timeouts()) arm_total_timeout(on, plan.id, parent, require_spec_without_payload(on, plan.id));
-  if (has_completed) {
-    put_result(on, plan.id, parent, {}, {});
-    parent.set_progress_ppm(0);
-  }
+  if (has_completed || plan.spec.has_guarded_steps()) put_result(on, plan.id, parent, {}, {});
+  if (has_completed) parent.set_progress_ppm(0);
   // A completed task can only go back to blocked.
   if (!runs || has_completed)
     transition(on, plan.id, parent, v1::TASK_STATE_BLOCKED, runs ? v1::REASON_DEPENDENCIES : obstacle);

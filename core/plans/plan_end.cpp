@@ -7,6 +7,7 @@
 #include "core/records/plan_outcome.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/step_values.hpp"
+#include "core/tables/scans.hpp"
 #include "core/tasks/task_rows.hpp"
 
 namespace hive::core {
@@ -69,6 +70,15 @@ plan_ending ending_of(const plan_record& plan) {
   }
 }
 
+/// How the first step ended that makes the plan fail.
+stored_text describe_first_bad_step(const context& on, const plan_record& plan) {
+  const auto rows = keys_with_prefix(on.tables, table::plan_bad_step, plan_key(plan.id), 1);
+  if (rows.empty()) return {};
+  const std::uint32_t index = read_u32(rows.front(), 8);
+  const v1::TaskStatus step = require_step(on, step_task(plan, index));
+  return describe_step_end(on, require_plan_step(on, plan.id, index).name(), step, reason_text_of(step));
+}
+
 void explain_failure(const context& on, plan_record& plan) {
   v1::PlanStatus& status = plan.status;
   if (status.reason() != v1::REASON_UNSPECIFIED) return;
@@ -76,7 +86,10 @@ void explain_failure(const context& on, plan_record& plan) {
   const std::string counts =
       std::to_string(status.steps_failed()) + " failed, " + std::to_string(status.steps_canceled()) + " canceled, " +
       std::to_string(status.steps_skipped()) + " skipped of " + std::to_string(plan.spec.step_count()) + " steps";
-  set_reason_text(status, hive_text(on, counts));
+  stored_text text = hive_text(on, counts);
+  if (plan.spec.has_guarded_steps())
+    text = text.followed_by("; ", describe_first_bad_step(on, plan)).cut(on.state.limits.reason_text_bytes_max);
+  set_reason_text(status, text);
 }
 
 result<void> store_plan_result(context& on, const plan_record& plan, v1::TaskStatus& parent) {
@@ -93,6 +106,10 @@ result<void> store_plan_result(context& on, const plan_record& plan, v1::TaskSta
 /// Stores the value of the plan's `result` as its parent's. Returns false if it has none, and the plan has to fail.
 /// Below level 20 the plan completes all the same.
 bool put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
+  const bool keeps_finished_items = plan.status.state() == v1::PLAN_STATE_FAILED && plan.spec.has_guarded_steps() &&
+                                    plan.spec.parent_step_id() == 0 && plan.status.reason() == v1::REASON_PLAN_FAILED;
+  // An error leaves the plan without outputs, and must not hide why it has failed.
+  if (keeps_finished_items) static_cast<void>(put_plan_outputs(on, plan, parent));
   if (plan.status.state() != v1::PLAN_STATE_COMPLETED) return true;
   const result<void> made = store_plan_result(on, plan, parent);
   if (made) return true;

@@ -1,13 +1,17 @@
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "core/expr/expression.hpp"
+#include "core/expr/file_value.hpp"
 #include "core/expr/json.hpp"
 #include "core/files/declared_files.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/plans/plan_changes.hpp"
+#include "core/scope/array_rows.hpp"
 #include "core/scope/plan_scope.hpp"
 #include "core/scope/step_output.hpp"
 #include "core/steps/step_values.hpp"
@@ -61,6 +65,21 @@ v1::TaskResult copy_payload(context& on, task_id from, task_id to, v1::TaskStatu
   return source;
 }
 
+/// Whether the output comes only from arrays of sub-plans. Each item that has files there has passed all its steps.
+bool is_gathered_from_sub_plans(const context& on, const plan_record& plan, const std::string& output) {
+  const auto parsed = expr::expression::parse(output);
+  if (!parsed) return false;
+  return std::ranges::all_of(parsed->references(), [&](const std::vector<std::string>& path) {
+    if (path.size() < 2 || path[0] != "steps") return false;
+    const auto row = on.tables.get(table::plan_step_name, step_name_key(plan.id, path[1]));
+    if (!row) return false;
+    const std::uint32_t index = read_u32(*row, 0);
+    const std::uint64_t array = require_step(on, step_task(plan, index)).array_id();
+    return array != 0 && read_array(on.tables, array).completed() != 0 &&
+           require_plan_step(on, plan.id, index).sub_plan() != 0;
+  });
+}
+
 }  // namespace
 
 void put_default_result(context& on, const plan_record& plan, v1::TaskStatus& parent) {
@@ -74,6 +93,7 @@ result<void> put_plan_outputs(context& on, const plan_record& plan, v1::TaskStat
   google::protobuf::RepeatedPtrField<v1::NamedFile> files;
   step_values values{on, plan};
   for (const v1::Label& output : plan.spec.outputs()) {
+    if (plan.status.state() == v1::PLAN_STATE_FAILED && !is_gathered_from_sub_plans(on, plan, output.value())) continue;
     const auto json = values.evaluate_json(output.value());
     if (!json) return error{json.failure().code, "outputs." + output.key() + ": " + json.failure().message, {}};
     expr::budget cost;
@@ -83,6 +103,7 @@ result<void> put_plan_outputs(context& on, const plan_record& plan, v1::TaskStat
       return error{errc::invalid_argument, "outputs." + output.key() + " is not a file", {}};
     v1::NamedFile& file = *files.Add();
     file.set_name(output.key());
+    if (plan.spec.has_guarded_steps()) file.set_file_name(expr::file_name_of(*value));
     file.mutable_file()->set_tree(value->member("$file").as_string());
     file.mutable_file()->set_bytes(static_cast<std::uint64_t>(value->member("bytes").as_int()));
   }

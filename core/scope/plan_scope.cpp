@@ -171,7 +171,7 @@ result<expr::value> plan_scope::field_of_step(const v1::TaskStatus& status, task
     return status.reason() == v1::REASON_UNSPECIFIED ? expr::value{} : expr::value{views::name_of(status.reason())};
   }
   if (name == "attempt") return expr::value{std::int64_t{status.attempt()}};
-  if (name == "files") return files_of_step(tables_, id, status, cost);
+  if (name == "files") return files_of_step(tables_, id, status, plan_.spec.has_guarded_steps(), cost);
   if (status.is_array()) return field_of_array(status, name, cost);
   if (!views::is_final_state(status.state()) || !status.has_result()) return expr::value{};
   const auto left = read_result(id);

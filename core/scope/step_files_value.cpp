@@ -1,12 +1,26 @@
 #include "core/scope/step_files_value.hpp"
 
+#include <string>
 #include <utility>
 
+#include "core/expr/file_value.hpp"
 #include "core/records/record_reader.hpp"
 
 namespace hive::core {
+namespace {
 
-result<expr::value> files_of_step(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+/// A folder that hive has put together, from matches or from items, is named after its output.
+std::string name_of_output(const v1::NamedFile& made, const v1::TaskSpec& spec, bool is_array) {
+  if (!made.file_name().empty()) return made.file_name();
+  for (const v1::OutputSpec& output : spec.outputs()) {
+    if (output.name() == made.name() && !is_array && !output.is_glob()) return expr::base_name(output.path());
+  }
+  return expr::base_name(made.name());
+}
+
+}  // namespace
+
+result<expr::value> files_of_step(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool with_names,
                                   expr::budget& cost) {
   constexpr std::uint64_t work_a_record = 20;
   expr::map files;
@@ -29,8 +43,9 @@ result<expr::value> files_of_step(const table_reader& tables, task_id id, const 
                    "cannot be read: the items' outputs '" + one.name() + "' exceed 10000 paths or 100 GiB together",
                    {}};
     }
-    files[one.name()] =
-        expr::map{{"$file", one.file().tree()}, {"bytes", static_cast<std::int64_t>(one.file().bytes())}};
+    expr::map file{{"$file", one.file().tree()}, {"bytes", static_cast<std::int64_t>(one.file().bytes())}};
+    if (with_names) file["name"] = name_of_output(one, spec, status.is_array());
+    files[one.name()] = std::move(file);
   }
   return expr::value{std::move(files)};
 }

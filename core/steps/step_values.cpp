@@ -18,6 +18,7 @@
 #include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/files/step_files.hpp"
+#include "core/files/step_inputs.hpp"
 #include "core/plan_documents/skipped_links.hpp"
 #include "core/plan_validation/secret_rules.hpp"
 #include "core/plan_validation/step_rules.hpp"
@@ -113,9 +114,10 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
   restore_templates(step, spec);
   const bool has_requirements = has_requirement_templates(step.made_from());
   if (auto filled = fill(step, spec); !filled) return filled;
-  const bool has_large_folder = std::any_of(spec.input_files().begin(), spec.input_files().end(),
-                                            [](const v1::FileInput& input) { return input.file().has_parts(); });
-  if (has_requirements || step.has_placement() || has_large_folder || !spec.files().empty()) {
+  const bool needs_other_workers =
+      std::any_of(spec.input_files().begin(), spec.input_files().end(),
+                  [](const v1::FileInput& input) { return input.file().has_parts() || input.is_derived(); });
+  if (has_requirements || step.has_placement() || needs_other_workers || !spec.files().empty()) {
     if (auto failure = place_task(on_, step, status, spec)) return *failure;
   }
   replace_spec(on_, id, spec);
@@ -127,8 +129,7 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
 result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
   const std::string source = step.has_templates() ? spec.payload() : std::string{};
   if (step.has_templates()) {
-    if (auto filled = fill_templates(spec, step.sub_plan() != 0, is_process(step, spec)); !filled) return filled;
-    if (auto filled = fill_files(on_, scope_, cost_, spec); !filled) return filled;
+    if (auto filled = fill_templates_and_files(step, spec); !filled) return filled;
   }
   if (step.has_placement()) {
     if (auto placed = fill_placement(step.placement(), spec); !placed) return without_own_name(placed.failure());
@@ -146,6 +147,16 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
   }
   if (auto allowed = check_scope(step, spec); !allowed) return allowed;
   return step.has_templates() ? keep_own_secrets(source, spec) : result<void>{};
+}
+
+result<void> step_values::fill_templates_and_files(const v1::PlanStep& step, v1::TaskSpec& spec) {
+  // The command of a guarded step needs the paths of its inputs. Other steps report an error of the payload first.
+  const bool is_guarded = plan_.spec.has_guarded_steps();
+  result<void> filled;
+  if (is_guarded) filled = fill_input_files(on_, scope_, cost_, /*takes_lists=*/true, spec);
+  if (filled) filled = fill_templates(spec, step.sub_plan() != 0, is_process(step, spec));
+  if (filled && !is_guarded) filled = fill_input_files(on_, scope_, cost_, /*takes_lists=*/false, spec);
+  return filled ? fill_files(on_, scope_, cost_, spec) : filled;
 }
 
 result<void> step_values::check_scope(const v1::PlanStep& step, const v1::TaskSpec& filled) const {
@@ -207,9 +218,13 @@ bool step_values::is_process(const v1::PlanStep& step, const v1::TaskSpec& spec)
   return type && type->value_or(spec.type()) == "process";
 }
 
-result<std::string> step_values::fill_payload(const std::string& payload, bool is_process) {
-  if (!is_process) return expr::fill_json_template(payload, scope_, cost_);
-  auto filled = expr::fill_process_template(payload, scope_, cost_, plan_.spec.is_strict());
+result<std::string> step_values::fill_payload(v1::TaskSpec& spec, bool is_process) {
+  if (!is_process) return expr::fill_json_template(spec.payload(), scope_, cost_);
+  command_scope command{on_, scope_, spec};
+  auto filled =
+      plan_.spec.has_guarded_steps()
+          ? expr::fill_process_template(spec.payload(), command, cost_, /*is_strict=*/true, /*splits_lists=*/true)
+          : expr::fill_process_template(spec.payload(), scope_, cost_, plan_.spec.is_strict());
   if (!filled) return filled.failure();
   escaped_ = std::move(filled->escaped);
   return std::move(filled->payload);
@@ -238,7 +253,7 @@ result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_sub_plan, b
   if (!title) return in_field(title.failure(), "title");
   const auto title_value = title->evaluate(scope_, cost_);
   if (!title_value) return in_field(title_value.failure(), "title");
-  const auto payload = fill_payload(spec.payload(), is_process);
+  const auto payload = fill_payload(spec, is_process);
   if (!payload) return in_field(payload.failure(), "payload");
   // The payload of a step that runs a sub-plan is that plan's arguments.
   const std::uint64_t bytes_max = is_sub_plan && are_large_arguments(payload->size())

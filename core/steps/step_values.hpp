@@ -58,7 +58,9 @@ class step_values {
   /// Whether the payload can contain shell code that values must be kept out of.
   bool is_process(const v1::PlanStep& step, const v1::TaskSpec& spec);
   result<void> fill_templates(v1::TaskSpec& spec, bool is_sub_plan, bool is_process);
-  result<std::string> fill_payload(const std::string& payload, bool is_process);
+  result<void> fill_templates_and_files(const v1::PlanStep& step, v1::TaskSpec& spec);
+  /// Adds the files that a command names to the inputs of `spec`.
+  result<std::string> fill_payload(v1::TaskSpec& spec, bool is_process);
   result<void> fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec);
   /// `source`: the payload before it was filled.
   result<void> keep_own_secrets(const std::string& source, v1::TaskSpec& spec);

@@ -1,5 +1,6 @@
 #include "core/validation/fan_out_rules.hpp"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -63,6 +64,31 @@ std::optional<error> check_item_sources(const v1::FanOut& fan_out, const std::st
   return std::nullopt;
 }
 
+std::optional<error> check_group_columns(const google::protobuf::RepeatedPtrField<std::string>& columns,
+                                         const std::string& field) {
+  constexpr std::uint64_t column_bytes_max = 128;
+  if (columns.size() > group_columns_max) return out_of_range(field, columns.size(), 0, group_columns_max);
+  for (const std::string& column : columns) {
+    if (auto checked = check_name(column, column_bytes_max, field); !checked) return checked.failure();
+    if (column.find("${{") != std::string::npos) return invalid(field, "takes the names of columns, not expressions");
+  }
+  return std::nullopt;
+}
+
+std::optional<error> check_grouping(const v1::FanOut& fan_out, const std::string& path) {
+  if (auto wrong = check_group_columns(fan_out.order_by(), path + "order_by")) return wrong;
+  if (fan_out.group_by().empty()) {
+    if (fan_out.order_by().empty()) return std::nullopt;
+    return invalid(path + "order_by", "sorts the rows of each group, so it needs group_by");
+  }
+  if (auto wrong = check_group_columns(fan_out.group_by(), path + "group_by")) return wrong;
+  if (fan_out.has_range_first() || !fan_out.items_of().empty())
+    return invalid(path + "group_by", "needs a list of records, not a range or items_of");
+  if (std::ranges::count(fan_out.group_by(), "rows") != 0)
+    return invalid(path + "group_by", "'rows' is the name of each group's list; rename that column");
+  return std::nullopt;
+}
+
 error wrong(std::string message) { return {errc::invalid_argument, std::move(message), {}}; }
 
 }  // namespace
@@ -113,6 +139,7 @@ std::optional<error> check_fan_out(const v1::FanOut& fan_out, std::uint64_t byte
                    reworded("the items are larger than ", "have more than ") + std::to_string(bytes_max) + " bytes");
   }
   if (auto wrong = check_range(fan_out, path)) return wrong;
+  if (auto wrong = check_grouping(fan_out, path)) return wrong;
   if (auto wrong = check_axes(fan_out, path)) return wrong;
   if (fan_out.has_max_failures() && fan_out.has_max_failures_percent()) {
     return invalid(path + "max_failures",

@@ -10,6 +10,7 @@
 
 namespace hive::core {
 
+constexpr int group_columns_max = 16;
 constexpr std::uint64_t name_by_bytes_max = 4096;
 constexpr int item_sources_max = 16;  // steps in items_of
 

@@ -59,24 +59,31 @@ result<void> check_reference(const v1::FileRef& file, const std::string& field) 
   return invalid(field + ".tree", "must be 64 lower-case hexadecimal digits");
 }
 
+result<void> normalize_input_path(v1::FileInput& input, const std::string& field) {
+  if (input.is_derived()) return invalid(field + ".is_derived", "is set by the node; leave it out");
+  if (!input.keeps_name()) return normalize_path(*input.mutable_path(), field + ".path");
+  if (input.path().empty() && !input.source().empty()) return {};
+  return invalid(field + ".keeps_name", "needs a source, and no path");
+}
+
 result<void> normalize_inputs(google::protobuf::RepeatedPtrField<v1::FileInput>& inputs, const std::string& path) {
   if (inputs.size() > input_files_max) return out_of_range(path, inputs.size(), 0, input_files_max);
   for (int i = 0; i < inputs.size(); ++i) {
     v1::FileInput& input = inputs[i];
     const std::string field = path + index_path(i);
-    if (auto normal = normalize_path(*input.mutable_path(), field + ".path"); !normal) return normal;
+    if (auto normal = normalize_input_path(input, field); !normal) return normal;
     auto checked = input.source().empty() ? check_reference(input.file(), field + ".file")
                                           : check_text(input.source(), source_bytes_max, field + ".source");
     if (!checked) return checked;
-    for (int before = 0; before < i; ++before) {
+    for (int before = 0; before < i && !input.keeps_name(); ++before) {
       const std::string one = input.path() + "/";
       const std::string other = inputs[before].path() + "/";
       if (one.starts_with(other) || other.starts_with(one))
         return invalid(field + ".path", in_quotes(input.path()) + " overlaps " + in_quotes(inputs[before].path()));
     }
   }
-  std::sort(inputs.pointer_begin(), inputs.pointer_end(),
-            [](const v1::FileInput* left, const v1::FileInput* right) { return left->path() < right->path(); });
+  std::stable_sort(inputs.pointer_begin(), inputs.pointer_end(),
+                   [](const v1::FileInput* left, const v1::FileInput* right) { return left->path() < right->path(); });
   return {};
 }
 

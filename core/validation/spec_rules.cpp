@@ -170,6 +170,8 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
   if (spec.has_retention() && spec.retention().ByteSizeLong() == 0) spec.clear_retention();
   if (spec.has_fan_out()) {
     if (auto wrong = check_fan_out(spec.fan_out(), limits.payload_bytes_max, path + "fan_out.")) return *wrong;
+    if (v1::FanOut& items = *spec.mutable_fan_out(); items.name_by().empty() && !items.group_by().empty())
+      items.set_name_by(items.group_by(0));
     if (spec.timeouts().queue_ms() != 0) {
       return invalid(path + "timeouts.queue_ms",
                      reworded("an array cannot have a queue timeout", "items of an array wait as long as they must"));

@@ -2,6 +2,7 @@
 
 #include "base/file_tree.hpp"
 #include "base/item_only.hpp"
+#include "core/expr/file_value.hpp"
 #include "core/validation/file_fields.hpp"
 #include "core/validation/text_rules.hpp"
 #include "plan_files/steps/rule_fields.hpp"
@@ -33,22 +34,45 @@ v1::FileRef read_fixed_input(const field& where, const local_file_finder& find) 
   return file;
 }
 
+/// Reads the source of the step's last input.
+void read_input_source(const field& source, const local_file_finder& find, v1::PlanStepSpec& step) {
+  v1::FileInput& input = *step.mutable_task()->mutable_input_files()->rbegin();
+  if (source.node.is_mapping()) {
+    *input.mutable_file() = read_fixed_input(source, find);
+  } else if (is_template(source)) {
+    input.set_source(read_text(source));
+    step.set_has_templates(true);
+  } else {
+    refuse(source,
+           "must be an expression that gives a file, such as ${{ steps.build.files.app }}; pass a local file as a "
+           "parameter, with -p NAME=@PATH, or write {local: PATH}");
+  }
+  check_so_far(source, *step.mutable_task());
+}
+
+/// The last name in the path of `{local: PATH}`.
+std::string read_own_name(const field& source) {
+  std::string path = read_text(map_reader{source, {"local"}}.require("local"));
+  while (path.ends_with('/')) path.pop_back();
+  return expr::base_name(path);
+}
+
 void read_input_files(const field& where, const local_file_finder& find, v1::PlanStepSpec& step) {
-  v1::TaskSpec& task = *step.mutable_task();
-  for (const auto& [path, source] : read_entries(where)) {
-    v1::FileInput& input = *task.add_input_files();
-    input.set_path(path);
-    if (source.node.is_mapping()) {
-      *input.mutable_file() = read_fixed_input(source, find);
-    } else if (is_template(source)) {
-      input.set_source(read_text(source));
-      step.set_has_templates(true);
-    } else {
-      refuse(source,
-             "must be an expression that gives a file, such as ${{ steps.build.files.app }}; pass a local file as a "
-             "parameter, with -p NAME=@PATH, or write {local: PATH}");
+  if (!where.node.is_list() && !is_template(where)) {
+    for (const auto& [path, source] : read_entries(where)) {
+      step.mutable_task()->add_input_files()->set_path(path);
+      read_input_source(source, find, step);
     }
-    check_so_far(source, task);
+    return;
+  }
+  for (const field& source : where.node.is_list() ? read_items(where) : std::vector<field>{where}) {
+    v1::FileInput& input = *step.mutable_task()->add_input_files();
+    if (source.node.is_mapping()) {
+      input.set_path(read_own_name(source));
+    } else {
+      input.set_keeps_name(true);
+    }
+    read_input_source(source, find, step);
   }
 }
 

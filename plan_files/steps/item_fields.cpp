@@ -45,10 +45,21 @@ std::string read_combinations(const field& where) {
   return "[" + json_text(to_json(where)) + "]";
 }
 
+void read_group_columns(const field& where, google::protobuf::RepeatedPtrField<std::string>& columns) {
+  for (const auto& name : read_texts(where, core::group_columns_max, limits.name_bytes_max)) *columns.Add() = name;
+  if (columns.empty()) refuse(where, "must not be empty");
+}
+
+void read_names_and_groups(const map_reader& map, v1::FanOut& items) {
+  if (const auto name_by = map.find("name_by")) items.set_name_by(read_name(*name_by, core::name_by_bytes_max));
+  if (const auto columns = map.find("group_by")) read_group_columns(*columns, *items.mutable_group_by());
+  if (const auto columns = map.find("order_by")) read_group_columns(*columns, *items.mutable_order_by());
+}
+
 }  // namespace
 
-const std::vector<std::string> item_keys = {"foreach",      "array",        "exclude", "include",
-                                            "max_parallel", "max_failures", "name_by", "items_of"};
+const std::vector<std::string> item_keys = {"foreach",      "array",   "exclude",  "include",  "max_parallel",
+                                            "max_failures", "name_by", "items_of", "group_by", "order_by"};
 
 void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
   const auto foreach_key = map.find("foreach");
@@ -73,7 +84,7 @@ void read_fan_out(const map_reader& map, v1::TaskSpec& task) {
       items.add_items_of(name);
     if (items.items_of().empty()) refuse(*sources, "must not be empty");
   }
-  if (const auto name_by = map.find("name_by")) items.set_name_by(read_name(*name_by, core::name_by_bytes_max));
+  read_names_and_groups(map, items);
   if (const auto excluded = map.find("exclude")) {
     const bool has_combinations = foreach_key && !foreach_key->node.is_list();
     if (!has_combinations) refuse(*excluded, "applies only to a 'foreach' with several lists");

@@ -39,12 +39,13 @@ constexpr words<v1::ExitRule::Action, 5> exit_actions{{{"complete", v1::ExitRule
 constexpr words<v1::PlanEnd, 2> plan_ends{{{"completed", v1::PLAN_END_COMPLETED}, {"failed", v1::PLAN_END_FAILED}}};
 constexpr words<v1::OnLimit, 3> limit_ends{
     {{"fail", v1::ON_LIMIT_FAIL}, {"skip", v1::ON_LIMIT_SKIP}, {"complete", v1::ON_LIMIT_COMPLETE}}};
-constexpr words<v1::PlanParameter::Type, 6> types{{{"string", v1::PlanParameter::TYPE_STRING},
+constexpr words<v1::PlanParameter::Type, 7> types{{{"string", v1::PlanParameter::TYPE_STRING},
                                                    {"integer", v1::PlanParameter::TYPE_INTEGER},
                                                    {"number", v1::PlanParameter::TYPE_NUMBER},
                                                    {"boolean", v1::PlanParameter::TYPE_BOOLEAN},
                                                    {"list", v1::PlanParameter::TYPE_LIST},
-                                                   {"object", v1::PlanParameter::TYPE_OBJECT}}};
+                                                   {"object", v1::PlanParameter::TYPE_OBJECT},
+                                                   {"file", v1::PlanParameter::TYPE_OBJECT}}};
 
 template <class Value, std::size_t count>
 Value read_word(const field& where, const words<Value, count>& known) {

@@ -132,6 +132,8 @@ const key_names renamed_step_fields = {
     {".fan_out.exclude", {"exclude"}},
     {".fan_out.include", {"include"}},
     {".fan_out.name_by", {"name_by"}},
+    {".fan_out.group_by", {"group_by"}},
+    {".fan_out.order_by", {"order_by"}},
     {".fan_out.items_of", {"items_of"}},
     {".fan_out", {"foreach", "array"}},
     {".ends_plan", {"end_plan"}},

@@ -14,6 +14,7 @@
 #include "apps/hivectl/parameters/sheet_cells.hpp"
 #include "base/argument_limits.hpp"
 #include "base/file_tree.hpp"
+#include "base/utf8.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
@@ -41,6 +42,14 @@ bool is_used_as_file(const packed_plan& plan, const std::string& parameter) {
 
 plan_files::json reference_json(const std::string& tree, std::uint64_t bytes) {
   return {{"$file", tree}, {"bytes", bytes}};
+}
+
+/// Gives a reference the last name in `path`, unless JSON cannot hold that name or a schedule would evaluate it.
+void add_file_name(const std::filesystem::path& path, plan_files::json& reference) {
+  std::error_code unknown;
+  const std::filesystem::path whole = std::filesystem::absolute(path, unknown).lexically_normal();
+  const std::string name = (whole.has_filename() ? whole : whole.parent_path()).filename().string();
+  if (is_utf8(name) && name.find("${{") == std::string::npos) reference["name"] = name;
 }
 
 struct path_cell {
@@ -92,9 +101,13 @@ result<std::vector<path_cell>> take_path_cells(const v1::PlanParameter& paramete
 
 /// Hashing can take hours, so a missing file or an oversized list is reported first.
 result<void> resolve_file_columns(const v1::PlanParameter& parameter, const std::filesystem::path& folder,
-                                  const record_namer& name_of_record, local_files& files, plan_files::json& records) {
+                                  const record_namer& name_of_record, bool with_names, local_files& files,
+                                  plan_files::json& records) {
   const auto cells = take_path_cells(parameter, folder, name_of_record, records);
   if (!cells) return cells.failure();
+  for (const path_cell& cell : *cells) {
+    if (with_names) add_file_name(cell.path, *cell.value);
+  }
   if (plan_files::json_text(records).size() > plan_arguments_bytes_max) {
     return error{errc::invalid_argument,
                  "the " + std::to_string(records.size()) + " records of " + in_quotes(parameter.name()) +
@@ -106,7 +119,7 @@ result<void> resolve_file_columns(const v1::PlanParameter& parameter, const std:
     progress.show("reading file " + std::to_string(++number) + " of " + std::to_string(cells->size()));
     const auto file = files.add(cell.path);
     if (!file) return error{file.failure().code, cell.place + ": " + file.failure().message, {}};
-    *cell.value = reference_json(file->tree(), file->bytes());
+    cell.value->update(reference_json(file->tree(), file->bytes()));
   }
   return {};
 }
@@ -126,7 +139,7 @@ void escape_cell_templates(plan_files::json& record) {
 }
 
 result<void> resolve_sheet(const v1::PlanParameter& parameter, const std::filesystem::path& path, bool is_for_schedule,
-                           local_files& files, plan_files::json& value) {
+                           bool with_names, local_files& files, plan_files::json& value) {
   auto sheet = read_sample_sheet(path.string(), parameter);
   const std::string place = path.string() + ": ";
   if (!sheet) return error{sheet.failure().code, place + sheet.failure().message, {}};
@@ -136,7 +149,8 @@ result<void> resolve_sheet(const v1::PlanParameter& parameter, const std::filesy
   const auto line_of = [&](std::size_t i) { return place + "line " + std::to_string(sheet->lines[i]); };
   std::error_code unknown;  // a pipe has no folder
   const bool has_folder = is_regular_file(path, unknown) && path != "/dev/stdin";
-  auto resolved = resolve_file_columns(parameter, has_folder ? path.parent_path() : "", line_of, files, value);
+  auto resolved =
+      resolve_file_columns(parameter, has_folder ? path.parent_path() : "", line_of, with_names, files, value);
   if (is_for_schedule) std::for_each(value.begin(), value.end(), escape_cell_templates);
   return resolved;
 }
@@ -155,12 +169,13 @@ result<void> warn_of_path_as_text(const v1::PlanParameter& parameter, const std:
 
 result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& parameter, const value_origin& origin,
                                  local_files& files, plan_files::json& value) {
+  const bool with_names = plan.head().has_guarded_steps();
   if (value.is_array()) {
     const auto warnings = match_record_columns(parameter, value);
     if (!warnings) return warnings.failure();
     for (const std::string& line : *warnings) std::cerr << "warning: " << one_line(line) << "\n";
     const auto index_of = [&](std::size_t i) { return parameter.name() + "[" + std::to_string(i) + "]"; };
-    return resolve_file_columns(parameter, origin.folder, index_of, files, value);
+    return resolve_file_columns(parameter, origin.folder, index_of, with_names, files, value);
   }
   const std::string text = value.is_string() ? value.get<std::string>() : std::string{};
   if (!text.starts_with('@') || parameter.is_secret()) return {};
@@ -168,7 +183,8 @@ result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& par
   if (core::type_of(parameter) == v1::PlanParameter::TYPE_UNSPECIFIED && is_used_as_file(plan, parameter.name()))
     parameter.set_type(v1::PlanParameter::TYPE_OBJECT);
   const auto type = core::type_of(parameter);
-  if (type == v1::PlanParameter::TYPE_LIST) return resolve_sheet(parameter, path, origin.is_for_schedule, files, value);
+  if (type == v1::PlanParameter::TYPE_LIST)
+    return resolve_sheet(parameter, path, origin.is_for_schedule, with_names, files, value);
   if (type != v1::PlanParameter::TYPE_OBJECT) {
     std::error_code unknown;
     return exists(path, unknown) ? warn_of_path_as_text(parameter, text, plan.head().is_strict()) : result<void>{};
@@ -176,6 +192,7 @@ result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& par
   const auto file = files.add(path);
   if (!file) return file.failure();
   value = reference_json(file->tree(), file->bytes());
+  if (with_names) add_file_name(path, value);
   return {};
 }
 

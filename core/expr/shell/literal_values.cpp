@@ -53,6 +53,24 @@ bool shell_scanner::is_in_range(const command& in, shell_context context) const 
   return brace != std::string::npos && in.word[brace] == '{';
 }
 
+/// Whether several words, or none, can stand in the place of the current value.
+bool shell_scanner::is_whole_argument(const command& in, shell_context context) const {
+  constexpr std::string_view argument_ends = " \t\n;&|<>)";
+  const bool takes_words = in.position == operand::none || in.position == operand::array_element;
+  return context == shell_context::word_start && argument_ends.find(peek()) != std::string_view::npos && takes_words &&
+         in.redirected == target::none && !in.is_at_name() && !in.is_case_subject;
+}
+
+std::string shell_scanner::literal_words(const shell_value& value) {
+  std::string form;
+  for (const std::string& text : value.words) {
+    if (text.find(shell_hole) != std::string::npos || text.find('\x01') != std::string::npos)
+      refuse_literal(value, "because it has the control character 0x00 or 0x01; pass it through env");
+    form += (form.empty() ? "" : " ") + with_quoted_apostrophes(as_shell_text(text, shell_context::word));
+  }
+  return form;
+}
+
 void shell_scanner::place_literal(command& in, shell_value& value, shell_context context) {
   if (fill_.is_uncertain || (fill_.differs_in_dash && !fill_.is_bash))
     return refuse_literal(value, "after code that hive cannot follow; pass it through env");
@@ -76,6 +94,8 @@ void shell_scanner::place_literal(command& in, shell_value& value, shell_context
     return refuse_literal(value, "after <<-, which removes tabs; use <<");
   } else if (!is_integer && fill_.open_documents > (is_document ? 1U : 0U)) {
     return refuse_literal(value, "in a command inside a here-document; assign it to a variable first");
+  } else if (value.is_list && is_whole_argument(in, context)) {
+    form = literal_words(value);
   } else {
     form = literal_form(value, context);
   }

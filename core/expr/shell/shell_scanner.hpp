@@ -157,6 +157,8 @@ class shell_scanner {
   // literal_values.cpp: values of strict plans.
   void place_literal(command& in, shell_value& value, shell_context context);
   [[nodiscard]] bool is_in_range(const command& in, shell_context context) const;
+  [[nodiscard]] bool is_whole_argument(const command& in, shell_context context) const;
+  std::string literal_words(const shell_value& value);
   void end_name_before_value();
   void refuse_literal(const shell_value& value, std::string_view why);
 

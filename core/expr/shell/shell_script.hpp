@@ -3,6 +3,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.hpp"
 #include "core/expr/budget.hpp"
@@ -22,6 +23,10 @@ struct shell_value {
   bool is_command = false;   // it is part of a command's name
   bool may_expand = false;   // the shell would expand a `$NAME` in it
   std::string evaluator;     // a program that runs it as code, and that hive cannot protect it from; or empty
+
+  // For fill_literal_script():
+  bool is_list = false;  // as a whole unquoted argument, it is `words` instead of `text`
+  std::vector<std::string> words;
 };
 
 /// Replaces each NUL in `script` with the next of `values`; there must be as many. A value is pasted unchanged if it is

@@ -48,7 +48,7 @@ const std::vector<declared_fields>& key_declarations() {
       {"Label", inside, "key value"},
       {"FileInput", inside, "path"},
       {"FileInput", by_field, "file"},  // also a plan's local files
-      {"FileInput", indirect, "source"},
+      {"FileInput", indirect, "source keeps_name is_derived"},
       {"FileRef", inside, "tree"},
       {"FileRef", indirect, "bytes has_parts"},
       {"OutputSpec", inside, "name path is_optional is_glob"},
@@ -61,7 +61,7 @@ const std::vector<declared_fields>& key_declarations() {
       {"ScheduledTime", indirect, "fire_unix_ms"},
       {"ScheduledTime", outside, "schedule_id takes_turns"},
       {"FanOut", indirect, "items axes exclude include range_first range_last range_digits number_spellings"},
-      {"FanOut", indirect, "name_by items_of"},
+      {"FanOut", indirect, "name_by items_of group_by order_by"},
       {"FanOut", outside, "max_parallel max_failures max_failures_percent"},
 
       {"PlanStepSpec", inside, "needs on_exit"},
