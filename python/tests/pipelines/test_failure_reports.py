@@ -49,3 +49,31 @@ def test_items_that_dropped_out_of_the_outputs_are_named_also_if_they_are_reused
         assert ended.returncode == 0
         assert f"warning: a result is missing, because {FAILURE}\n" in ended.stderr
         assert ended.stderr.count("warning") == 1
+
+
+def test_a_failed_plan_writes_its_other_samples_and_moves_stale_results_aside(rig):
+    text = """
+        edition: 2027
+        params: {bad: none}
+        steps:
+          - name: sample
+            foreach: [x, y]
+            name_by: ${{ item }}
+            params: {id: "${{ item }}", bad: "${{ params.bad }}"}
+            plan:
+              steps:
+                - name: a
+                  run: test ${{ params.id }} != ${{ params.bad }} || exit 65; echo ${{ params.bad }} > o
+                  outputs: {o: o}
+              outputs: {o: steps.a.files.o}
+        outputs: {calls: steps.sample.files.o}
+        """
+    rig.submit(text, "--output-dir", "results")
+    failed = rig.try_submit(text, "-p", "bad=y", "--output-dir", "results", "-o", "json")
+    later = rig.try_ctl("plan", "outputs", json.loads(failed.stdout)["id"], "--output-dir", "later")
+    for ended, folder in ((failed, rig.folder / "results"), (later, rig.folder / "later")):
+        assert ended.returncode == 3
+        assert "a result is missing, because sample[y] failed" in ended.stderr
+        assert {path.parent.name: path.read_text() for path in folder.glob("calls/*/o")} == {"x": "y\n"}
+        assert (folder / "HIVE-OUT-OF-DATE.txt").exists()
+    assert (rig.folder / "results/.hive-outputs/earlier/1/calls/y/o").read_text() == "none\n"
