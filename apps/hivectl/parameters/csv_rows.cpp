@@ -38,6 +38,7 @@ class csv_row_parser {
   /// `text` has no line break. One within a quoted cell becomes LF, whatever the file has.
   bool feed(std::string_view text, std::size_t line) {
     if (is_complete_) {
+      if (is_lenient_) text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));  // an indented comment
       row_ = {line, text.starts_with('#'), {}};
       // A sheet has no zero bytes, so that character turns quoting off.
       csv_set_quote(&parser_, is_lenient_ && has_literal_quotes(text, separator_) ? 0 : CSV_QUOTE);

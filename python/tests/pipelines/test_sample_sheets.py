@@ -141,7 +141,7 @@ WRITTEN_BY = {
     "pandas": (",id,x\n0,A,1\n1,B,\n", "left out the first column"),
     "QIIME": ("id\tx\n#q2:types\tnumeric\nA\t1\n#C\t3\nB\t\n", "line 4: skipped as a comment"),
     "an editor": ('# the "new" ones\nid\tx\nA\t1\nB\n', "line 4: fewer cells than the header"),
-    "a commenter": ("id,x\n#cases\nA,1\n# C,3\nB,\n", "lines 2, 4: skipped as a comment"),
+    "a commenter": ("id,x\n  #cases\nA,1\n# C,3\nB,\n", "lines 2, 4: skipped as a comment"),
 }
 
 
