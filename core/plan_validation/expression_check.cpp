@@ -141,7 +141,8 @@ class expression_checker {
     if (!task.has_fan_out()) return;
     own_names_.insert(own_names_.end(), item_names.begin(), item_names.end());
     sources_.assign(task.fan_out().items_of().begin(), task.fan_out().items_of().end());
-    if (!task.fan_out().name_by().empty() || !sources_.empty()) own_names_.emplace_back("item_name");
+    const bool has_names = !task.fan_out().name_by().empty() || !task.fan_out().group_by().empty();
+    if (has_names || !sources_.empty()) own_names_.emplace_back("item_name");
   }
 
   result<void> check_fields(const v1::PlanStepSpec& step, position at) {

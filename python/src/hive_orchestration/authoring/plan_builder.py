@@ -159,6 +159,7 @@ class PlanBuilder:
 
         ``params``: the values of its parameters. A step among them stands for its result, and is needed. Strings can
         contain templates, such as ``"${{ item }}"`` with ``items=``. ``version``: of the definition; 0: the newest.
+        ``group_by`` names columns of the items, and runs the plan once for each group of rows, sorted by ``order_by``.
         """
         if isinstance(plan, str):
             sub_plan: Dict[str, Any] = {"definition": plan, "version": version}

@@ -47,9 +47,10 @@ RULE_KEYS = (
 )
 """What docs/use/plans.md calls ``if``, ``when`` and so on, as the API has it."""
 
+_GROUP_KEYS = ("group_by", "order_by")
 _NO_WORK_KEYS = ("wait", "ends_plan")
 
-STEP_KEYS = frozenset((*_NAMES, *_NEEDS, *_TYPES, *_SPEC_KEYS, *RULE_KEYS, "task"))
+STEP_KEYS = frozenset((*_NAMES, *_NEEDS, *_TYPES, *_SPEC_KEYS, *RULE_KEYS, *_GROUP_KEYS, "task"))
 
 
 class PlanSource(Protocol):
@@ -135,6 +136,11 @@ def _task(step: Mapping[str, Any], path: str) -> Mapping[str, Any]:
         failure._reword(field=f"{path}.{failure.field}")
         raise
     del spec["idempotency_key"]  # the plan has one
+    for key in _GROUP_KEYS:
+        if columns := step.get(key):
+            if "fan_out" not in spec:
+                raise InvalidArgumentError("only applies to arrays", field=f"{path}.{key}", next_step="also pass items")
+            spec["fan_out"][key] = [columns] if isinstance(columns, str) else list(columns)
     if step.get("has_templates"):
         for output in spec.get("outputs", ()):
             if "${{" in str(output.get("path")):

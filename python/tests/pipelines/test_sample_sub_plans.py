@@ -1,0 +1,132 @@
+"""A sub-plan for each sample: groups of rows, the names of files, and samples that fail."""
+
+import json
+from typing import Any
+
+import pytest
+from file_rig import Rig
+
+from hive_orchestration import Hive, InvalidArgumentError, PlanBuilder
+
+GROUPS = """
+params: {rows: {type: list}}
+steps: [{name: each, foreach: "${{ params.rows }}", wait: 1ms, %s}]
+result: steps.each.items
+"""
+
+SAMPLES = """
+edition: 2027
+params: {rows: {type: list, columns: {id: string, reads: file}}}
+steps:
+  - name: sample
+    foreach: ${{ params.rows }}
+    group_by: id
+    max_parallel: 1
+    params: {id: "${{ item_name }}", reads: "${{ item.rows.map(r, r.reads) }}"}
+    plan:
+      steps:
+        - name: align
+          run: cat ${{ params.reads }} > ${{ params.id }}.bam
+          outputs: {bam: "${{ params.id }}.bam"}
+        - name: call
+          needs: align
+          run: test ! -e "$RUNS-bad-"${{ params.id }} || exit 65; basename ${{ steps.align.files.bam }} >> $RUNS
+      outputs: {bam: steps.align.files.bam, raw: "params.reads[0]"}
+  - {name: early, run: touch early, outputs: {early: early}}
+  - {name: join, needs: sample, run: "cat ${{ steps.sample.files.bam }}/*/*.bam > all", outputs: {all: all}}
+outputs:
+  {bam: steps.sample.files.bam, raw: steps.sample.files.raw, all: steps.join.files.all, early: steps.early.files.early}
+"""
+
+
+def groups_of(rig: Rig, keys: str, rows: list[Any]) -> Any:
+    rig.write("values.json", json.dumps({"rows": rows}))
+    plan, _ = rig.run(GROUPS % keys, "--params-file", "values.json")
+    return json.loads(rig.ctl("task", "result", plan))
+
+
+def write_samples(rig: Rig, bad: str) -> list[str]:
+    for name in "wxyz":
+        rig.write(f"{name}.fq", name)
+    for name in bad:
+        rig.write(f"runs-bad-{name}", "")
+    rig.write("sheet.csv", "id,reads\n" + "".join(f"{name},{name}.fq\n" for name in "wxyz"))
+    return ["-p", "rows=@sheet.csv", "--output-dir", "results"]
+
+
+def results(rig: Rig) -> list[str]:
+    folder = rig.folder / "results"
+    paths = (path for path in folder.rglob("*") if path.is_file() and ".hive-outputs" not in path.parts)
+    return sorted(str(path.relative_to(folder)) for path in paths)
+
+
+def test_groups_and_their_rows_do_not_depend_on_the_order_of_the_sheet(bare_rig: Rig) -> None:
+    ten, other, two = {"id": "b", "lane": 10, "a": 1}, {"id": "a", "lane": 1, "a": 1}, {"id": "b", "lane": 2, "a": 2}
+    for rows in ([ten, other, two], [two, ten, other]):
+        for keys, ordered in (("group_by: id", [ten, two]), ("group_by: id, order_by: lane", [two, ten])):
+            assert groups_of(bare_rig, keys, rows) == [{"id": "a", "rows": [other]}, {"id": "b", "rows": ordered}]
+    assert groups_of(bare_rig, "group_by: id", []) == []
+    assert len(groups_of(bare_rig, "group_by: [id, lane], name_by: '${{ item.id }}-${{ item.lane }}'", rows)) == 3
+
+
+def test_thousands_of_rows_are_grouped_within_the_ordinary_work_limit(bare_rig: Rig) -> None:
+    groups = groups_of(bare_rig, "group_by: id", [{"id": n % 100, "n": n} for n in range(3000)])
+    assert [[row["n"] for row in group["rows"]] for group in groups] == [list(range(n, 3000, 100)) for n in range(100)]
+
+
+def test_mistakes_in_groups_are_named(bare_rig: Rig) -> None:
+    rows = 'rows=[{"sample": "a", "sex": "f"}, {"sample": "a", "sex": "m"}]'
+    for keys, message in {
+        "group_by: [sample, sex]": "the rows of 'a' differ in 'sex'",
+        "group_by: sampel": "has no column 'sampel'",
+        "group_by: sample, order_by: lane": "has no column 'lane'",
+        "group_by: sample, include: [1]": "the item at index 2 must be a record",
+        "group_by: rows": "rename that column",
+        "group_by: []": "must not be empty",
+        "group_by: '${{ item.sample }}'": "takes the names of columns",
+        "order_by: sex": "needs group_by",
+    }.items():
+        ended = bare_rig.try_submit(GROUPS % keys, "-p", rows, "--wait")
+        assert ended.returncode != 0
+        assert message in (ended.stdout + ended.stderr).replace('"', "'")
+    assert "not a range" in bare_rig.try_submit("steps: [{name: a, array: 1-2, group_by: id, argv: [date]}]").stderr
+
+
+@pytest.mark.parametrize(("policy", "remedy"), [("", ["retry"]), ("failure_policy: continue", ["rerun", "--failed"])])
+def test_the_other_samples_finish_before_the_plan_fails(rig: Rig, policy: str, remedy: list[str]) -> None:
+    ended = rig.try_submit(policy + SAMPLES, *write_samples(rig, bad="wy"))
+    assert ended.returncode == 3
+    assert "4 items: 2 failed (w, y)" in ended.stdout
+    assert rig.runs() == ["x.bam", "z.bam"]
+    assert results(rig) == ["HIVE-OUT-OF-DATE.txt", "bam/x/x.bam", "bam/z/z.bam", "raw/x/x.fq", "raw/z/z.fq"]
+
+    for name in "wy":
+        (rig.folder / f"runs-bad-{name}").unlink()
+    plan = next(word for word in rig.ctl("plan", *remedy, ended.stdout.split()[1]).split() if word.startswith("task-"))
+    rig.wait(plan)
+    rig.ctl("plan", "outputs", plan, "--output-dir", "results")
+    assert rig.runs() == ["w.bam", "y.bam"]
+    assert (rig.folder / "results/all").read_text() == "wxyz"
+    assert results(rig)[:2] == ["all", "bam/w/w.bam"]
+
+
+def test_a_written_fail_fast_stops_the_other_samples(rig: Rig) -> None:
+    assert rig.try_submit("failure_policy: fail_fast" + SAMPLES, *write_samples(rig, bad="w")).returncode == 3
+    assert rig.runs() == []
+    assert results(rig) == ["HIVE-OUT-OF-DATE.txt"]
+
+
+def test_an_apps_plan_groups_rows_and_goes_on_after_a_failure(rig: Rig) -> None:
+    inner = PlanBuilder(parameters=[{"name": "lanes"}])
+    code = "test ${{ params.lanes[0] }} != 0 || exit 65; echo ${{ params.lanes }} >> $RUNS"
+    inner.step("work", "process", {"argv": ["bash", "-c", code]}, has_templates=True)
+    rows = [{"id": "b", "lane": 2}, {"id": "a", "lane": 0}, {"id": "b", "lane": 1}]
+    plan = Hive("lab", edition=2027).plan()
+    lanes = {"lanes": "${{ item.rows.map(r, r.lane) }}"}
+    plan.sub_plan("sample", inner, lanes, items=rows, group_by="id", order_by=["lane"], max_parallel=1)
+    assert rig.wait(plan.submit(client=rig.nodes[0].client).plan_id)["sample"]["state"] == "failed"
+    assert rig.runs() == ["1 2"]
+
+    plan.sub_plan("single", inner, group_by="id")
+    with pytest.raises(InvalidArgumentError, match="only applies to arrays"):
+        plan.document()
