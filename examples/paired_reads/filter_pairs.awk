@@ -1,9 +1,9 @@
 # Reads two FASTQ files side by side, as `paste` prints them.
-# Writes the pairs without an unknown base to ${PREFIX}_R1.fastq and ${PREFIX}_R2.fastq.
+# Writes the pairs without an unknown base to R1.fastq and R2.fastq.
 BEGIN {
   FS = "\t"
   for (mate = 1; mate <= 2; mate++) {
-    path[mate] = ENVIRON["PREFIX"] "_R" mate ".fastq"
+    path[mate] = "R" mate ".fastq"
     printf "" > path[mate]
   }
 }

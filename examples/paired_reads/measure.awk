@@ -1,6 +1,11 @@
-# Prints the number of read pairs, and of G and C bases, in a sample's two FASTQ files.
+# Reads a reference in FASTA format, and then a sample's two FASTQ files.
+# Prints the number of read pairs, and the number of reads that occur in the reference.
+FILENAME == ARGV[1] {
+  if (!/^>/) reference = reference $0
+  next
+}
 FNR % 4 == 2 {
   reads++
-  gc_bases += gsub(/[GC]/, "")
+  if (index(reference, $0)) matching++
 }
-END { printf "%d\t%d\n", reads / 2, gc_bases }
+END { printf "%d\t%d\n", reads / 2, matching }

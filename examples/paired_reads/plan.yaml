@@ -1,46 +1,57 @@
-# Filters and measures the paired reads of each sample in a sheet. README.md shows how to run it.
+# Filters, merges and measures the paired reads of each sample in a sheet. README.md shows how to run it.
+edition: 2027
 name: paired_reads
-strict: true
 params:
   samples:
     type: list
     required: true
-    columns: {sample: string, group: string, r1: file, r2: file}
+    columns: {sample: string, group: string, lane: integer, r1: file, r2: file}
+  reference: {type: external, required: true}
 defaults:
   cache: true
 steps:
-  - name: filter
+  - name: sample
     foreach: ${{ params.samples }}
-    name_by: sample
-    files:
-      filter_pairs.awk: {local: filter_pairs.awk}
-      r1.fastq: ${{ item.r1 }}
-      r2.fastq: ${{ item.r2 }}
-    env:
-      PREFIX: reads/${{ item.sample }}
-    run: |
-      mkdir reads
-      paste r1.fastq r2.fastq | awk -f filter_pairs.awk
-    outputs: {reads: reads/}
+    group_by: [sample, group]
+    params:
+      id: ${{ item.sample }}
+      group: ${{ item.group }}
+      lanes: ${{ item.rows }}
+      reference: ${{ params.reference }}
+    plan:
+      steps:
+        - name: filter
+          foreach: ${{ params.lanes }}
+          name_by: lane
+          files: [{local: filter_pairs.awk}]
+          run: paste ${{ item.r1 }} ${{ item.r2 }} | awk -f filter_pairs.awk
+          outputs: {r1: R1.fastq, r2: R2.fastq}
 
-  - name: measure
-    items_of: filter
-    files:
-      measure.awk: {local: measure.awk}
-      reads: ${{ steps.filter.item.files.reads }}
-    run: |
-      printf '%s\t%s\t' ${{ item.sample }} ${{ item.group }} > row.tsv
-      awk -f measure.awk reads/*.fastq >> row.tsv
-    outputs: {row: row.tsv}
+        - name: merge
+          needs: filter
+          run: |
+            cat ${{ steps.filter.files.r1 }}/*/R1.fastq > ${{ params.id }}_R1.fastq
+            cat ${{ steps.filter.files.r2 }}/*/R2.fastq > ${{ params.id }}_R2.fastq
+          outputs:
+            reads: {glob: "*.fastq"}
+
+        - name: measure
+          needs: merge
+          files: [{local: measure.awk}]
+          run: |
+            printf '%s\t%s\t' ${{ params.id }} ${{ params.group }} > row.tsv
+            awk -f measure.awk ${{ params.reference }} ${{ steps.merge.files.reads }}/*.fastq >> row.tsv
+          outputs: {row: row.tsv}
+      outputs:
+        reads: ${{ steps.merge.files.reads }}
+        row: ${{ steps.measure.files.row }}
 
   - name: join
-    needs: measure
-    files:
-      rows: ${{ steps.measure.files.row }}
+    needs: sample
     run: |
-      printf 'sample\tgroup\tpairs\tgc_bases\n' > summary.tsv
-      cat rows/*/row.tsv >> summary.tsv
+      printf 'sample\tgroup\tpairs\tmatching_reads\n' > summary.tsv
+      cat ${{ steps.sample.files.row }}/*/row.tsv >> summary.tsv
     outputs: {summary: summary.tsv}
 outputs:
-  reads: ${{ steps.filter.files.reads }}
-  summary: ${{ steps.join.files.summary }}
+  reads: ${{ steps.sample.files.reads }}
+  summary.tsv: ${{ steps.join.files.summary }}

@@ -1,5 +1,6 @@
 """The pipeline in examples/paired_reads, on two workers."""
 
+import csv
 import os
 import subprocess
 import sys
@@ -10,18 +11,18 @@ from run_length import size
 from waiting_for import eventually
 
 EXAMPLE = Path(__file__).parents[3] / "examples/paired_reads"
-SAMPLES = int(os.environ.get("HIVE_EXAMPLE_SAMPLES", size(short="8", full="20")))
-NEW = f"S{SAMPLES + 1:03}"
+SAMPLES = int(os.environ.get("HIVE_EXAMPLE_SAMPLES", size(short="4", full="20")))
 
 
-def run_example(rig, count):
-    """Returns the steps and items that ran on a worker."""
-    subprocess.run([sys.executable, EXAMPLE / "make_samples.py", "data", str(count)], cwd=rig.folder, check=True)
+def run_example(rig):
+    """Returns the plan's own steps and items that ran on a worker."""
     client = rig.nodes[0].client
     earlier = {task.id for task in client.list_tasks(limit=sys.maxsize)}
-    options = ["-p", "samples=@data/sheet.csv", "--output-dir", "results"]
-    rig.ctl("plan", "submit", "--wait", EXAMPLE / "plan.yaml", *options, seconds=600)
-    return [task for task in client.list_tasks(limit=sys.maxsize) if task.worker_id and task.id not in earlier]
+    options = ["-p", "samples=@data/sheet.csv", "-p", "reference=data/reference.fa", "--output-dir", "results"]
+    rig.ctl("plan", "submit", EXAMPLE / "plan.yaml", *options, seconds=1200)
+    assert read_results(rig.folder / "results") == expected_results(rig.folder / "data")
+    ran = (task for task in client.list_tasks(limit=sys.maxsize) if task.worker_id and task.id not in earlier)
+    return [task for task in ran if task.step_name != "hive.inputs"]
 
 
 def read_records(path):
@@ -29,17 +30,20 @@ def read_records(path):
     return [lines[start : start + 4] for start in range(0, len(lines), 4)]
 
 
-def expected_results(data, count):
-    results = {"summary": "sample\tgroup\tpairs\tgc_bases\n"}
-    for number in range(1, count + 1):
-        sample = f"S{number:03}"
-        names = [f"{sample}_R1.fastq", f"{sample}_R2.fastq"]
-        pairs = zip(*(read_records(data / name) for name in names))
-        kept = [(first, second) for first, second in pairs if "N" not in first[1] + second[1]]
-        for mate, name in enumerate(names):
-            results[f"reads/{sample}/{name}"] = "".join(line for pair in kept for line in pair[mate])
-        gc_bases = sum(base in "GC" for pair in kept for record in pair for base in record[1])
-        results["summary"] += f"{sample}\t{'treated' if number % 2 else 'control'}\t{len(kept)}\t{gc_bases}\n"
+def expected_results(data):
+    reference = (data / "reference.fa").read_text()
+    rows = csv.DictReader((data / "sheet.csv").read_text().splitlines())
+    samples = {}
+    for row in sorted(rows, key=lambda row: (row["sample"], row["lane"])):
+        pairs = zip(read_records(data / row["r1"]), read_records(data / row["r2"]))
+        kept = samples.setdefault((row["sample"], row["group"]), [])
+        kept += [(first, second) for first, second in pairs if "N" not in first[1] + second[1]]
+    results = {"summary.tsv": "sample\tgroup\tpairs\tmatching_reads\n"}
+    for (sample, group), kept in samples.items():
+        for mate in (0, 1):
+            results[f"reads/{sample}/{sample}_R{mate + 1}.fastq"] = "".join("".join(pair[mate]) for pair in kept)
+        matching = sum(record[1].strip() in reference for pair in kept for record in pair)
+        results["summary.tsv"] += f"{sample}\t{group}\t{len(kept)}\t{matching}\n"
     return results
 
 
@@ -49,18 +53,24 @@ def read_results(folder):
 
 
 @pytest.mark.sized
-def test_a_new_first_sample_runs_only_its_own_items_and_the_join(rig):
+def test_a_new_lane_runs_only_its_sample_and_the_join_and_reordered_rows_run_nothing(rig):
     rig.start_worker()
     eventually(lambda: len(rig.nodes[0].client.get_active_workers()) == 2, "both workers have registered")
-    results = rig.folder / "results"
-    ran = run_example(rig, SAMPLES)
-    assert len(ran) == 2 * SAMPLES + 1
+    data = rig.folder / "data"
+    subprocess.run([sys.executable, EXAMPLE / "make_samples.py", data, str(SAMPLES)], check=True)
+    header, *rows = (data / "sheet.csv").read_text().splitlines()
+    ran = run_example(rig)
+    assert len(ran) == len(rows) + 2 * SAMPLES + 1
     assert len({task.worker_id for task in ran}) == 2
-    assert read_results(results) == expected_results(rig.folder / "data", SAMPLES)
-    written = {path: path.stat().st_mtime_ns for path in results.rglob("*.fastq")}
+    others = (path for path in (rig.folder / "results/reads").rglob("*.fastq") if path.parent.name != "S001")
+    written = {path: path.stat().st_mtime_ns for path in others}
 
-    ran = run_example(rig, SAMPLES + 1)
-    assert (rig.folder / "data/sheet.csv").read_text().splitlines()[1].startswith(f"{NEW},")
-    assert sorted(task.step_name for task in ran) == [f"filter[{NEW}]", "join", f"measure[{NEW}]"]
-    assert read_results(results) == expected_results(rig.folder / "data", SAMPLES + 1)
+    for mate in ("R1", "R2"):
+        rig.write(f"data/new_{mate}.fastq", "@read\nACGT\n+\nIIII\n")
+    rows.append("S001,treated,2,new_R1.fastq,new_R2.fastq")
+    rig.write("data/sheet.csv", "\n".join([header, *rows]))
+    assert sorted(task.step_name for task in run_example(rig)) == ["filter[2]", "join", "measure", "merge"]
+
+    rig.write("data/sheet.csv", "\n".join([header, *reversed(rows)]))
+    assert run_example(rig) == []
     assert {path: path.stat().st_mtime_ns for path in written} == written
