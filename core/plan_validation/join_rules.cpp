@@ -49,7 +49,7 @@ result<void> check_joins(const plan_graph& graph) {
       return invalid("steps" + index_path(at) + ".needs",
                      "step " + in_quotes(step.name()) + " would also run if " + in_quotes(graph.steps.name(skipped)) +
                          " is skipped; set 'when' ('trigger' in code) to all_completed to prevent that, or to "
-                         "completed to allow it");
+                         "completed to let it run without any need that is skipped, even an approval");
     }
     causes[at] = skip_cause_of(step, at, of_needs);
   }

@@ -22,7 +22,8 @@ steps:
     run: exit 1
     retry: {max_attempts: 1}
   - name: ask
-    needs: [build, publish_docs, lint]    # runs if one branch was taken
+    needs: [build, publish_docs, lint]
+    when: completed                       # also runs if publish_docs was passed over
     wait: {approval: {prompt: "Ship it?"}, timeout: 24h, on_timeout: skip}
   - name: ship
     needs: ask

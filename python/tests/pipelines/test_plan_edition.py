@@ -24,7 +24,7 @@ FLAGS = dict.fromkeys(("is_strict", "has_guarded_steps", "has_hermetic_cache"), 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory):
     with Server() as node, Rig([node], tmp_path_factory.mktemp("edition")) as made:
-        made.start_worker()
+        made.start_worker("--queue", "default")
         yield made
         made.check_tables()
 
@@ -239,14 +239,14 @@ def test_the_edition_holds_however_the_plan_is_started(shared):
         eventually(lambda: (runs := shared.folder / "runs").exists() and runs.read_text(), "the step runs")
         (plan,) = shared.runs()
         shared.wait(plan)
-        assert shared.json("plan", "status", plan)["plan"]["spec"].items() >= FLAGS.items()
+        assert shared.json("plan", "status", plan)["spec"].items() >= FLAGS.items()
         return plan
 
     assert "detail" not in post(shared, "plan_files", {"file": {"text": path.read_text()}})
     shared.ctl("plan", "rerun", check_run(), "--from", "a")
     check_run()
     shared.ctl("plan", "define", path)
-    shared.ctl("plan", "start", "test")
+    shared.ctl("plan", "run", "test")
     check_run()
     shared.ctl("schedule", "create", "yearly", "--cron", "@yearly", "--plan", path)
     shared.ctl("schedule", "trigger", "yearly")
@@ -260,11 +260,11 @@ def test_a_rerun_that_adds_the_edition_repeats_its_commands(shared):
     assert "unbound variable" in ended.stdout + ended.stderr
 
 
-def test_a_command_waits_for_a_worker_with_the_feature(shared):
-    spec = {"name": "old", "slots": 1, "queues": ["old"], "features": ["background_wait"], "supports_files": True}
-    assert "detail" not in post(shared, "workers", spec)
-    plan = shared.submit(EDITION + listed(a={"run": "true", "queue": "old"}))
-    assert "'guarded_steps', from release 1.3.0" in shared.explain(plan, "a")
+def test_a_command_waits_for_a_worker_with_the_feature(bare_rig):
+    spec = {"name": "old", "slots": 1, "features": ["background_wait"], "supports_files": True}
+    assert "detail" not in post(bare_rig, "workers", spec)
+    plan = bare_rig.submit(EDITION + listed(a={"run": "true"}))
+    assert "'guarded_steps', from release 1.3.0" in bare_rig.explain(plan, "a")
 
 
 def test_the_plan_of_an_app_has_the_edition_and_passes_it_on(shared):
