@@ -8,6 +8,7 @@ import urllib.error
 import urllib.request
 
 import pytest
+from cluster import Cluster
 from file_rig import Rig, program
 from waiting_for import eventually
 
@@ -102,6 +103,24 @@ def test_each_item_and_attempt_has_an_empty_folder_unless_it_sets_cwd(shared, tm
     assert len(folders) == 4
     assert not any(map(os.path.exists, folders))
     assert (tmp_path / "kept").exists()
+
+
+@pytest.mark.long
+def test_the_rules_outlast_a_killed_worker_and_a_failover(tmp_path):
+    run = 'test ! -e scratch; pwd > scratch; cp scratch "$RUNS"; test "$HIVE_ATTEMPT" = 2 || tail -f scratch'
+    later = {"needs": "a", "run": UNSET + " ${{ 1 }}", "retry": {"max_attempts": 1}}
+    with Cluster({}) as cluster, Rig(cluster.nodes, tmp_path) as rig:
+        worker = rig.start_worker()
+        plan = rig.submit(EDITION + listed(a={"run": run}, later=later))
+        eventually(lambda: (runs := tmp_path / "runs").exists() and runs.read_text(), "the step runs")
+        (folder,) = rig.runs()
+        worker.kill()
+        eventually(lambda: not os.path.exists(folder), "the attempt's folder is removed")
+        cluster.kill_leader()
+        rig.start_worker()
+        steps = rig.wait(plan)
+        assert steps["a"]["state"] == "completed"
+        assert "unbound variable" in steps["later"]["reason_text"]
 
 
 def test_only_a_step_that_opens_cut_output_fails(shared):
@@ -247,6 +266,9 @@ def test_the_edition_holds_however_the_plan_is_started(shared):
     check_run()
     shared.ctl("plan", "define", path)
     shared.ctl("plan", "run", "test")
+    check_run()
+    shared.ctl("apply", "-f", shared.write("applied.yaml", path.read_text().replace("name: test", "name: applied")))
+    shared.ctl("plan", "run", "applied")
     check_run()
     shared.ctl("schedule", "create", "yearly", "--cron", "@yearly", "--plan", path)
     shared.ctl("schedule", "trigger", "yearly")
