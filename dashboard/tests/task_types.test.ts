@@ -54,9 +54,9 @@ async function override(path: string, fields: object): Promise<void> {
 }
 
 test("all four regressions are on the first screen, and no healthy type needs attention", async () => {
-  await finding(broken.failing).getByText(/failed 100% of its attempts in the last .+ \(before v2: 0%\). 6 tasks failed for good/).waitFor();
-  await finding(broken.flaky).getByText(/failed 67% of its attempts in the last .+ \(before v2: 0%\)/).waitFor();
-  await finding(broken.slower).getByText(/took [\d.]+ m?s in the last .+ \(before v2: [\d.]+ m?s\)/).waitFor();
+  await finding(broken.failing).getByText(/failed 100% of its attempts in the last .+ \(on v1: 0%\). 6 tasks failed for good/).waitFor();
+  await finding(broken.flaky).getByText(/failed 67% of its attempts in the last .+ \(on v1: 0%\)/).waitFor();
+  await finding(broken.slower).getByText(/took [\d.]+ m?s in the last .+ \(on v1: [\d.]+ m?s\)/).waitFor();
   await finding(broken.retrying).getByText("6 tasks are waiting for a retry.").waitFor();
   for (const [type, error] of Object.entries(errors)) await finding(type).getByText(error).waitFor();
   await finding(broken.flaky).getByText("Last failed").waitFor();
@@ -158,6 +158,17 @@ test("the page of a type without versions names the slower percentile and both p
   await show(`/types/${broken.slower}`);
   await page.getByText(/had a p95 of .+ in the last 3 h \(20 h ago: /).waitFor();
   expect(await link("Show more").getAttribute("href")).toContain("finished_after=4h");
+});
+
+test("after a rollback, the baseline is named by its own version", async () => {
+  const [stats] = (await system.node.api<GetTypeStatsResponse>("GET", `/type-stats?type=${broken.slower}`)).types;
+  const at = (hour: number) => `2020-01-01T0${hour}:00:00Z`;
+  const versions = ["v1", "v2", "v3", "v2"].map((version, index) => ({ version, first_seen_at: at(index + 1) }));
+  for (const [hour, name] of [[0, "before v2"], [1, "on v1"], [3, "on v3"]] as const) {
+    await override("/type-stats", { types: [{ ...stats, versions, previous: { ...stats.previous, begin_at: at(hour) } }] });
+    await show(`/types/${broken.slower}`);
+    await page.getByText(`“Was” is the figure ${name}.`).waitFor();
+  }
 });
 
 test("a type that hangs comes first, and leads to its running tasks", async () => {

@@ -83,7 +83,7 @@ def test_a_bad_deployment_shows_in_the_api_and_in_top_and_after_a_restart():
         deploy_a_bug(node)
         check_the_bug_shows(node)
         row = r"mail +\d+/\w+ +100% .* - +-  FAILING  5 retrying  failed .+ ago  \(last .+\)"
-        assert re.search(rf"\n{row}\n  before v2 .* 0% ", hivectl(node, "top"))
+        assert re.search(rf"\n{row}\n  on v1 .* 0% ", hivectl(node, "top"))
         node.stop()
         check_the_bug_shows(node.start())
 

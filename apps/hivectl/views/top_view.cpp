@@ -81,6 +81,17 @@ std::string describe_node(const top_facts& facts) {
   return text + "  up " + format_duration_ms(facts.status.uptime_ms());
 }
 
+/// Names the baseline's own version if it has one, because "before v2" is ambiguous after a rollback to v2.
+std::string describe_baseline(const v1::TypeStats& type, std::int64_t now_unix_ms) {
+  const std::int64_t begin = type.previous().begin_unix_ms();
+  if (type.since_version().empty()) return format_duration_ms(now_unix_ms - begin) + " ago";
+  const auto& marks = type.versions();
+  const auto next = std::find_if(marks.begin(), marks.end(),
+                                 [begin](const v1::VersionMark& one) { return one.first_seen_unix_ms() > begin; });
+  const bool has_one_version = next != marks.begin() && next != marks.end() && next->version() == type.since_version();
+  return has_one_version ? "on " + (next - 1)->version() : "before " + type.since_version();
+}
+
 std::string describe_slots(const v1::StatusResponse& status) {
   if (status.role() != "leader" && status.role() != "standalone") return "known only to the leader";
   const double share =
@@ -193,9 +204,7 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
     const bool has_baseline = type->previous().covered_ms() != 0;
     made.rows.push_back(has_baseline ? row : row + "  no baseline yet");
     if (!has_baseline) continue;
-    const std::string age = format_duration_ms(stats.now_unix_ms() - type->previous().begin_unix_ms());
-    const std::string when = type->since_version().empty() ? age + " ago" : "before " + type->since_version();
-    made.rows.push_back(describe_figures("  " + when, type->previous()));
+    made.rows.push_back(describe_figures("  " + describe_baseline(*type, stats.now_unix_ms()), type->previous()));
   }
   if (stats.untracked_attempts() != 0)
     made.rows.push_back("attempts of other types: " + std::to_string(stats.untracked_attempts()));

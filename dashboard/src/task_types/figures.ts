@@ -76,8 +76,10 @@ function roughly(ms: number): string {
 /** The time that a type's current figures cover: "last 15 m". */
 export const periodOf = ({ current }: TypeStats): string => `last ${roughly(current.covered_ms)}`;
 
-/** The time that they are compared with: "before v2" or "5 h ago". */
-export function baselineOf({ current, previous, since_version }: TypeStats): string {
+/** The time that they are compared with: "on v1", "5 h ago", or "before v2" if it had no single version. */
+export function baselineOf({ current, previous, since_version, versions }: TypeStats): string {
+  const next = versions.findIndex((one) => Date.parse(one.first_seen_at) > Date.parse(previous.begin_at));
+  if (next > 0 && versions[next].version === since_version) return `on ${versions[next - 1].version}`;
   if (since_version) return `before ${since_version}`;
   return `${roughly(Date.parse(current.begin_at) + current.covered_ms - Date.parse(previous.begin_at))} ago`;
 }

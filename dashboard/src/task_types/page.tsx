@@ -79,7 +79,7 @@ function History({ query: { data, problem } }: { query: Query<GetTypeStatsRespon
       </ul>
       {stats.current.covered_ms > 0 && (
         <p class="quiet note">
-          These figures cover the {periodOf(stats)}. {stats.previous.covered_ms > 0 ? `“Was” is from ${baselineOf(stats)}.` : "There is no baseline yet, so a slowdown is not marked."}
+          These figures cover the {periodOf(stats)}. {stats.previous.covered_ms > 0 ? `“Was” is the figure ${baselineOf(stats)}.` : "There is no baseline yet, so a slowdown is not marked."}
         </p>
       )}
       <TypeCharts stats={stats} now={data.now_at} />
