@@ -2,6 +2,7 @@
 import type { Browser, Locator, Page, Route } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { GetTypeStatsResponse } from "../src/api/schema_types";
+import type { Status } from "../src/api/types";
 import { launch, open } from "./browser";
 import { broken, deploy, errors, healthy, tasksPerType } from "./deployment_example";
 import { checkLooks } from "./looks";
@@ -195,6 +196,17 @@ test("many failing types do not hide a slower one", async () => {
   await show("/");
   await link("All 9 affected types").waitFor();
   await finding(broken.slower).waitFor();
+});
+
+test("a total that spans a restart is marked as partial", async () => {
+  const { activity, now_at } = await system.node.api<Status>("GET", "/status?activity_periods=1");
+  const begin_at = new Date(Date.parse(now_at) - 3_000_000).toISOString();
+  for (const [uptime_ms, isPartial] of [[60_000, true], [7_200_000, false]] as const) {
+    await override("/status", { uptime_ms, activity: [{ ...activity[0], begin_at }] });
+    await show("/?range=1h");
+    const heading = await page.getByRole("heading", { name: "Throughput" }).textContent();
+    expect(heading?.includes("may be partial")).toBe(isPartial);
+  }
 });
 
 test("the overview works while an older leader refuses the figures", async () => {

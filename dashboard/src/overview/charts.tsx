@@ -26,6 +26,8 @@ function Lines({ periods, range, status }: { periods: Activity[]; range: Range; 
   const firstLive = Date.parse(activity.peek()[0]?.begin_at ?? status.now_at);
   const started = booted < first + range.period_ms ? Math.min(booted, firstLive) : first;
   const begin = end - range.periods * range.period_ms;
+  // A crash loses the counts since the last save, and a member may have missed the time that it was away.
+  const spansRestart = booted > Math.max(begin, started + ranges[0].period_ms);
   const { times, rates, waits } = useMemo(() => {
     const begins = periods.map((one) => Date.parse(one.begin_at));
     // The node has seen only a part of its first period and of the newest one.
@@ -51,7 +53,7 @@ function Lines({ periods, range, status }: { periods: Activity[]; range: Range; 
       <div class="charts">
         <section>
           <h3>
-            Throughput <small class="quiet">{totals}</small>
+            Throughput <small class="quiet">{totals}{spansRestart && " (may be partial: this node has restarted)"}</small>
           </h3>
           <Chart times={times} lines={rates} span={span} unit={perSecond} least={0.1} summary={`Throughput in the last ${range.name}: ${totals}`} />
           <p class="quiet note">{plural(submissions, "submission")}. An array is submitted once, but each item completes or fails.</p>
