@@ -292,6 +292,16 @@ def test_a_worker_with_a_scope_pauses_and_resumes_too(client, logged, monkeypatc
     assert not client.get_schedule("shop.clean").is_paused
 
 
+def test_a_switched_off_schedule_outside_the_scope_gives_a_warning(client, caplog, monkeypatch):
+    run_once(app_with(cron=OLD, queue="old"))
+    monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", client.create_token("scoped", "submitter", queues=["new"]).secret)
+    run_once(app_with(cron=None, queue="new"))
+    assert caplog.text.count("may still be active name=shop.clean") == 1
+    client.delete_schedule("shop.clean")
+    run_once(app_with(cron=None, queue="new"))
+    assert caplog.text.count("may still be active") == 1
+
+
 @pytest.mark.parametrize("overtaken", ["pause", "resume"])
 def test_an_operators_pause_between_the_read_and_the_write_stays(client, monkeypatch, caplog, overtaken):
     build = reconciler.change

@@ -128,9 +128,12 @@ def declarations_of(functions: Collection[Function], app: str, project: str = ""
 
 def schedule_name(function: Function, app: str) -> str:
     """The name of the function's schedule; empty if it declares none."""
-    if function.schedule is None:
-        return ""
-    name = function.schedule.name or function._name
+    return "" if function.schedule is None else full_name(function, function.schedule.name, app)
+
+
+def full_name(function: Function, chosen_name: str | None, app: str) -> str:
+    """The name under which a schedule of the function is stored."""
+    name = chosen_name or function._name
     app = function._app.name if function._app else app
     return f"{app}.{name}" if app else name
 

@@ -14,7 +14,7 @@ from ...errors import DeadlineExceededError, HiveError, NotLeaderError, Permissi
 from ..options import WorkerOptions
 from .declarations import Function, declarations_of, labels_of
 from .reconciler import Reconciler
-from .removed import is_removed, may_pause
+from .removed import is_removed, may_pause, switched_off_names
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -60,6 +60,7 @@ class ScheduleKeeper:
             functools.partial(may_pause, functions=functions),
         )
         self._of_apps = [one for one in self._declarations if functions[one.mark.task_type].durable.has_edition]
+        self._switched_off = switched_off_names(functions, options.app)
         self._is_ending = is_ending
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._keep, name="hive-schedules", daemon=True)
@@ -123,7 +124,7 @@ class ScheduleKeeper:
             if self._is_ending():
                 return False
             self._reconciler.reconcile(declaration)
-        return self._reconciler.retire_removed(self._declarations) or bool(self._declarations)
+        return self._reconciler.retire_removed(self._declarations, self._switched_off) or bool(self._declarations)
 
     def _log_failure(self, failure: Exception) -> None:
         advice = "it keeps trying"

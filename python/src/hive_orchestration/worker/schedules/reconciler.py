@@ -94,14 +94,25 @@ class Reconciler:
                     details += "; the submitter token must cover its type and queue, and after a move also the old ones"
                 self._log_once(logging.ERROR, "the node refuses a declared schedule", name, details)
 
-    def retire_removed(self, declarations: Sequence[Declaration]) -> bool:
+    def retire_removed(self, declarations: Sequence[Declaration], switched_off: Sequence[str]) -> bool:
         """Pauses schedules that have left the code, or warns of them. Returns whether some need another look later."""
         if self._removed is None:
             names = {one.mark.name for one in declarations}
             marks = (Mark.of(one.spec) for one in self._client.list_schedules(limit=sys.maxsize))
+            for name in switched_off:
+                self._warn_if_outside_scope(name)
             self._removed = [mark for mark in marks if mark and mark.name not in names and self._is_removed(mark)]
         self._removed = [mark for mark in self._removed if self._retire(mark.name)]
         return bool(self._removed)
+
+    def _warn_if_outside_scope(self, name: str) -> None:
+        """The list leaves out such a schedule."""
+        try:
+            with suppress(InvalidArgumentError):  # not every task type is a valid name
+                self._read(name)
+        except PermissionDeniedError:
+            details = f"the token's scope lacks it; if it is yours, run: hivectl schedule delete {shlex.quote(name)}"
+            self._log_once(logging.WARNING, "a switched-off schedule may still be active", name, details)
 
     def _retire(self, name: str) -> bool:
         """Returns whether to look again: an old worker may resume the schedule, or old nodes may be upgraded."""

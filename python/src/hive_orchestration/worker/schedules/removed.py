@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 from ...authoring.tasks import TaskFunction
 from ..options import WorkerOptions
-from .declarations import Function, Mark, module_name, schedule_name
+from .declarations import Function, Mark, full_name, module_name, schedule_name
 
 
 def is_removed(mark: Mark, functions: Mapping[str, Function], options: WorkerOptions) -> bool:
@@ -41,8 +41,21 @@ def may_pause(mark: Mark, functions: Mapping[str, Function]) -> bool:
     own = functions.get(mark.task_type)
     if own is None and not mark.app:
         return False  # only a module's name ties it to this program, and unrelated projects share such names
-    is_switched_off = own is not None and own.schedule is None and bool(own._own_options.keys() & {"cron", "every"})
+    is_switched_off = own is not None and _is_switched_off(own)
     return is_switched_off or any(function.durable.has_edition for function in functions.values())
+
+
+def switched_off_names(functions: Mapping[str, Function], app: str) -> list[str]:
+    """The names of the schedules that ``cron=None`` or ``every=None`` has switched off."""
+    names = []
+    for function in filter(_is_switched_off, functions.values()):
+        settings = function._own_options.get("schedule")  # unchecked while the schedule is off
+        names.append(full_name(function, settings.get("name") if isinstance(settings, Mapping) else None, app))
+    return names
+
+
+def _is_switched_off(function: Function) -> bool:
+    return function.schedule is None and bool(function._own_options.keys() & {"cron", "every"})
 
 
 def _is_missing(module: str) -> bool:
