@@ -14,6 +14,7 @@ interface Rule {
 
 const MESSAGES: Record<string, Record<string, Rule>> = SPEC_RULES;
 const MAP_KEY: Rule = { type: "name", min: 1, max: 128 };
+const SIZE_ADVICE = "store the data in your database, and pass its id; a higher limit on the node does not apply here";
 const ASCII_CONTROL = /[^ -~\u0080-\uffff]/;
 
 /** Throws `invalid_argument`, which names the field as a node does. */
@@ -44,7 +45,7 @@ function check(value: unknown, rule: Rule, field: string): void {
   const { type, choices, items } = rule;
   if (type === "json") {
     const size = value instanceof Uint8Array ? value.length : jsonBytes(value);
-    checkSize(size, " bytes", rule, field, "store the data elsewhere, and pass its id");
+    checkSize(size, " bytes", rule, field, SIZE_ADVICE);
   } else if (type === "boolean") {
     demand(typeof value === "boolean", "true or false");
   } else if (type === "integer") {

@@ -16,6 +16,7 @@ from .spec_rules import SPEC_RULES
 Rule = Mapping[str, Any]
 
 _MAP_KEY: Rule = {"type": "name", "min": 1, "max": 128}
+_SIZE_ADVICE = "store the data in your database, and pass its id; a higher limit on the node does not apply here"
 _CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f]")
 
 
@@ -43,7 +44,7 @@ def _check(value: Any, rule: Rule, field: str) -> None:
     kind = rule["type"]
     if kind == "json":
         size = len(value if isinstance(value, bytes) else encode(value))
-        _check_size(size, " bytes", rule, field, "store the data elsewhere, and pass its id")
+        _check_size(size, " bytes", rule, field, _SIZE_ADVICE)
     elif kind == "boolean":
         require(isinstance(value, bool), "True or False")
     elif kind == "integer":
