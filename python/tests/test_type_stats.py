@@ -309,8 +309,8 @@ def test_an_attempt_that_hangs_marks_its_type_until_it_ends(node, api):
     worker.report(started={})
     eventually(lambda: stats_of(node, "stuck", (6, 5, 0, 5))["hanging"] == 1, "the attempt hangs")
     assert re.search(r"\nstuck .* 1 HANGING for up to \d", hivectl(node, "top"))
-    worker.report(returned={})
-    assert stats_of(node, "stuck", (6, 5, 0, 5))["hanging"] == 0
+    worker.report(completed={})
+    assert stats_of(node, "stuck", (6, 6, 0, 6))["hanging"] == 0
 
 
 def test_top_lists_the_tasks_that_fit_no_worker(node, api):
