@@ -144,6 +144,7 @@ class plan_reader {
     const auto items = read_items(steps);
     for (std::size_t i = 0; !late_defaults_ && i < items.size(); ++i) add_step(i, items[i].node);
     read_params(map, head);
+    for (v1::PlanParameter& parameter : *head.mutable_parameters()) files_.locate_default(parameter);
     if (const auto result = map.find("result")) head.set_result(read_expression(*result));
     if (const auto outputs = map.find_filled("outputs")) {
       for (const auto& [name, value] : read_entries(*outputs)) {
@@ -237,6 +238,7 @@ class plan_reader {
   void add(const field& where, bool is_finally) {
     const local_file_finder find = [this](const std::string& path) { return files_.find_local(path); };
     v1::PlanStepSpec step = read_step(where, defaults_, find, is_finally);
+    files_.locate_inputs(*step.mutable_task());
     if (!ignores_interpreter_ && defaults_.process.contains("interpreter") &&
         map_reader{where, step_keys()}.find("run"))
       ignores_interpreter_ = plan_.size();

@@ -4,7 +4,10 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/external_inputs.hpp"
+#include "core/plan_validation/fingerprint_step.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
+#include "plan_files/yaml/yaml_json.hpp"
 
 namespace hive::plan_files {
 
@@ -26,6 +29,29 @@ result<v1::FileRef> included_files::find_local(const std::string& written) const
                  {}};
   }
   return find_((std::filesystem::path{folder_} / std::filesystem::path{open_.back()}.parent_path() / written).string());
+}
+
+std::string included_files::locate(const std::string& written) const {
+  const auto folder = std::filesystem::path{folder_} / std::filesystem::path{open_.back()}.parent_path();
+  return find_ ? absolute_location(folder.string(), written) : written;
+}
+
+void included_files::locate_inputs(v1::TaskSpec& task) const {
+  for (v1::FileInput& input : *task.mutable_input_files()) input.set_external(locate(input.external()));
+}
+
+void included_files::locate_default(v1::PlanParameter& parameter) const {
+  auto value = core::has_external_values(parameter) ? read_exact_json(parameter.default_value()) : std::nullopt;
+  if (!value) return;
+  if (value->is_string()) *value = locate(value->get<std::string>());
+  for (const v1::ParameterColumn& column : parameter.columns()) {
+    if (column.external() == v1::FINGERPRINT_UNSPECIFIED) continue;
+    for (auto& record : *value) {
+      const auto cell = record.find(column.name());
+      if (cell != record.end() && cell->is_string()) *cell = locate(cell->get<std::string>());
+    }
+  }
+  parameter.set_default_value(json_text(*value));
 }
 
 result<const v1::PlanDocument*> included_files::load(const std::string& path, const parser& parse) {

@@ -29,6 +29,11 @@ class included_files {
   /// The reference to an input that the file being read names as `{local: PATH}`.
   [[nodiscard]] result<v1::FileRef> find_local(const std::string& written) const;
 
+  /// Makes the paths of external inputs absolute, from the folder of the file being read. A plan that is sent as text
+  /// has no folder, so its paths stay as they are.
+  void locate_inputs(v1::TaskSpec& task) const;
+  void locate_default(v1::PlanParameter& parameter) const;
+
   /// The path from the outermost file's folder to a file that the file being read names.
   [[nodiscard]] std::string path_of(const std::string& written) const;
 
@@ -39,6 +44,8 @@ class included_files {
   void move_into(v1::PlanDocument& head);
 
  private:
+  [[nodiscard]] std::string locate(const std::string& written) const;
+
   std::string folder_;  // of the outermost file, for messages
   const include_reader& read_;
   const local_file_finder& find_;

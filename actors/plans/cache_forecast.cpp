@@ -45,6 +45,8 @@ class forecast_reader {
       return foreseen(StepForecast::OUTCOME_RUN,
                       core::in_quotes(need) + " runs first, and the step does not refer to its files or values");
     }
+    if (plan_.steps.front().step().takes_fingerprints() && status_of(0).state() != v1::TASK_STATE_COMPLETED)
+      return foreseen(StepForecast::OUTCOME_UNKNOWN, "a dry run does not check the plan's external inputs");
     if (is_skipped || status.unmet_needs() != 0) return behind_needs(step);
     if (status.array_id() != 0 || status.sub_plan().plan_id() != 0) return of_parts(index, status);
     return of_lookup(status);

@@ -21,11 +21,13 @@
 #include "apps/executor/workplace.hpp"
 #include "apps/hive-worker/background_processes.hpp"
 #include "apps/hive-worker/failed_folders.hpp"
+#include "apps/hive-worker/input_checks.hpp"
 #include "apps/hive-worker/memory_limit.hpp"
 #include "apps/hive-worker/output_log.hpp"
 #include "apps/hive-worker/task_files.hpp"
 #include "apps/hive-worker/worker_name.hpp"
 #include "base/duration.hpp"
+#include "base/external_inputs.hpp"
 #include "base/file_limit.hpp"
 #include "base/resources.hpp"
 #include "base/trace_context.hpp"
@@ -399,7 +401,11 @@ int run(const worker_arguments& arguments) {
                          &**connection,
                          &failed,
                          *gpus};
-  process_worker.on("process", [&](task_context& task) { return execute(task, **place, how); });
+  process_worker.on("process", [&](task_context& task) {
+    if (task.spec().content_type() == input_list_type) return apps::take_fingerprints(task);
+    apps::warn_of_undeclared_file(task);
+    return apps::with_checked_inputs(task, execute(task, **place, how));
+  });
   const std::jthread announcer{[&](const std::stop_token& stop) { announce_connection(**connection, who, stop); }};
   if (const auto ended = process_worker.run(); !ended) return fail(ended.failure());
   std::cerr << "hive-worker: stopped\n";

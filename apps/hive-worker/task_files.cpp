@@ -117,6 +117,23 @@ result<void> task_files::note_input_paths(const v1::FileInput& input) {
   return files_.for_each_part(input.file().tree(), note_part, options_for("fetching " + input.path()));
 }
 
+std::optional<task_outcome> task_files::link_external_inputs() {
+  for (const v1::FileInput& input : task_.spec().input_files()) {
+    if (input.external().empty()) continue;
+    const std::string name = "input '" + input.path() + "': ";
+    if (!is_own_folder_)
+      return task_failure{
+          name + "a step with `cwd` gets no links; write the external input in its command", false, {}, {}};
+    const std::filesystem::path link = folder_ / input.path();
+    std::error_code failure;
+    std::filesystem::create_directories(link.parent_path(), failure);
+    if (!failure) std::filesystem::create_symlink(input.external(), link, failure);
+    if (failure) return task_failure{name + "cannot create the link: " + failure.message(), true, {}, {}};
+    input_paths_.insert(input.path());
+  }
+  return std::nullopt;
+}
+
 std::optional<task_outcome> task_files::stage_inputs(client& node) {
   std::error_code failure;
   if (is_own_folder_) std::filesystem::create_directory(folder_, failure);
@@ -152,7 +169,7 @@ std::optional<task_outcome> task_files::stage_inputs(client& node) {
   }
   if (in_cwd_) in_cwd_->hide_list();
   if (std::exchange(shows_transfer_, false)) task_.progress(0);
-  return std::nullopt;
+  return link_external_inputs();  // last, so that no download goes through a link
 }
 
 result<v1::FileRef> task_files::upload_output(const v1::OutputSpec& output, const found_output& found) {

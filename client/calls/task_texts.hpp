@@ -57,7 +57,8 @@ inline bool has_only_utf8(const v1::FileRef& one) {
 inline bool has_only_utf8(const v1::FileInput& one) {
   return has_only_utf8(one.path()) &&
          (!one.has_file() || has_only_utf8(one.file())) &&
-         has_only_utf8(one.source());
+         has_only_utf8(one.source()) &&
+         has_only_utf8(one.external());
 }
 
 inline bool has_only_utf8(const v1::OutputSpec& one) {
@@ -104,7 +105,8 @@ inline bool has_only_utf8(const v1::TaskSpec& one) {
          has_only_utf8(one.prefer()) &&
          has_only_utf8(one.type_module()) &&
          has_only_utf8(one.worker_features()) &&
-         has_only_utf8(one.context_labels());
+         has_only_utf8(one.context_labels()) &&
+         has_only_utf8(one.checked_inputs());
 }
 
 template <class Item>

@@ -6,6 +6,7 @@
 #include "core/checker/check_run.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/records/step_end.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/tables/scans.hpp"
 #include "hive/v1/array.pb.h"
 
@@ -133,7 +134,8 @@ void check_step(plan_walk& on, std::uint32_t index) {
     on.run.violate(subject + ": says " + std::to_string(status->unmet_needs()) + " unmet needs, but " +
                    std::to_string(unfinished) + " are unfinished");
   }
-  if (waits && status->unmet_needs() == 0 && !on.is_swept() && on.status.state() != v1::PLAN_STATE_WAITING)
+  if (waits && status->unmet_needs() == 0 && !on.is_swept() && on.status.state() != v1::PLAN_STATE_WAITING &&
+      (index == 0 || !awaits_fingerprints(on.run.tables, on.spec, on.status)))
     on.run.violate(subject + ": is blocked, but has no unmet needs");
   const bool may_start = !waits && (!is_final_state(status->state()) || status->state() == v1::TASK_STATE_COMPLETED);
   on.run.expect(!may_start || incomplete == 0 || on.status.has_rules(), subject,

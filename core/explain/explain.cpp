@@ -19,6 +19,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/views/array_views.hpp"
 #include "core/views/limit_usage.hpp"
 
@@ -159,6 +160,9 @@ void explain_blocked(const subject& on) {
   const bool waits_for_all = step && step->is_finally() && plan_status && !plan_status->is_finishing();
   if (waits_for_all) {
     on.sum_up("Runs when all other steps of its plan " + plan_name + " have ended, however they end.");
+  } else if (unmet == 0 && plan && plan_status && awaits_fingerprints(on.tables, *plan, *plan_status)) {
+    on.sum_up("Waiting for the step 'hive.inputs' (" + to_string(task_id{plan->first_step_task_id()}) +
+              "), which checks the plan's external inputs on a hive-worker.");
   } else if (unmet == 0) {
     const bool has_begun = !plan_status || plan_status->state() != v1::PLAN_STATE_WAITING;
     on.sum_up(has_begun ? "All its dependencies have ended; the plan is about to process this step."

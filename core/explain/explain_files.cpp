@@ -72,6 +72,11 @@ void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus&
           "cache.item_only to false.");
     }
   }
+  if (!cache.unverified_input().empty())
+    answer.add_details("The cache is not used, because there is no fingerprint from " + cache.unverified_input() + ".");
+  if (!cache.changed_input().empty())
+    answer.add_details("The result is not stored in the cache, because " + cache.changed_input() +
+                       " changed meanwhile.");
   if (cache.has_changed_needs())
     answer.add_details("The result is not stored in the cache, because a step that it needs was retried meanwhile.");
   answer.add_details("Cache key: " + cache.key());

@@ -288,7 +288,11 @@ class evaluator {
       if (!argument) return argument;
       arguments.push_back(std::move(*argument));
     }
-    return placed(what, what.called->evaluate({*what.called, arguments, cost_, what.pattern.get()}));
+    auto made = what.called->evaluate({*what.called, arguments, cost_, what.pattern.get()});
+    const bool has_edited = made && (made->is_string() || made->is_list()) && !makes_text(*what.called);
+    if (has_edited && !arguments.empty() && arguments.front().is_string())
+      scope_.note_edited(arguments.front().as_string());
+    return placed(what, std::move(made));
   }
 
   /// Lets `visit` see each element of the first operand, of a map each key, as the macro's variable, until it returns

@@ -31,6 +31,9 @@ class scope {
   /// Called for a value that is about to become text. The scope of a command replaces each file in it by its path.
   virtual result<value> with_paths(const value& what, budget& /*cost*/) { return what; }
 
+  /// Called for a string from which a function has made another string or a list.
+  virtual void note_edited(const std::string& /*text*/) {}
+
   /// Whether comparing a string with a number or a boolean is an error. Otherwise they are unequal.
   [[nodiscard]] virtual bool checks_comparisons() const { return false; }
 };

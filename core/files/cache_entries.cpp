@@ -4,7 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "base/external_inputs.hpp"
 #include "base/file_tree.hpp"
+#include "core/expr/json.hpp"
+#include "core/files/cache_key.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/files/lineage.hpp"
 #include "core/files/trees.hpp"
@@ -70,6 +73,19 @@ bool may_free(const context& on, const std::vector<std::string>& rows, std::uint
     }
   }
   return false;
+}
+
+/// The external input that the worker has found changed after the command, if any.
+std::string reported_changed_input(const context& on, task_id id, const v1::TaskStatus& status) {
+  const auto plan = views::read_plan_status(on.tables, status.plan_id());
+  const auto left = plan && plan->has_fingerprints() ? load_result(on, id) : std::nullopt;
+  if (!left || left->content_type() != "application/vnd.hive.process-result+json") return {};
+  expr::budget cost;
+  cost.widen();
+  const auto report = expr::read_json(left->payload(), cost);
+  if (!report) return {};
+  return std::string{
+      cut_text(expr::to_text(report->member(changed_input_member)), on.state.limits.reason_text_bytes_max)};
 }
 
 }  // namespace
@@ -213,7 +229,8 @@ void note_cached_step_ended(context& on, task_id id, v1::TaskStatus& status) {
   const bool has_done_work = status.state() == v1::TASK_STATE_COMPLETED && status.reason() == v1::REASON_UNSPECIFIED;
   // A worker may fetch its inputs at any time during the attempt.
   if (has_done_work && status.has_lineage() && is_cache_key_outdated(on, id, status)) cache.set_has_changed_needs(true);
-  if (has_done_work && !cache.has_other_source() && !cache.has_changed_needs()) put_cache_entry(on, id, status);
+  cache.set_changed_input(reported_changed_input(on, id, status));
+  if (has_done_work && is_key_reliable(cache)) put_cache_entry(on, id, status);
   leave_key(on, id, cache.key());
   if (has_done_work && has_key_with(on.tables, table::cache, cache_row_key(cache_row::candidate, cache.key())))
     arm_file_timer(on, on.now, file_timer::cache_waiters, cache.key());

@@ -16,6 +16,7 @@
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/earlier_items.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/scope/step_references.hpp"
 #include "core/state/plan_record.hpp"
 
@@ -28,6 +29,7 @@ struct key_texts {
   std::string item_index, item_count, step, schedule, fire_time;
   std::string queue;                 // only in a plan with a scope or a hermetic cache
   std::string edition, needed_runs;  // only with a hermetic cache
+  std::string external;
 };
 
 struct named_key_text {
@@ -35,7 +37,7 @@ struct named_key_text {
   std::string key_texts::*text;
 };
 
-constexpr std::array<named_key_text, 19> key_parts_table{{
+constexpr std::array<named_key_text, 20> key_parts_table{{
     {"type", &key_texts::type},
     {"payload", &key_texts::payload},
     {"requires", &key_texts::capabilities},
@@ -55,6 +57,7 @@ constexpr std::array<named_key_text, 19> key_parts_table{{
     {"queue", &key_texts::queue},
     {"edition", &key_texts::edition},
     {needed_runs_part, &key_texts::needed_runs},
+    {"external inputs", &key_texts::external},
 }};
 /// Every key has the parts before the queue. Empty parts at its end are left out, so that a new part changes no old
 /// key.
@@ -120,7 +123,7 @@ void add_spec_texts(const v1::TaskSpec& spec, key_texts& to) {
   }
   for (const v1::FileInput& input : spec.input_files()) {
     add_sized(to.files, input.path());
-    add_sized(to.files, input.file().tree());
+    add_sized(to.files, input.file().tree() + input.external());
   }
   for (const v1::OutputSpec& output : spec.outputs()) {
     add_sized(to.outputs, output.name());
@@ -269,10 +272,13 @@ v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::T
   } else if (!is_item(status)) {
     add_needs_texts("needs", status.lineage().needs(), texts);
   }
-  if (!is_confined(status, filled)) return hash_key_texts(texts);
-  texts.needed_runs = needed_runs_of(tables, id, status);
+  const input_list external = inputs_of_task(tables, filled, texts.item);
+  texts.external = fingerprint_text(external, id.value);
+  if (is_confined(status, filled)) texts.needed_runs = needed_runs_of(tables, id, status);
   v1::CacheStatus made = hash_key_texts(texts);
-  withhold_variables(status, filled, texts, made);
+  if (is_confined(status, filled)) withhold_variables(status, filled, texts, made);
+  const auto unverified = std::ranges::find(external, no_fingerprint, &external_input::fingerprint);
+  if (unverified != external.end()) made.set_unverified_input(unverified->location);
   return made;
 }
 

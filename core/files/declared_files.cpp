@@ -46,7 +46,7 @@ result<void> check_step_inputs(const context& on, task_id id, const v1::TaskStat
   if (!on.has(feature::checked_files) || !on.state.signatures.at(status.signature_id()).record.needs_files()) return {};
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
   for (const v1::FileInput& input : spec.input_files()) {
-    if (!input.source().empty()) continue;
+    if (!input.source().empty() || !input.external().empty()) continue;
     if (auto stored = find_declared_file(on, input.file().tree(), "files." + input.path()); !stored)
       return stored.failure();
   }

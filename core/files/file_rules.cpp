@@ -69,6 +69,8 @@ std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spe
     const std::string field = path + "input_files" + index_path(i);
     if (!spec.input_files(i).source().empty())
       return invalid(field + ".source", "only the steps of a plan can have a template");
+    if (!spec.input_files(i).external().empty())
+      return invalid(field + ".external", "only the steps of a plan can have external inputs");
     if (auto failure = check_whole_file(on, spec.input_files(i).file(), field + ".file")) return failure;
   }
   return std::nullopt;

@@ -10,6 +10,7 @@
 #include "core/files/needed_runs.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/scope/item_names.hpp"
 #include "core/state/plan_record.hpp"
 
@@ -64,7 +65,7 @@ void add_members(const context& on, std::uint64_t array_or_plan, lineage_digest&
 
 /// Whether the task's key may not describe the work that it did.
 bool is_key_unreliable(const context& on, task_id id, const v1::TaskStatus& status) {
-  if (status.has_cache()) return status.cache().has_other_source() || status.cache().has_changed_needs();
+  if (status.has_cache()) return !is_key_reliable(status.cache());
   if (status.reused_task_id() != 0 && !status.is_array()) return true;  // from a plan without a lineage
   return !is_item(status) && status.attempt() != 0 && have_needs_changed(on.tables, id, status);
 }
@@ -96,10 +97,18 @@ bool declares_outputs(const context& on, task_id id, const v1::TaskStatus& statu
   return spec && !spec->outputs().empty();
 }
 
+/// An output may only name an external input, as a list of paths does. It then stays the same when that input changes,
+/// so it cannot stand for the task's work.
+bool may_name_external_inputs(const context& on, const v1::TaskStatus& status) {
+  return !known_inputs{on.tables, status.plan_id()}.empty() ||
+         (status.has_sub_plan() && !known_inputs{on.tables, status.sub_plan().plan_id()}.empty());
+}
+
 void compute_outcome(context& on, task_id id, v1::TaskStatus& status) {
   lineage_digest digest;
   digest.add_value(std::to_string(status.state()));
-  const bool has_outputs = add_result(on, id, digest) || declares_outputs(on, id, status);
+  const bool has_outputs =
+      (add_result(on, id, digest) || declares_outputs(on, id, status)) && !may_name_external_inputs(on, status);
   if (status.is_array() && status.array_id() != 0) {
     digest.add_value(std::to_string(read_array(on.tables, status.array_id()).count()));
     add_members(on, status.array_id(), digest);
@@ -156,6 +165,8 @@ std::string share_of(const context& on, task_id id, const v1::TaskStatus& status
   const v1::TaskStatus head = require_step(on, task_id{row.task_id()});
   const expr::value item = item_reader{on.tables, status.array_id(), row}.at(index);
   digest.add_value(item_for_key(item, head.lineage(), /*keeps_prefix=*/true));
+  if (const known_inputs known{on.tables, status.plan_id()}; !known.empty())
+    digest.add_value(fingerprint_text(known.find_in(expr::write_json(item)), id.value));
   if (row.has_names()) digest.add_value(read_item_name(on.tables, status.array_id(), index));
   return digest.finish();
 }

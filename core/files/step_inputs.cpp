@@ -8,6 +8,8 @@
 #include "core/expr/file_value.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/files/declared_files.hpp"
+#include "core/scope/fingerprints.hpp"
+#include "core/validation/file_fields.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -15,7 +17,15 @@ namespace {
 
 constexpr int filled_inputs_max = 4'096;
 
-result<void> set_input(const context& on, const expr::value& value, const std::string& field, v1::FileInput& input) {
+result<void> set_input(const context& on, const v1::TaskSpec& spec, const expr::value& value, const std::string& field,
+                       v1::FileInput& input) {
+  if (const known_inputs known{on.tables, value.is_string() ? spec.plan_id() : 0}; !known.empty()) {
+    if (!known.covers(value.as_string()))
+      return invalid_field(field,
+                           in_quotes(value.as_string()) + " is only text; declare it, or its folder, as `external`");
+    input.set_external(value.as_string());
+    return check_external_link(spec, input.external(), field);
+  }
   auto file = find_file(on, value, field);
   if (!file) return file.failure();
   *input.mutable_file() = *std::move(file);
@@ -42,8 +52,8 @@ result<void> add_listed_inputs(const context& on, const expr::list& files, const
   for (const expr::value& file : files) {
     if (file.is_null()) continue;
     v1::FileInput input;
-    if (auto set = set_input(on, file, field, input); !set) return set;
-    const std::string name = expr::file_name_of(file);
+    if (auto set = set_input(on, spec, file, field, input); !set) return set;
+    const std::string name = file.is_string() ? name_in_location(file.as_string()) : expr::file_name_of(file);
     if (name.empty()) return invalid_field(field, "a file has no name; give it a path, as in files: {PATH: FILE}");
     input.set_path(folder + name);
     if (!taken.insert(input.path()).second) {
@@ -78,6 +88,7 @@ result<void> fill_input_files(const context& on, expr::scope& names, expr::budge
     const auto value = source ? source->evaluate(names, cost) : result<expr::value>{source.failure()};
     if (!value) return error{value.failure().code, value.failure().message, field};
     input.clear_file();
+    input.clear_external();
     if (value->is_null()) continue;
     result<void> filled;
     if (input.keeps_name()) {
@@ -85,7 +96,7 @@ result<void> fill_input_files(const context& on, expr::scope& names, expr::budge
     } else if (takes_lists && value->is_list()) {
       filled = add_listed_inputs(on, value->as_list(), input.path() + "/", field, spec);
     } else {
-      filled = set_input(on, *value, field, input);
+      filled = set_input(on, spec, *value, field, input);
     }
     if (!filled) return filled;
   }
@@ -150,7 +161,7 @@ result<expr::value> command_scope::path_of(const expr::value& file) {
   const std::string path = ".hive-files/" + tree.substr(0, folder_digits) + "/" + name;
   v1::FileInput input;
   input.set_path(path);
-  if (const auto set = set_input(on_, file, {}, input); !set) return set.failure();
+  if (const auto set = set_input(on_, spec_, file, {}, input); !set) return set.failure();
   if (const auto added = add_derived_input(std::move(input), {}, spec_); !added) return added.failure();
   paths_[{tree, name}] = path;
   return expr::value{path};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/argument_limits.hpp"
+#include "base/external_inputs.hpp"
 #include "base/file_tree.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -31,6 +32,18 @@ std::string_view wanted_in_column(const v1::ParameterColumn& column, const expr:
 
 }  // namespace
 
+result<void> check_external_kind(v1::Fingerprint kind, bool is_string, const std::string& path) {
+  if (!v1::Fingerprint_IsValid(kind)) return invalid(path + ".external", "unknown value");
+  if (kind == v1::FINGERPRINT_UNSPECIFIED || is_string) return {};
+  return invalid(path + ".external", "applies only to strings that are not secret");
+}
+
+result<void> check_external_value(v1::Fingerprint kind, const expr::value& value, const std::string& path) {
+  if (kind == v1::FINGERPRINT_UNSPECIFIED || !value.is_string()) return {};
+  const std::string fault = location_fault(value.as_string());
+  return fault.empty() ? result<void>{} : invalid(path, fault + ", got " + in_quotes(value.as_string()));
+}
+
 result<void> check_columns(const v1::PlanParameter& parameter, const std::string& path) {
   constexpr int columns_max = 1'000;
   constexpr std::uint64_t name_bytes_max = 128;
@@ -41,6 +54,9 @@ result<void> check_columns(const v1::PlanParameter& parameter, const std::string
     if (auto named = check_name(column.name(), name_bytes_max, at + ".name"); !named) return named;
     if (!names.insert(column.name()).second) return invalid(at + ".name", "duplicate " + in_quotes(column.name()));
     if (!v1::ParameterColumn::Type_IsValid(column.type())) return invalid(at + ".type", "unknown value");
+    if (auto checked = check_external_kind(column.external(), column.type() <= v1::ParameterColumn::TYPE_STRING, at);
+        !checked)
+      return checked;
   }
   return {};
 }
@@ -59,6 +75,8 @@ result<void> check_records(const v1::PlanParameter& parameter, const expr::list&
       const expr::value value = record.member(column.name());
       if (value.is_null() && column.is_optional()) continue;
       if (value.is_null()) return invalid(at + "." + column.name(), "is required");
+      if (auto checked = check_external_value(column.external(), value, at + "." + column.name()); !checked)
+        return checked;
       if (const std::string_view wanted = wanted_in_column(column, value); !wanted.empty())
         return invalid(at + "." + column.name(),
                        "must be " + std::string{wanted} + ", got " + std::string{value.type_name()});

@@ -18,4 +18,8 @@ result<void> check_records(const v1::PlanParameter& parameter, const expr::list&
 /// Checked records as expressions see them: an absent column is null, and a column of type number holds doubles.
 expr::list complete_records(const v1::PlanParameter& parameter, const expr::list& records);
 
+/// Check the field `external` of a parameter or column, and one of its values.
+result<void> check_external_kind(v1::Fingerprint kind, bool is_string, const std::string& path);
+result<void> check_external_value(v1::Fingerprint kind, const expr::value& value, const std::string& path);
+
 }  // namespace hive::core

@@ -130,6 +130,7 @@ result<void> check_value(const checked_parameter& parameter, const expr::value& 
     return invalid(path, "must be at most " + expr::write_json(says.maximum()));
   }
   if (!says.columns().empty() && value.is_list()) return check_records(says, value.as_list(), path);
+  if (auto checked = check_external_value(says.external(), value, path); !checked) return checked;
   if (!parameter.pattern || !value.is_string()) return {};
   const auto matches = parameter.pattern->matches(value.as_string(), cost);
   if (!matches) return invalid(path, "cannot be matched with its pattern: " + matches.failure().message);
@@ -147,6 +148,9 @@ result<void> check_rules(const v1::PlanParameter& says, type::Type wanted, const
   if (says.has_maximum() && !is_number) return refuse(".maximum", "numbers");
   if (!says.pattern().empty() && wanted != type::TYPE_STRING) return refuse(".pattern", "strings");
   if (!says.columns().empty() && wanted != type::TYPE_LIST) return refuse(".columns", "lists");
+  if (auto checked = check_external_kind(says.external(), wanted == type::TYPE_STRING && !says.is_secret(), path);
+      !checked)
+    return checked;
   return check_columns(says, path + ".columns");
 }
 
@@ -247,6 +251,7 @@ expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& g
 v1::PlanParameter::Type stated_type(const v1::PlanParameter& parameter) {
   if (parameter.type() != type::TYPE_UNSPECIFIED) return parameter.type();
   if (!parameter.columns().empty()) return type::TYPE_LIST;
+  if (parameter.external() != v1::FINGERPRINT_UNSPECIFIED) return type::TYPE_STRING;
   expr::budget cost = value_budget();
   const auto fallback = expr::read_json(parameter.default_value(), cost);
   if (fallback && !fallback->is_null()) return type_of_value(*fallback);

@@ -101,7 +101,7 @@ std::array<std::pair<const char*, const std::string*>, 4> templates_of(const v1:
 }
 
 bool has_step_rules(const v1::PlanStep& step) {
-  if (step.is_cached() || step.sub_plan() != 0 || step.has_reuse()) return true;
+  if (step.is_cached() || step.sub_plan() != 0 || step.has_reuse() || step.takes_fingerprints()) return true;
   return !step.condition().empty() || step.has_templates() || step.has_wait() || !step.on_exit().empty() ||
          step.needs_no_worker() || step.has_repeat() || !step.retry_condition().empty() || step.fails_plan() ||
          step.is_left_out() || has_placement_rules(step);

@@ -10,6 +10,7 @@
 #include "base/nearest_name.hpp"
 #include "base/plan_flags.hpp"
 #include "core/plan_validation/checked_plan.hpp"
+#include "core/plan_validation/fingerprint_step.hpp"
 #include "core/plan_validation/packed_validation.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
@@ -194,10 +195,11 @@ class document_collector {
   std::uint64_t bytes_ = 0;
 };
 
-/// Adds the parameters and the calls to the documents of a plan whose steps have their numbers.
-result<void> complete_documents(const v1::PlanDocument& head, validated_plan& plan) {
+/// Adds the parameters and the calls to the documents of a plan whose steps have their numbers, and its generated step.
+result<void> complete_documents(const v1::PlanDocument& head, const core_limits& limits, validated_plan& plan) {
   v1::PlanDocuments& documents = plan.documents;
   if (!head.parameters().empty()) *documents.mutable_head()->mutable_parameters() = head.parameters();
+  if (auto added = add_fingerprint_step(documents, limits, plan.steps); !added) return added;
   if (documents.plans().empty()) return {};
   if (head.has_guarded_steps()) copy_plan_flags(head, *documents.mutable_head());  // for link_definitions()
   list_sub_plan_calls(plan.steps, documents);
@@ -234,7 +236,7 @@ result<validated_plan> validate_plan(v1::PlanDocument&& document, const core_lim
   document_collector collector{limits, plan->documents};
   if (auto numbered = collector.number_steps(document, plan->steps, {}, 0); !numbered) return numbered.failure();
   if (auto checked = collector.check_unused(); !checked) return checked.failure();
-  if (auto completed = complete_documents(document, *plan); !completed) return completed.failure();
+  if (auto completed = complete_documents(document, limits, *plan); !completed) return completed.failure();
   // NOLINTEND(bugprone-use-after-move)
   return plan;
 }
@@ -253,7 +255,7 @@ result<validated_plan> validate_packed_plan(const v1::PlanDocument& head, packed
   for (v1::PlannedStep& planned : plan.steps)
     planned.mutable_step()->set_sub_plan((*numbers)[planned.step().position()]);
   plan.documents = std::move(documents);
-  if (auto completed = complete_documents(head, plan); !completed) return completed.failure();
+  if (auto completed = complete_documents(head, limits, plan); !completed) return completed.failure();
   return plan;
 }
 

@@ -6,10 +6,12 @@
 
 #include "base/wording.hpp"
 #include "core/journal/journal.hpp"
+#include "core/plans/fingerprint_rules.hpp"
 #include "core/plans/places.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
 
@@ -51,6 +53,19 @@ void strike_with_exit_rule(const context& on, plan_record& plan, const v1::TaskS
   const std::string name = require_plan_step(on, plan.id, ended.step_index()).name();
   const stored_text text = hive_text(on, "step " + name + " has ended the plan: ", "step=" + name);
   strike_plan(plan, {plan.status.early_end(), text.followed_by("", reason_text_of(ended))});
+}
+
+/// The other steps have waited for this one, whatever the plan's failure policy.
+void on_fingerprint_step_ended(context& on, plan_record& plan, const v1::TaskStatus& status) {
+  const bool is_completed = status.state() == v1::TASK_STATE_COMPLETED;
+  if (is_completed) keep_fingerprints(on, plan);
+  if (!is_releasing(plan.status.state())) return;
+  if (!is_completed) {
+    const std::string name = require_plan_step(on, plan.id, 0).name();
+    begin_failing(on, plan, v1::REASON_PLAN_FAILED, describe_step_end(on, name, status, reason_text_of(status)));
+  } else if (plan.status.sweep() != v1::PlanStatus::SWEEP_RETRY) {
+    start_sweep(on, plan, v1::PlanStatus::SWEEP_START);
+  }
 }
 
 /// Ends a step that may not start any more because its plan ends.
@@ -148,7 +163,9 @@ void on_step_ended(context& on, task_id id, const v1::TaskStatus& status) {
   const bool is_strike = ended.end == need_end::bad && plan->spec.failure_policy() != v1::FAILURE_POLICY_CONTINUE &&
                          !is_finally(*plan, ended.index);
   const bool has_ended_plan = status.reason() == v1::REASON_EXIT_RULE && is_ended_early(*plan);
-  if (has_ended_plan) {
+  if (is_fingerprint_step(plan->status, ended.index)) {
+    on_fingerprint_step_ended(on, *plan, status);
+  } else if (has_ended_plan) {
     strike_with_exit_rule(on, *plan, status);
   } else if (is_strike && is_releasing(plan->status.state())) {
     const std::string name = require_plan_step(on, plan->id, ended.index).name();

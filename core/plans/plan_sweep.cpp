@@ -141,7 +141,7 @@ bool is_set_back(const context& on, const plan_record& plan, const v1::PlanStep&
       may_fail_plan && status.state() == v1::TASK_STATE_FAILED && status.reason() == v1::REASON_EXIT_RULE;
   if (end_of(status) == need_end::bad || has_ended_plan || has_failed_plan || is_finally(plan, status.step_index()))
     return true;
-  return has_new_need(on, plan, step);
+  return step.takes_fingerprints() || has_new_need(on, plan, step);
 }
 
 /// `is_for_items`: the step is a completed array, of which only the failed items run again.
@@ -172,8 +172,10 @@ void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status, 
 }
 
 /// A step of a rerun that is set back has to run for itself.
-void forget_reuse(context& on, const plan_record& plan, std::uint32_t index) {
+void forget_reuse(context& on, const plan_record& plan, std::uint32_t index, v1::TaskStatus& status) {
   v1::PlanStep step = require_plan_step(on, plan.id, index);
+  // Its items were copied before the external inputs could be compared.
+  if (step.reuse().needs_same_inputs() && !is_reopened(on, status)) drop_array(on, status);
   step.mutable_reuse()->Clear();
   replace_message(on, table::plan_step, step_key(plan.id, index), step);
 }
@@ -195,7 +197,7 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
     renew_journal(on, id, status);
   if (is_revived) revive(on, plan, id, status, is_for_items);
   if (is_revived && step.has_early_answer()) forget_early_answer(on, status, step);
-  if (is_revived && step.reuse().task_id() != 0) forget_reuse(on, plan, index);
+  if (is_revived && step.reuse().task_id() != 0) forget_reuse(on, plan, index, status);
   if (is_revived && !step.failure_condition().empty() && !is_reopened(on, status)) status.set_allows_failure(false);
   status.set_unmet_needs(is_finally(plan, index) ? 1 : 0);  // these wait for all others, too
   status.set_is_upstream_failed(false);

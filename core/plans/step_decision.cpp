@@ -7,10 +7,12 @@
 #include "core/plan_validation/item_naming.hpp"
 #include "core/plan_validation/step_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
+#include "core/plans/fingerprint_rules.hpp"
 #include "core/plans/places.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/queries/scoped_files.hpp"
 #include "core/scope/earlier_items.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/steps/step_cache.hpp"
 #include "core/steps/step_values.hpp"
@@ -77,7 +79,7 @@ void fail_undone(context& on, plan_record& plan, const v1::PlanStep& step, v1::T
   const stored_text text = hive_text(on, why);
   end_undone(on, plan, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, text}, ended);
   const bool is_strike = ended.back().end == need_end::bad && !is_finally(plan, status.step_index()) &&
-                         plan.spec.failure_policy() != v1::FAILURE_POLICY_CONTINUE;
+                         (plan.spec.failure_policy() != v1::FAILURE_POLICY_CONTINUE || step.takes_fingerprints());
   if (is_strike) strike_plan(plan, {v1::PLAN_END_UNSPECIFIED, describe_step_end(on, step.name(), status, text)});
 }
 
@@ -158,6 +160,17 @@ void end_reused(context& on, plan_record& plan, v1::PlanStep& step, v1::TaskStat
   end_undone(on, plan, status, {reuse.state(), reuse.reason()}, ended);
 }
 
+/// The step that takes fingerprints needs no worker if it has no input to check.
+void decide_fingerprint_step(context& on, plan_record& plan, v1::TaskStatus& status, std::deque<ended_step>& ended) {
+  v1::PlanStep step = require_plan_step(on, plan.id, 0);
+  if (!has_taken_fingerprints(plan.spec, plan.status) && !evaluate_step(on, plan, step, status, ended)) return;
+  const result<std::size_t> count = list_plan_inputs(on, plan);
+  if (!count) return fail_undone(on, plan, step, status, count.failure(), ended);
+  if (*count != 0) return begin_step(on, plan, 0, status, ended);
+  end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED}, ended);
+  keep_fingerprints(on, plan);
+}
+
 /// fail_fast has struck while it waited.
 void end_held_back_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatus& status) {
   if (status.reason() == v1::REASON_REPEATING) {  // it keeps the result of its last round
@@ -207,10 +220,13 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
     ended.push_back(ended_from(status));
     return;
   }
+  if (is_fingerprint_step(plan.status, index)) return decide_fingerprint_step(on, plan, status, ended);
+  if (awaits_fingerprints(on.tables, plan.spec, plan.status)) return store_status(on, step_task(plan, index), status);
   if (is_reopened(on, status)) return begin_step(on, plan, index, status, ended);  // it was decided before
   if (plan.status.tracks_lineage()) record_needs(on, plan, status);
   v1::PlanStep step;
   if (status.has_rules()) step = require_plan_step(on, plan.id, index);
+  drop_outdated_reuse(on, plan, step, status);
   if (is_final(step.reuse().state())) return end_reused(on, plan, step, status, ended);
   find_unapproved_need(on, plan, status);
   const v1::Reason why = step.is_left_out() ? v1::REASON_NOT_TARGETED : skip_reason_of(status);

@@ -12,6 +12,7 @@
 #include "core/files/file_uses.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/scope/plan_scope.hpp"
 #include "core/scope/step_output.hpp"
 #include "core/steps/step_values.hpp"
@@ -44,7 +45,7 @@ std::optional<std::string> last_outputs(const context& on, const plan_record& pl
   std::vector<std::uint32_t> dependents;
   for (std::uint32_t index = 0; index < plan.spec.step_count() - plan.status.finally_steps(); ++index) {
     if (!cost.spend(1)) return std::nullopt;
-    if (read_dependents(on, plan, {index}, 0, dependents)) continue;
+    if (is_fingerprint_step(plan.status, index) || read_dependents(on, plan, {index}, 0, dependents)) continue;
     const std::string name = require_plan_step(on, plan.id, index).name();
     auto output = output_of(scope, name, require_step(on, step_task(plan, index)).is_array(), cost);
     if (!output || !cost.spend(work_of_a_step)) return std::nullopt;

@@ -226,6 +226,7 @@ void write_part(context& on, plan_record& plan, const step_list& steps) {
     // A sub-plan does as the plan above it, which may have been submitted at an earlier level.
     if (on.has(feature::lineage_keys) && plan.spec.parent_step_id() == 0 && needs_lineage(step))
       plan.status.set_tracks_lineage(true);
+    if (step.step().takes_fingerprints()) plan.status.mutable_fingerprints()->set_has_step(true);
     if (step.step().is_finally()) plan.status.set_finally_steps(plan.status.finally_steps() + 1);
     if (is_ruled(step.step()) || (on.has_level_19() && step.task().has_fan_out())) plan.status.set_has_rules(true);
   }

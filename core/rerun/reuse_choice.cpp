@@ -16,6 +16,7 @@
 #include "core/rerun/earlier_uploads.hpp"
 #include "core/rerun/edited_needs.hpp"
 #include "core/rerun/guarded_steps.hpp"
+#include "core/rerun/input_readers.hpp"
 #include "core/rerun/kept_approvals.hpp"
 #include "core/rerun/nested_work.hpp"
 #include "core/rerun/other_sources.hpp"
@@ -143,6 +144,7 @@ struct step_choice {
   bool has_succeeded = false;  // or has failed, and was allowed to
   bool is_changed = true;
   bool is_stale = false;
+  bool needs_same_inputs = false;      // it is reused only if no external input has changed
   bool is_kept = false;                // an approval that is reused only because the request says so
   std::string obstacle = "it is new";  // why it cannot be reused, even if all its needs are
   rerun_step::Action action = rerun_step::ACTION_RUN;
@@ -158,23 +160,20 @@ class reuse_chooser {
         next_(next),
         caller_(caller),
         is_chosen_(std::move(is_chosen)),
+        reads_inputs_(find_input_readers(tables, earlier, next)),
         changes_(tables, earlier, next),
         approvals_(next.begin.documents(), [](const v1::PlannedStep& one) { return one.step().wait().is_approval(); }),
         steps_(next.steps.size()) {}
 
-  /// Chooses an action for each step. An approval that is asked again makes more steps run, which others may guard.
+  /// Chooses an action for each step.
   result<void> choose() {
     const step_indices earlier_indices = index_by_name(earlier_.draft);
     for (std::uint32_t index = 0; index < steps_.size(); ++index) {
       const auto earlier = earlier_indices.find(next_.steps[index].step().name());
       if (earlier != earlier_indices.end()) compare(index, earlier->second);
     }
-    for (std::int64_t work_left = guard_work_max;; work_left -= guard_work_max / guard_rounds_max) {
-      for (std::uint32_t index = 0; index < steps_.size(); ++index) steps_[index].action = action_for(index);
-      const result<bool> asks_more = review_approvals(work_left);
-      if (!asks_more) return asks_more.failure();
-      if (!*asks_more) return {};
-    }
+    auto chosen = choose_actions();
+    return chosen ? note_effects_of_inputs() : chosen;
   }
 
   /// Writes the choice into the step. Call this after choose(), for each step in order.
@@ -193,6 +192,7 @@ class reuse_chooser {
     } else if (choice.action == rerun_step::ACTION_REUSE) {
       step.mutable_reuse()->set_task_id(choice.source.value);
       step.mutable_reuse()->set_state(choice.state);
+      step.mutable_reuse()->set_needs_same_inputs(choice.needs_same_inputs);
       step.mutable_reuse()->set_reason(choice.state == v1::TASK_STATE_COMPLETED ? v1::REASON_REUSED : choice.reason);
     } else if (choice.action == rerun_step::ACTION_RUN) {
       if (auto wrong = carry_answer(index, made)) return *wrong;
@@ -218,6 +218,42 @@ class reuse_chooser {
   }
 
  private:
+  /// An approval that is asked again makes more steps run, which others may guard.
+  result<void> choose_actions() {
+    for (std::int64_t work_left = guard_work_max;; work_left -= guard_work_max / guard_rounds_max) {
+      for (std::uint32_t index = 0; index < steps_.size(); ++index) steps_[index].action = action_for(index);
+      const result<bool> asks_more = review_approvals(work_left);
+      if (!asks_more) return asks_more.failure();
+      if (!*asks_more) return {};
+    }
+  }
+
+  /// Only the new plan will know whether an external input has changed, so this also chooses for that case.
+  result<void> note_effects_of_inputs() {
+    if (!next_.steps.front().step().takes_fingerprints() || !request_.only_steps().empty()) return {};
+    std::vector<step_choice> if_same = steps_;
+    for (std::size_t index = 0; index < steps_.size(); ++index) {
+      if (!reads_inputs_[index]) continue;
+      steps_[index].is_changed = true;
+      steps_[index].obstacle = "an external input has changed";
+    }
+    auto chosen = choose_actions();
+    for (std::size_t index = 0; index < steps_.size(); ++index)
+      if_same[index].needs_same_inputs = steps_[index].action != if_same[index].action;
+    steps_ = std::move(if_same);
+    return chosen;
+  }
+
+  /// Why the new plan's fingerprints cannot show that the earlier step has read today's data; empty if they can.
+  [[nodiscard]] std::string fault_of_inputs(std::uint32_t index, const v1::TaskStatus& earlier) const {
+    if (!request_.only_steps().empty()) return {};
+    if (reads_inputs_[index] && earlier.reused_task_id() != 0 && earlier_.status.fingerprints().has_changes())
+      return "an external input has changed since it ran";
+    if (next_.steps[index].step().sub_plan() != 0 && has_inner_fingerprints(tables_, steps_[index].source))
+      return "its sub-plan checks external inputs of its own";
+    return {};
+  }
+
   void compare(std::uint32_t index, std::uint32_t earlier_index) {
     const task_id source{earlier_.spec.first_step_task_id() + earlier_index};
     const auto status = views::read_status(tables_, source.value);
@@ -240,6 +276,7 @@ class reuse_chooser {
     if (why.empty() && has_lost_output(tables_, source.value, *status))
       why = "the file store has lost one of its outputs";
     if (why.empty()) why = change;
+    if (why.empty()) why = fault_of_inputs(index, *status);
     if (why.empty() && choice.is_stale) why = "a retry has changed its inputs since it ran";
     if (why.empty() && old_step.sub_plan() != 0 && has_stale_sub_plan(tables_, source))
       why = "a retry has changed the inputs of a step in its sub-plan";
@@ -253,7 +290,7 @@ class reuse_chooser {
   }
 
   [[nodiscard]] rerun_step::Action action_for(std::uint32_t index) const {
-    if (is_chosen_[index]) return rerun_step::ACTION_RUN;
+    if (is_chosen_[index] || next_.steps[index].step().takes_fingerprints()) return rerun_step::ACTION_RUN;
     if (next_.steps[index].step().is_left_out()) return rerun_step::ACTION_LEAVE_OUT;
     if (!request_.all() && steps_[index].obstacle.empty() && !first_need_not_reused(index))
       return rerun_step::ACTION_REUSE;
@@ -264,6 +301,8 @@ class reuse_chooser {
     const step_choice& choice = steps_[index];
     const v1::PlanStep& step = next_.steps[index].step();
     if (is_chosen_[index]) return "it was chosen";
+    if (step.takes_fingerprints()) return "it checks the external inputs";
+    if (choice.needs_same_inputs) return "it runs only if an external input has changed";
     if (step.is_left_out()) return "no target needs it";
     if (choice.action == rerun_step::ACTION_REUSE) return choice.is_kept ? "its approval is kept" : "it is unchanged";
     if (!choice.source.is_set()) return choice.obstacle;
@@ -368,6 +407,7 @@ class reuse_chooser {
   plan_draft& next_;
   std::string_view caller_;
   std::vector<bool> is_chosen_;
+  std::vector<bool> reads_inputs_;
   step_changes changes_;
   step_search approvals_;
   std::vector<step_choice> steps_;
@@ -427,6 +467,7 @@ result<v1::RerunPlanResponse> choose_reuse(const table_reader& tables, const sto
     auto linked = link_definitions(tables, *begin.mutable_documents(), begin.document().arguments(), limits);
     if (!linked) return linked.failure();
   }
+  if (auto renewed = renew_fingerprint_step(tables, earlier, next, limits); !renewed) return renewed.failure();
   const auto is_chosen = find_chosen(request, next);
   if (!is_chosen) return is_chosen.failure();
   reuse_chooser chooser{tables, earlier, request, next, *is_chosen, caller};

@@ -185,6 +185,12 @@ v1::PlanSpec spec_with_head(v1::PlanSpec spec, const v1::PlanDocument& head) {
 
 }  // namespace
 
+bool names_any_value(const v1::TaskSpec& task, const std::set<std::string>& values) {
+  named_values names;
+  names.add_fields(task);
+  return !names.find_in(values).empty();
+}
+
 step_changes::version::version(const table_reader& tables, const stored_plan& earlier, const plan_draft& own)
     : draft(own),
       spec(spec_with_head(earlier.spec, own.begin.document())),

@@ -10,6 +10,9 @@
 
 namespace hive::core {
 
+/// Whether a template of the task names one of `values`, such as "params.size".
+bool names_any_value(const v1::TaskSpec& task, const std::set<std::string>& values);
+
 /// Compares the steps of a new plan with those of the same name in an earlier one.
 ///
 /// Both payloads are filled in with the earlier plan's results and with their own plan's arguments, so ids and times

@@ -22,7 +22,9 @@ namespace {
 void restore_written(v1::PlanStep& step, v1::TaskSpec& task) {
   if (step.has_made_from()) restore_templates(step, task);
   for (v1::FileInput& input : *task.mutable_input_files()) {
-    if (!input.source().empty()) input.clear_file();
+    if (input.source().empty()) continue;
+    input.clear_file();
+    input.clear_external();
   }
   for (v1::OutputSpec& output : *task.mutable_outputs()) {
     if (!output.path_template().empty()) output.clear_path();
@@ -31,6 +33,7 @@ void restore_written(v1::PlanStep& step, v1::TaskSpec& task) {
   step.clear_made_from();
   step.clear_early_answer();
   step.clear_reuse();
+  task.clear_checked_inputs();
   task.clear_plan_id();
   task.clear_step_index();
   task.clear_made_for();

@@ -50,6 +50,11 @@ class plan_scope : public expr::scope {
   }
 
   result<found> find(std::span<const std::string> path, expr::budget& cost) override;
+  void note_edited(const std::string& text) override {
+    if (plan_.status.has_fingerprints()) edited_.append(text).push_back('\n');
+  }
+  /// In a plan with external inputs: the strings that expressions have edited since the last call, each on a line.
+  std::string take_edited() { return std::exchange(edited_, {}); }
   [[nodiscard]] bool checks_comparisons() const override { return plan_.spec.has_guarded_steps(); }
 
  private:
@@ -75,6 +80,7 @@ class plan_scope : public expr::scope {
   edition_scope edition_;
   const v1::TaskStatus* own_ = nullptr;
   task_id own_id_;
+  std::string edited_;
   std::uint64_t array_ = 0;                                    // of the item
   std::optional<std::pair<expr::value, std::uint32_t>> item_;  // with its index
   std::optional<expr::value> parameters_;                      // parsed when one is asked for

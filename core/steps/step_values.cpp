@@ -25,6 +25,7 @@
 #include "core/plan_validation/strict_refusal.hpp"
 #include "core/plan_validation/strict_rules.hpp"
 #include "core/queries/scoped_files.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/tasks/item_depth.hpp"
 #include "core/tasks/task_creation.hpp"
 #include "core/tasks/task_rows.hpp"
@@ -140,7 +141,7 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
       spec.set_preferred_worker_id(step.placement().is_same_worker_soft() ? worker : 0);
     }
   }
-  if (plan_.spec.is_strict() && (step.has_templates() || step.has_placement())) {
+  if (plan_.spec.is_strict() && !step.takes_fingerprints() && (step.has_templates() || step.has_placement())) {
     result<void> made = make_task_strict(spec, on_.state.limits);
     if (made && plan_.spec.has_guarded_steps()) made = guard_task(spec, /*is_filled=*/true, on_.state.limits);
     if (!made) return without_own_name(made.failure());
@@ -253,6 +254,7 @@ result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_sub_plan, b
   if (!title) return in_field(title.failure(), "title");
   const auto title_value = title->evaluate(scope_, cost_);
   if (!title_value) return in_field(title_value.failure(), "title");
+  scope_.take_edited();  // only the payload counts
   const auto payload = fill_payload(spec, is_process);
   if (!payload) return in_field(payload.failure(), "payload");
   // The payload of a step that runs a sub-plan is that plan's arguments.
@@ -268,6 +270,8 @@ result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_sub_plan, b
   }
   spec.set_title(std::string{cut_text(expr::to_text(*title_value), on_.state.limits.title_bytes_max)});
   spec.set_payload(*payload);
+  // A text that was made from an input's path, such as the prefix of an index, still stands for that input.
+  spec.set_checked_inputs(write_input_list(known_inputs{on_.tables, plan_.status}.find_in(scope_.take_edited())));
   return has_requirement_templates(spec) ? fill_requirements(spec) : result<void>{};
 }
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/argument_limits.hpp"
 #include "core/admission/family_load.hpp"
@@ -8,6 +9,7 @@
 #include "core/admission/plan_units.hpp"
 #include "core/expr/json.hpp"
 #include "core/plan_documents/document_rows.hpp"
+#include "core/plan_validation/fingerprint_step.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/queries/queries.hpp"
@@ -15,6 +17,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/requests/plan_create.hpp"
 #include "core/runs/seeds.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/state/within_scope.hpp"
 #include "core/sub_plans/sub_plan_record.hpp"
 #include "core/tasks/inheritance.hpp"
@@ -82,6 +85,35 @@ v1::TaskSpec sub_plan_parent(const context& on, const v1::TaskSpec& step, const 
   return parent;
 }
 
+/// Whether the arguments have an external input without a fingerprint, and the document has no step to take it.
+bool lacks_fingerprint_step(const context& on, const plan_record& outer, std::uint32_t number,
+                            const std::string& arguments) {
+  const auto document = require_document(on, outer, number, 0);
+  const input_list inputs = document ? inputs_in_arguments(document->head(), arguments) : input_list{};
+  const known_inputs known{on.tables, outer.status};
+  if (std::ranges::all_of(inputs, [&known](const external_input& one) { return known.has(one); })) return false;
+  const auto first = require_document(on, outer, number, 1);
+  return first && !first->steps(0).step().takes_fingerprints();
+}
+
+/// Makes room for the step that begin_sub_plan() has counted in addition to those of the document.
+result<void> insert_fingerprint_step(const context& on, const plan_record& outer, const plan_record& plan,
+                                     v1::PreparedPlan& part) {
+  const auto document = require_document(on, outer, plan.spec.document_number(), 0);
+  if (!document || document->step_count() == plan.spec.step_count()) return {};
+  if (plan.status.steps_arrived() != 0) {
+    for (v1::PlannedStep& planned : *part.mutable_steps()) shift_needs(*planned.mutable_step(), 1);
+    return {};
+  }
+  v1::PlanDocuments own;
+  *own.mutable_head() = document->head();
+  std::vector<v1::PlannedStep> steps{part.steps().begin(), part.steps().end()};
+  if (auto added = add_fingerprint_step(own, on.state.limits, steps); !added) return added;
+  steps.front().mutable_step()->set_position(document->step_count());
+  part.mutable_steps()->Assign(steps.begin(), steps.end());
+  return {};
+}
+
 /// Stages a sub-plan without steps.
 result<plan_id> begin_sub_plan(context& on, const plan_record& outer, task_id id, const v1::TaskSpec& step,
                                std::uint32_t number, v1::PreparedPlan document) {
@@ -106,7 +138,8 @@ result<plan_id> begin_sub_plan(context& on, const plan_record& outer, task_id id
   merge_limit_uses(*head.mutable_limits());
   leave_out_outer_limits(link, *head.mutable_limits());
   *begin.mutable_parent_spec() = sub_plan_parent(on, step, outer_parent, head);
-  begin.set_step_count(document.step_count());
+  const bool adds_step = lacks_fingerprint_step(on, outer, number, head.arguments());
+  begin.set_step_count(document.step_count() + (adds_step ? 1U : 0U));
   begin.set_edge_count(document.edge_count());
   begin.set_definition(document.definition());
   begin.set_definition_version(document.version());
@@ -119,6 +152,10 @@ result<plan_id> begin_sub_plan(context& on, const plan_record& outer, task_id id
   put_message(on, table::plan, plan_key(plan.id), plan.spec);
   if (outer.status.tracks_lineage()) {
     plan.status.set_tracks_lineage(true);
+    store_plan(on, plan);
+  }
+  if (adds_step || outer.status.has_fingerprints()) {
+    *plan.status.mutable_fingerprints()->mutable_lists() = outer.status.fingerprints().lists();
     store_plan(on, plan);
   }
   return plan.id;
@@ -145,6 +182,10 @@ result<bool> append_next_part(context& on, const plan_record& outer, const plan_
   const std::uint32_t first = plan.status.steps_arrived();
   auto part = require_document(on, outer, plan.spec.document_number(), first / document_part_steps + 1);
   if (!part) return part.failure();
+  if (plan.status.has_fingerprints()) {
+    if (auto inserted = insert_fingerprint_step(on, outer, plan, *part); !inserted) return inserted.failure();
+    for (v1::PlannedStep& planned : *part->mutable_steps()) require_input_support(*planned.mutable_task());
+  }
   v1::AppendSteps append;
   append.set_plan_id(plan.id.value);
   append.set_first_index(first);

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/cache_variables.hpp"
+#include "base/external_inputs.hpp"
 #include "base/file_tree.hpp"
 #include "base/glob_pattern.hpp"
 #include "base/nearest_name.hpp"
@@ -66,14 +67,23 @@ result<void> normalize_input_path(v1::FileInput& input, const std::string& field
   return invalid(field + ".keeps_name", "needs a source, and no path");
 }
 
+result<void> check_input_source(const v1::FileInput& input, const std::string& field) {
+  if (!input.external().empty()) {
+    if (input.has_file() || !input.source().empty())
+      return invalid(field + ".external", "excludes a file and a source");
+    return check_text(input.external(), source_bytes_max, field + ".external");
+  }
+  return input.source().empty() ? check_reference(input.file(), field + ".file")
+                                : check_text(input.source(), source_bytes_max, field + ".source");
+}
+
 result<void> normalize_inputs(google::protobuf::RepeatedPtrField<v1::FileInput>& inputs, const std::string& path) {
   if (inputs.size() > input_files_max) return out_of_range(path, inputs.size(), 0, input_files_max);
   for (int i = 0; i < inputs.size(); ++i) {
     v1::FileInput& input = inputs[i];
     const std::string field = path + index_path(i);
     if (auto normal = normalize_input_path(input, field); !normal) return normal;
-    auto checked = input.source().empty() ? check_reference(input.file(), field + ".file")
-                                          : check_text(input.source(), source_bytes_max, field + ".source");
+    auto checked = check_input_source(input, field);
     if (!checked) return checked;
     for (int before = 0; before < i && !input.keeps_name(); ++before) {
       const std::string one = input.path() + "/";
@@ -112,6 +122,7 @@ result<void> normalize_output_path(std::string& path, bool is_glob, const std::s
 }
 
 result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path) {
+  if (!spec.checked_inputs().empty()) return invalid(path + "checked_inputs", "is set by the node; leave it out");
   if (spec.files().empty() && spec.input_files().empty() && spec.outputs().empty() && !spec.has_cache()) return {};
   if (spec.files_size() > spec_files_max) return out_of_range(path + "files", spec.files_size(), 0, spec_files_max);
   for (int i = 0; i < spec.files_size(); ++i) {
@@ -127,6 +138,14 @@ result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path) {
   return check_text(spec.cache().version(), cache_version_bytes_max, path + "cache.version");
 }
 
+result<void> check_external_link(const v1::TaskSpec& task, const std::string& location, const std::string& field) {
+  if (const std::string fault = location_fault(location); !fault.empty())
+    return invalid_field(field, "the external input " + in_quotes(location) + " " + fault);
+  if (task.type() == "process") return {};
+  return invalid_field(field,
+                       "only a command gets links to external inputs; pass the path to a function as an argument");
+}
+
 result<void> check_step_files(const v1::PlanStepSpec& step) {
   const v1::TaskSpec& task = step.task();
   if (task.input_files().empty() && task.outputs().empty() && !task.has_cache()) return {};
@@ -137,6 +156,10 @@ result<void> check_step_files(const v1::PlanStepSpec& step) {
       !step.placement().type().empty() || (!task.type().empty() && !task.type().starts_with("plan."));
   if (!has_worker) return invalid(field, "applies only to a step that runs on a worker");
   if (task.has_cache() && step.has_repeat()) return invalid(field, "a step that is repeated cannot have a cache");
+  for (const v1::FileInput& input : task.input_files()) {
+    if (input.external().empty()) continue;
+    if (auto checked = check_external_link(task, input.external(), "task.input_files"); !checked) return checked;
+  }
   const auto has_source = [](const v1::FileInput& input) { return !input.source().empty(); };
   if (!step.has_templates() && std::any_of(task.input_files().begin(), task.input_files().end(), has_source))
     return invalid("has_templates", "must be set, because an input file has a source");

@@ -24,4 +24,7 @@ result<void> check_step_files(const v1::PlanStepSpec& step);
 /// Why an expression cannot name steps.STEP.files[.NAME]; empty if it can. `declared`: null if the step has no outputs.
 std::string output_fault(const std::vector<std::string>& reference, const std::vector<std::string>* declared);
 
+/// Whether the task can have a link to this location among its input files.
+result<void> check_external_link(const v1::TaskSpec& task, const std::string& location, const std::string& field);
+
 }  // namespace hive::core

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/cache_variables.hpp"
 #include "base/markers.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/offer_order.hpp"
@@ -14,6 +15,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/scope/earlier_items.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/state/assignment_size.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
@@ -52,6 +54,11 @@ v1::TaskAssignment describe(const context& on, task_id id, const v1::TaskStatus&
   }
   if ((is_item(status) || !message.inputs().empty()) && may_have_markers(message.spec()))
     list_markers(written_payload(on, status, message.spec()), message);
+  if (status.has_cache() && message.spec().type() == "process") {
+    const bool gets_item = std::ranges::count(status.cache().withheld_variables(), cache_variable::item) == 0;
+    const input_list inputs = inputs_of_task(on.tables, message.spec(), gets_item ? message.item() : "");
+    message.mutable_spec()->set_checked_inputs(write_input_list(inputs));
+  }
   return message;
 }
 

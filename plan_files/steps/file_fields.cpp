@@ -1,5 +1,8 @@
 #include "plan_files/steps/file_fields.hpp"
 
+#include <algorithm>
+
+#include "base/external_inputs.hpp"
 #include "base/file_tree.hpp"
 #include "base/item_only.hpp"
 #include "core/expr/file_value.hpp"
@@ -34,10 +37,26 @@ v1::FileRef read_fixed_input(const field& where, const local_file_finder& find) 
   return file;
 }
 
+bool is_external(const field& source) {
+  return source.node.is_mapping() &&
+         std::ranges::any_of(source.node.entries(), [](const auto& entry) { return entry.first.text() == "external"; });
+}
+
+void read_external_input(const field& where, v1::FileInput& input) {
+  const map_reader map{where, {"external", "fingerprint"}};
+  const field location = map.require("external");
+  if (is_template(location)) refuse(location, "cannot contain an expression; use a parameter of the type `external`");
+  input.set_external(read_text(location));
+  if (input.external().empty()) refuse(location, "must not be empty");
+  input.set_fingerprint(read_fingerprint(map));
+}
+
 /// Reads the source of the step's last input.
 void read_input_source(const field& source, const local_file_finder& find, v1::PlanStepSpec& step) {
   v1::FileInput& input = *step.mutable_task()->mutable_input_files()->rbegin();
-  if (source.node.is_mapping()) {
+  if (is_external(source)) {
+    read_external_input(source, input);
+  } else if (source.node.is_mapping()) {
     *input.mutable_file() = read_fixed_input(source, find);
   } else if (is_template(source)) {
     input.set_source(read_text(source));
@@ -50,8 +69,10 @@ void read_input_source(const field& source, const local_file_finder& find, v1::P
   check_so_far(source, *step.mutable_task());
 }
 
-/// The last name in the path of `{local: PATH}`.
+/// The last name in the path of `{local: PATH}` or `{external: PATH}`.
 std::string read_own_name(const field& source) {
+  if (is_external(source))
+    return name_in_location(read_text(map_reader{source, {"external", "fingerprint"}}.require("external")));
   std::string path = read_text(map_reader{source, {"local"}}.require("local"));
   while (path.ends_with('/')) path.pop_back();
   return expr::base_name(path);

@@ -39,13 +39,14 @@ constexpr words<v1::ExitRule::Action, 5> exit_actions{{{"complete", v1::ExitRule
 constexpr words<v1::PlanEnd, 2> plan_ends{{{"completed", v1::PLAN_END_COMPLETED}, {"failed", v1::PLAN_END_FAILED}}};
 constexpr words<v1::OnLimit, 3> limit_ends{
     {{"fail", v1::ON_LIMIT_FAIL}, {"skip", v1::ON_LIMIT_SKIP}, {"complete", v1::ON_LIMIT_COMPLETE}}};
-constexpr words<v1::PlanParameter::Type, 7> types{{{"string", v1::PlanParameter::TYPE_STRING},
+constexpr words<v1::PlanParameter::Type, 8> types{{{"string", v1::PlanParameter::TYPE_STRING},
                                                    {"integer", v1::PlanParameter::TYPE_INTEGER},
                                                    {"number", v1::PlanParameter::TYPE_NUMBER},
                                                    {"boolean", v1::PlanParameter::TYPE_BOOLEAN},
                                                    {"list", v1::PlanParameter::TYPE_LIST},
                                                    {"object", v1::PlanParameter::TYPE_OBJECT},
-                                                   {"file", v1::PlanParameter::TYPE_OBJECT}}};
+                                                   {"file", v1::PlanParameter::TYPE_OBJECT},
+                                                   {"external", v1::PlanParameter::TYPE_STRING}}};
 
 template <class Value, std::size_t count>
 Value read_word(const field& where, const words<Value, count>& known) {
@@ -148,23 +149,33 @@ json to_typed_json(const field& where, const v1::PlanParameter& parameter) {
   return value.is_binary() && parameter.type() == v1::PlanParameter::TYPE_STRING ? json(plain_text(value)) : value;
 }
 
+/// Unspecified unless the parameter or column has the type `external`.
+v1::Fingerprint read_external(const map_reader& map) {
+  if (const auto type = map.find("type"); type && read_text(*type) == "external") return read_fingerprint(map);
+  if (const auto kind = map.find("fingerprint")) refuse(*kind, "applies only to the type `external`");
+  return v1::FINGERPRINT_UNSPECIFIED;
+}
+
 void read_columns(const field& where, v1::PlanParameter& parameter) {
   using column = v1::ParameterColumn;
-  constexpr words<column::Type, 5> column_types{{{"string", column::TYPE_STRING},
+  constexpr words<column::Type, 6> column_types{{{"string", column::TYPE_STRING},
                                                  {"file", column::TYPE_FILE},
                                                  {"integer", column::TYPE_INTEGER},
                                                  {"number", column::TYPE_NUMBER},
-                                                 {"boolean", column::TYPE_BOOLEAN}}};
+                                                 {"boolean", column::TYPE_BOOLEAN},
+                                                 {"external", column::TYPE_STRING}}};
   if (!where.node.is_mapping()) refuse(where, "must give each column's type, as in {id: string, reads: file}");
   for (const auto& [name, value] : read_entries(where)) {
     column& added = *parameter.add_columns();
     added.set_name(name);
     if (!value.node.is_mapping()) {
       added.set_type(read_word(value, column_types));
+      if (read_text(value) == "external") added.set_external(v1::FINGERPRINT_METADATA);
       continue;
     }
-    const map_reader map{value, {"type", "optional"}};
+    const map_reader map{value, {"type", "optional", "fingerprint"}};
     if (const auto type = map.find("type")) added.set_type(read_word(*type, column_types));
+    added.set_external(read_external(map));
     if (const auto flag = map.find("optional")) added.set_is_optional(read_boolean(*flag));
   }
 }
@@ -172,6 +183,7 @@ void read_columns(const field& where, v1::PlanParameter& parameter) {
 void read_long_parameter(const field& where, v1::PlanParameter& parameter, v1::PlanDocument& head) {
   const map_reader map{where, parameter_keys};
   if (const auto type = map.find("type")) parameter.set_type(read_word(*type, types));
+  parameter.set_external(read_external(map));
   if (const auto fallback = map.find("default")) set_default(to_typed_json(*fallback, parameter), parameter, head);
   if (const auto required = map.find("required")) parameter.set_is_required(read_boolean(*required));
   if (const auto allowed = map.find("enum")) {
@@ -194,8 +206,15 @@ void read_long_parameter(const field& where, v1::PlanParameter& parameter, v1::P
 const std::vector<std::string> rule_keys = {"if",      "when",     "allow_failure", "wait",   "repeat",
                                             "on_exit", "end_plan", "fails_plan",    "message"};
 
-const std::vector<std::string> parameter_keys = {"type", "default", "required",    "enum",   "min",
-                                                 "max",  "pattern", "description", "secret", "columns"};
+const std::vector<std::string> parameter_keys = {"type",    "default",     "required", "enum",    "min",        "max",
+                                                 "pattern", "description", "secret",   "columns", "fingerprint"};
+
+v1::Fingerprint read_fingerprint(const map_reader& map) {
+  constexpr words<v1::Fingerprint, 2> kinds{
+      {{"metadata", v1::FINGERPRINT_METADATA}, {"content", v1::FINGERPRINT_CONTENT}}};
+  const auto kind = map.find("fingerprint");
+  return kind ? read_word(*kind, kinds) : v1::FINGERPRINT_METADATA;
+}
 
 bool is_template(const field& where) {
   return where.node.is_text() && where.node.text().find(opening) != std::string::npos;

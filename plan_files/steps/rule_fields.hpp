@@ -23,6 +23,9 @@ void find_templates(v1::PlanStepSpec& step);
 /// Keys of a parameter in its long form.
 extern const std::vector<std::string> parameter_keys;
 
+/// The key `fingerprint` of an external input, or its default.
+v1::Fingerprint read_fingerprint(const map_reader& map);
+
 /// The mapping `params`: what the plan can be given.
 void read_parameters(const field& where, v1::PlanDocument& head);
 

@@ -162,3 +162,27 @@ def test_keys_without_the_right_to_list(minio, settings, tmp_path):
     write_keys(tmp_path / "keys", minio.temporary_keys("GetObject", "PutObject", "DeleteObject"))
     with node_with({**settings, "HIVE_FILES_S3_KEYS_FILE": str(tmp_path / "keys")}, tmp_path) as rig:
         round_trip(rig, "content")  # unlike Amazon S3, MinIO answers 404 for the absent mark
+
+
+def test_a_worker_takes_fingerprints_of_objects_and_of_a_folder_with_two_pages(minio, tmp_path):
+    def put(path: str, content: str) -> None:
+        signing = ["--aws-sigv4", f"aws:amz:{REGION}:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
+        assert minio.request(path, "-X", "PUT", "--data", content, "--user", ROOT_KEYS, *signing).returncode == 0
+
+    plan = """
+        defaults: {cache: true}
+        steps:
+          - {name: object, files: {in: {external: "s3://hive/data/z a+b=ü"}}, run: readlink in >> $RUNS}
+          - {name: folder, files: {in: {external: "s3://hive/data/"}}, run: readlink in >> $RUNS}
+    """
+    both = ["s3://hive/data/", "s3://hive/data/z a+b=ü"]
+    put("/hive/data/[0-1000]", "1")
+    with node_with({}, tmp_path) as rig:
+        names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
+        keys = minio.temporary_keys("GetObject", "ListBucket")
+        rig.environment.update(zip(names, keys), AWS_REGION=REGION, AWS_ENDPOINT_URL=minio.url)
+        rig.start_worker()
+        for content, expected in [("1", both), ("1", []), ("2", both)]:
+            put("/hive/data/z%20a%2Bb%3D%C3%BC", content)
+            rig.ctl("plan", "submit", "--wait", rig.write_plan(plan))
+            assert rig.runs() == expected

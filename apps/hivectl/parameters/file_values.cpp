@@ -10,6 +10,7 @@
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/transfer_line.hpp"
 #include "apps/hivectl/parameters/column_names.hpp"
+#include "apps/hivectl/parameters/external_values.hpp"
 #include "apps/hivectl/parameters/sample_sheet.hpp"
 #include "apps/hivectl/parameters/sheet_cells.hpp"
 #include "base/argument_limits.hpp"
@@ -62,7 +63,8 @@ struct path_cell {
 using record_namer = std::function<std::string(std::size_t index)>;
 
 error missing_path(const path_cell& cell, const std::string& written, const std::error_code& why) {
-  const char* const advice = written.find("://") != std::string::npos  ? "; a file column takes local paths, not URLs"
+  const char* const advice = written.find("://") != std::string::npos
+                                 ? "; a file column takes local paths, not URLs, so use the type `external`"
                              : written.find('\\') != std::string::npos ? "; separate folders with '/'"
                              : written.starts_with('~')                ? "; '~' is not expanded"
                              : written.starts_with('/')                ? ""
@@ -103,6 +105,7 @@ result<std::vector<path_cell>> take_path_cells(const v1::PlanParameter& paramete
 result<void> resolve_file_columns(const v1::PlanParameter& parameter, const std::filesystem::path& folder,
                                   const record_namer& name_of_record, bool with_names, local_files& files,
                                   plan_files::json& records) {
+  if (auto resolved = resolve_external_values(parameter, folder, records); !resolved) return resolved;
   const auto cells = take_path_cells(parameter, folder, name_of_record, records);
   if (!cells) return cells.failure();
   for (const path_cell& cell : *cells) {
@@ -170,6 +173,8 @@ result<void> warn_of_path_as_text(const v1::PlanParameter& parameter, const std:
 result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& parameter, const value_origin& origin,
                                  local_files& files, plan_files::json& value) {
   const bool with_names = plan.head().has_guarded_steps();
+  if (parameter.external() != v1::FINGERPRINT_UNSPECIFIED)
+    return resolve_external_values(parameter, origin.folder, value);
   if (value.is_array()) {
     const auto warnings = match_record_columns(parameter, value);
     if (!warnings) return warnings.failure();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "apps/hivectl/arguments/plan_arguments.hpp"
+#include "apps/hivectl/parameters/external_values.hpp"
 #include "apps/hivectl/parameters/file_values.hpp"
 #include "apps/hivectl/parameters/parameter_file.hpp"
 
@@ -38,6 +39,8 @@ result<void> set_plan_arguments(const parameter_options& options, local_files& f
                                           : plan_files::read_exact_json(written).value_or(written);
       if (auto resolved = resolve_file_values(plan, parameter, origin, files, value); !resolved) return resolved;
       if (!value.is_string()) *text = start + plan_files::json_text(value);
+      if (parameter.external() != v1::FINGERPRINT_UNSPECIFIED)
+        *text = start + (value.is_string() ? value.get<std::string>() : written);
     } else if (const auto given = from_file->find(parameter.name()); given != from_file->end()) {
       origin.folder = std::filesystem::path{options.file}.parent_path();
       value = std::move(given->second);
@@ -49,7 +52,9 @@ result<void> set_plan_arguments(const parameter_options& options, local_files& f
       }
     }
   }
-  return set_parameters(texts, head, typed);
+  auto set = set_parameters(texts, head, typed);
+  if (set) warn_of_paths_as_text(plan);
+  return set;
 }
 
 }  // namespace hive::hivectl

@@ -10,7 +10,6 @@
 
 #include <spdlog/logger.h>
 
-#include "base/hex_text.hpp"
 #include "base/small_file.hpp"
 #include "base/text.hpp"
 #include "base/text_file.hpp"
@@ -59,20 +58,6 @@ result<s3_keys> read_keys_file(const std::string& path) {
   auto keys = parse_keys(*text);
   if (!keys) return error{errc::invalid_argument, path + " must begin with the line ACCESS_KEY:SECRET_KEY", {}};
   return *std::move(keys);
-}
-
-/// As a value in application/x-www-form-urlencoded.
-std::string form_value(std::string_view text) {
-  constexpr std::string_view unreserved = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~";
-  std::string value;
-  for (const char letter : text) {
-    if (unreserved.find(letter) != std::string_view::npos) {
-      value += letter;
-    } else {
-      value.append("%").append(to_upper(to_hex(static_cast<unsigned char>(letter), 2)));
-    }
-  }
-  return value;
 }
 
 class fixed_credentials final : public s3_credentials {
@@ -193,10 +178,9 @@ class web_identity_credentials final : public s3_credentials {
     const std::string token{text ? trim(*text) : ""};
     if (token.empty())
       return error{errc::unavailable, identity_.token_file + " is unreadable, empty or larger than 64 KiB", {}};
-    std::string form =
-        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=" + form_value(identity_.session_name) +
-        "&WebIdentityToken=" + form_value(token);
-    if (!identity_.role_arn.empty()) form += "&RoleArn=" + form_value(identity_.role_arn);
+    std::string form = "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=" +
+                       percent_encoded(identity_.session_name) + "&WebIdentityToken=" + percent_encoded(token);
+    if (!identity_.role_arn.empty()) form += "&RoleArn=" + percent_encoded(identity_.role_arn);
     const auto answer = http.send({"POST", identity_.sts_url, "application/x-www-form-urlencoded", form});
     if (!answer) return error{errc::unavailable, "cannot reach " + origin() + ": " + answer.failure().message, {}};
     return answer->is_success() ? read_keys(answer->body) : refusal(*answer, token);

@@ -8,6 +8,7 @@
 
 #include "apps/hived/outgoing/trust.hpp"
 #include "base/file_tree.hpp"
+#include "base/hex_text.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
@@ -25,11 +26,24 @@ constexpr std::array<long, 5> passing_statuses{429, 500, 502, 503, 504};
 
 using curl_headers = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
 
+struct body_sink {
+  CURL* easy;
+  const s3_request& request;
+  std::string& body;
+  bool has_enough = false;
+};
+
 /// Keeps one byte more than a piece has, which is enough for the hash to differ.
 std::size_t keep_body(char* data, std::size_t, std::size_t size, void* into) {
-  auto& body = *static_cast<std::string*>(into);
-  body.append(data, std::min(size, piece_bytes_max + 1 - body.size()));
-  return size;
+  auto& sink = *static_cast<body_sink*>(into);
+  long status = 0;
+  curl_easy_getinfo(sink.easy, CURLINFO_RESPONSE_CODE, &status);
+  if (sink.request.on_body && status / 100 == 2) {
+    sink.has_enough = !sink.request.on_body({data, size});
+  } else {
+    sink.body.append(data, std::min(size, piece_bytes_max + 1 - sink.body.size()));
+  }
+  return sink.has_enough ? 0 : size;
 }
 
 int is_aborted(void* flag, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
@@ -60,6 +74,19 @@ std::string s3_answer::describe() const {
   constexpr std::size_t code_bytes_max = 64;
   const std::string code = as_utf8(std::string{xml_text_of(body, "Code").substr(0, code_bytes_max)});
   return "status " + std::to_string(status) + (code.empty() ? "" : " " + code);
+}
+
+std::string percent_encoded(std::string_view text) {
+  constexpr std::string_view unreserved = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~";
+  std::string value;
+  for (const char letter : text) {
+    if (unreserved.find(letter) != std::string_view::npos) {
+      value += letter;
+    } else {
+      value.append("%").append(to_upper(to_hex(static_cast<unsigned char>(letter), 2)));
+    }
+  }
+  return value;
 }
 
 std::string_view xml_text_of(std::string_view document, std::string_view name) {
@@ -107,8 +134,10 @@ s3_http::handle s3_http::take_handle() {
 void s3_http::set_connection(void* easy) {
   const auto set = [easy](CURLoption option, auto value) { curl_easy_setopt(easy, option, value); };
   set(CURLOPT_PROTOCOLS_STR, "http,https");
-  set(CURLOPT_PROXY, route_.proxy.c_str());
-  set(CURLOPT_NOPROXY, "");
+  if (!route_.uses_proxy_variables) {
+    set(CURLOPT_PROXY, route_.proxy.c_str());
+    set(CURLOPT_NOPROXY, "");
+  }
   set(CURLOPT_NOSIGNAL, 1L);
   // Otherwise a call that has timed out or was aborted still waits for its name lookup.
   set(CURLOPT_QUICK_EXIT, 1L);
@@ -135,15 +164,22 @@ result<s3_answer> s3_http::send_once(const s3_request& request) {
     set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
     set(CURLOPT_POSTFIELDS, request.body.data());
   }
+  if (request.follows_redirects) {
+    set(CURLOPT_FOLLOWLOCATION, 1L);
+    set(CURLOPT_MAXREDIRS, 10L);
+    set(CURLOPT_REDIR_PROTOCOLS_STR, request.url.starts_with("https:") ? "https" : "http,https");
+    set(CURLOPT_USERAGENT, "hive");  // some web servers refuse a request without one
+  }
   if (request.method == "HEAD") set(CURLOPT_NOBODY, 1L);
   const curl_headers headers = headers_of(request);
   s3_answer answer;
+  body_sink sink{easy.get(), request, answer.body};
   std::array<char, CURL_ERROR_SIZE> why{};
   set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
   set(CURLOPT_URL, request.url.c_str());
   set(CURLOPT_HTTPHEADER, headers.get());
   set(CURLOPT_WRITEFUNCTION, keep_body);
-  set(CURLOPT_WRITEDATA, static_cast<void*>(&answer.body));
+  set(CURLOPT_WRITEDATA, static_cast<void*>(&sink));
   set(CURLOPT_ERRORBUFFER, why.data());
   const CURLcode code = curl_easy_perform(easy.get());
   curl_off_t content_length = -1;
@@ -151,10 +187,15 @@ result<s3_answer> s3_http::send_once(const s3_request& request) {
   curl_easy_getinfo(easy.get(), CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &content_length);
   answer.content_length = content_length;
   answer.content_type = to_lower(header_of(easy.get(), "Content-Type"));
-  answer.has_etag = !header_of(easy.get(), "ETag").empty();
+  answer.etag = header_of(easy.get(), "ETag");
+  answer.version = header_of(easy.get(), "x-amz-version-id");
+  answer.last_modified = header_of(easy.get(), "Last-Modified");
+  const char* final_url = nullptr;
+  curl_easy_getinfo(easy.get(), CURLINFO_EFFECTIVE_URL, &final_url);
+  answer.final_url = final_url != nullptr ? final_url : request.url;
   answer.has_request_id = !header_of(easy.get(), "x-amz-request-id").empty();
   curl_easy_reset(easy.get());
-  if (code != CURLE_OK)
+  if (code != CURLE_OK && !sink.has_enough)
     return error{errc::unavailable, why.front() != '\0' ? why.data() : curl_easy_strerror(code), {}};
   const std::lock_guard lock(mutex_);
   idle_.push_back(std::move(easy));

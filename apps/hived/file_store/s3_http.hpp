@@ -4,6 +4,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -25,8 +26,9 @@ struct s3_keys {
 
 /// How to reach and verify the S3 server and the token service.
 struct s3_route {
-  std::string trusted_pem;  // CA certificates; empty: the system's bundle
-  std::string proxy;        // a URL; empty: connect directly
+  std::string trusted_pem;            // CA certificates; empty: the system's bundle
+  std::string proxy;                  // a URL; empty: connect directly
+  bool uses_proxy_variables = false;  // https_proxy and the like decide instead of `proxy`
 };
 
 struct s3_request {
@@ -36,6 +38,9 @@ struct s3_request {
   std::string_view body = {};
   const s3_keys* keys = nullptr;  // null: the request is not signed
   std::string_view region = {};
+  bool follows_redirects = false;  // up to 10, and never from https to http
+  /// Gets the body of a successful answer, which is then not kept. Returns false to do without the rest.
+  std::function<bool(std::string_view)> on_body = {};
 };
 
 struct s3_answer {
@@ -43,7 +48,10 @@ struct s3_answer {
   std::string body;  // at most one byte more than a piece has
   std::int64_t content_length = -1;
   std::string content_type;
-  bool has_etag = false;
+  std::string etag;
+  std::string version;  // x-amz-version-id
+  std::string last_modified;
+  std::string final_url;        // after redirects
   bool has_request_id = false;  // x-amz-request-id
 
   [[nodiscard]] bool is_success() const { return status / 100 == 2; }
@@ -51,12 +59,15 @@ struct s3_answer {
   [[nodiscard]] std::string describe() const;
 };
 
+/// The text as a value in a query or form, or as one segment of a URL's path.
+std::string percent_encoded(std::string_view text);
+
 /// The text of the first element with this name, without blanks around it; empty if there is none. Entities are not
 /// decoded.
 std::string_view xml_text_of(std::string_view document, std::string_view name);
 
-/// Sends blocking requests, and reuses connections. Follows no redirects, and ignores proxy environment variables.
-/// Thread-safe.
+/// Sends blocking requests, and reuses connections. By default it follows no redirects, and ignores proxy environment
+/// variables. Thread-safe.
 class s3_http {
  public:
   explicit s3_http(s3_route route);

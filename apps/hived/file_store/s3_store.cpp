@@ -49,7 +49,7 @@ bool is_confirmation(const s3_answer& answer) { return answer.is_success() && tr
 /// Tells an object from the page of a proxy, which may have an ETag too. Not every server sends a request id.
 bool looks_like_object(const s3_answer& answer) {
   if (is_error_document(answer.body)) return false;
-  return answer.has_request_id || (answer.has_etag && answer.content_type.ends_with("/octet-stream"));
+  return answer.has_request_id || (!answer.etag.empty() && answer.content_type.ends_with("/octet-stream"));
 }
 
 /// Bytes that are right for their name are the object, whatever the headers say.
@@ -70,7 +70,7 @@ class s3_store final : public piece_store {
   result<void> put(const std::string& name, std::string_view bytes) override {
     const auto answer = call({put_object.method, url_of(name), "application/octet-stream", bytes});
     if (!answer) return answer.failure();
-    if (is_confirmation(*answer) && answer->has_etag) return {};
+    if (is_confirmation(*answer) && !answer->etag.empty()) return {};
     if (!answer->is_success() || is_error_document(answer->body)) return refusal(put_object, *answer);
     // Some servers send no ETag.
     const auto stored = get(name);

@@ -49,6 +49,9 @@ const std::vector<declared_fields>& key_declarations() {
       {"FileInput", inside, "path"},
       {"FileInput", by_field, "file"},  // also a plan's local files
       {"FileInput", indirect, "source keeps_name is_derived"},
+      // Through the fingerprints of the plan.
+      {"FileInput", indirect, "external fingerprint"},
+      {"TaskSpec", indirect, "checked_inputs"},
       {"FileRef", inside, "tree"},
       {"FileRef", indirect, "bytes has_parts"},
       {"OutputSpec", inside, "name path is_optional is_glob"},

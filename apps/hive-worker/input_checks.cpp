@@ -1,0 +1,146 @@
+#include "apps/hive-worker/input_checks.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <filesystem>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "apps/hive-worker/path_state.hpp"
+#include "apps/hive-worker/url_state.hpp"
+#include "base/external_inputs.hpp"
+#include "base/file_tree.hpp"
+#include "base/text.hpp"
+#include "base/utf8.hpp"
+#include "base/worker_features.hpp"
+
+namespace hive::apps {
+namespace {
+
+/// Reads several inputs at a time, because each may wait for a server.
+std::vector<result<input_state>> read_states(const input_list& inputs, const std::stop_token& stop) {
+  constexpr std::size_t threads_max = 16;
+  std::optional<url_reader> urls;
+  if (std::ranges::any_of(inputs, is_url, &external_input::location)) urls.emplace();
+  const std::stop_callback on_stop{stop, [&urls] {
+                                     if (urls) urls->abort();
+                                   }};
+  std::vector<result<input_state>> states(inputs.size(), input_state{});
+  std::atomic<std::size_t> next = 0;
+  const auto work = [&] {
+    for (std::size_t i = next++; i < inputs.size() && !stop.stop_requested(); i = next++) {
+      const external_input& input = inputs[i];
+      states[i] = urls && is_url(input.location) ? urls->read(input.location, input.is_by_content)
+                                                 : read_path_state(input.location, input.is_by_content, stop);
+    }
+  };
+  std::vector<std::jthread> threads;
+  while (threads.size() + 1 < std::min(inputs.size(), threads_max)) threads.emplace_back(work);
+  work();
+  threads.clear();
+  return states;
+}
+
+std::string short_hash_of(const std::string& state, std::size_t digits) {
+  return state.empty() ? no_fingerprint : sha256_hex(state).substr(0, digits);
+}
+
+void log_input_note(task_context& task, const std::string& text) {
+  task.log(v1::TaskLogChunk::STREAM_STDERR, "[hive: " + text + "]\n");
+}
+
+/// The message has the first lines, and the log has all.
+task_failure fail_for_inputs(task_context& task, const std::string& summary, std::vector<std::string> lines,
+                             bool is_retryable) {
+  constexpr std::size_t shown_max = 5;
+  if (lines.size() > shown_max) {
+    task.log(v1::TaskLogChunk::STREAM_STDERR, join(lines, "\n") + '\n');
+    lines.resize(shown_max);
+    lines.emplace_back("the step's log has the rest");
+  }
+  return {as_utf8(summary + ": " + join(lines, "; ")), is_retryable, {}, {}};
+}
+
+/// Programs do not count: no key covers those.
+bool is_data_file(const std::string& path) {
+  std::error_code unknown;
+  return std::filesystem::is_regular_file(path, unknown) && ::access(path.c_str(), X_OK) != 0;
+}
+
+}  // namespace
+
+task_outcome take_fingerprints(task_context& task) {
+  input_list inputs = read_input_list(task.payload());
+  const auto states = read_states(inputs, task.cancel_token());
+  if (task.is_canceled()) return task_canceled{};
+  std::vector<std::string> unreadable;
+  std::vector<std::string> changed;
+  bool may_pass = true;
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    external_input& input = inputs[i];
+    const result<input_state>& state = states[i];
+    if (!state) {
+      unreadable.push_back(input.location + " (" + state.failure().message + ")");
+      may_pass = may_pass && state.failure().code == errc::unavailable;
+      continue;
+    }
+    const std::string now = short_hash_of(input.is_by_content ? state->content : state->metadata, fingerprint_digits);
+    if (!input.fingerprint.empty() && input.fingerprint != now) changed.push_back(input.location);
+    if (now == no_fingerprint)
+      log_input_note(task, input.location + " has no fingerprint, so its steps are not cached");
+    input.fingerprint = now;
+    input.stamp = short_hash_of(state->metadata, stamp_digits);
+  }
+  if (!unreadable.empty())
+    return fail_for_inputs(task, "cannot read " + plural(unreadable.size(), "input"), unreadable, may_pass);
+  if (changed.empty()) return task_output{write_fingerprints(inputs), "text/plain"};
+  return fail_for_inputs(task,
+                         "a retry would mix results of old and new data, so use hivectl plan rerun --failed. Changed "
+                         "since the plan began",
+                         changed, /*is_retryable=*/false);
+}
+
+task_outcome with_checked_inputs(task_context& task, task_outcome outcome) {
+  auto* const output = std::get_if<task_output>(&outcome.value());
+  if (output == nullptr || task.spec().checked_inputs().empty() || !task.spec().has_cache()) return outcome;
+  input_list inputs = read_input_list(task.spec().checked_inputs());
+  std::erase_if(inputs, [](const external_input& one) { return one.stamp == no_fingerprint; });
+  for (external_input& input : inputs) input.is_by_content = false;
+  const auto states = read_states(inputs, task.cancel_token());
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    if (states[i] && short_hash_of(states[i]->metadata, stamp_digits) == inputs[i].stamp) continue;
+    log_input_note(task, inputs[i].location + " has changed since the plan began, so this result is not cached");
+    auto report = nlohmann::json::parse(output->payload);
+    report[changed_input_member] = inputs[i].location;
+    output->payload = report.dump();
+    break;
+  }
+  return outcome;
+}
+
+void warn_of_undeclared_file(task_context& task) {
+  constexpr int paths_max = 100;
+  const v1::TaskSpec& spec = task.spec();
+  if (!spec.has_cache() || std::ranges::count(spec.worker_features(), worker_feature::guarded_steps) == 0) return;
+  const input_list inputs = read_input_list(spec.checked_inputs());
+  int paths = 0;
+  for (const std::string_view word : split_words(task.payload(), " \"'\\=,;|&<>()")) {
+    if (!word.starts_with('/') || word.starts_with("/dev/") || word.starts_with("/proc/")) continue;
+    if (++paths > paths_max) return;
+    const std::string path{word};
+    if (std::ranges::any_of(inputs, [&](const auto& one) { return one.contains(path); }) || !is_data_file(path))
+      continue;
+    return log_input_note(task, "warning: the cache does not notice changes to " + path +
+                                    "; if the step reads it, declare it as an external input");
+  }
+}
+
+}  // namespace hive::apps

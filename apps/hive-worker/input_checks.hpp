@@ -1,0 +1,18 @@
+#pragma once
+
+#include "client/worker.hpp"
+
+/// The worker's part in a plan with external inputs.
+namespace hive::apps {
+
+/// Runs a task whose payload is a list of inputs. It fails if one cannot be read, or differs from the fingerprint that
+/// the list has for it.
+task_outcome take_fingerprints(task_context& task);
+
+/// Marks the result of a cached command if one of its inputs has changed, so that the node does not store it.
+task_outcome with_checked_inputs(task_context& task, task_outcome outcome);
+
+/// Says in the log of a guarded, cached command if it names an existing file that its key does not cover.
+void warn_of_undeclared_file(task_context& task);
+
+}  // namespace hive::apps

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "base/sha256.hpp"
+
+namespace hive::apps {
+
+/// Texts that change when an external input does. An empty one cannot show a change.
+struct input_state {
+  std::string metadata;
+  std::string content;  // only on request
+};
+
+/// Hashes any number of bytes. The result does not depend on how they are split between calls.
+class running_hash {
+ public:
+  void add(std::string_view bytes) {
+    while (!bytes.empty()) {
+      const std::size_t count = std::min(bytes.size(), block_bytes - block_.size());
+      block_.append(bytes.substr(0, count));
+      bytes.remove_prefix(count);
+      if (block_.size() == block_bytes) block_ = sha256_bytes(block_);
+    }
+  }
+  [[nodiscard]] std::string finish() const { return sha256_bytes(block_); }
+
+ private:
+  static constexpr std::size_t block_bytes = 64UL << 10U;
+  std::string block_ = sha256_bytes({});  // begins with the hash of the block before it
+};
+
+}  // namespace hive::apps

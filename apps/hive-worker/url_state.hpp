@@ -1,0 +1,31 @@
+#pragma once
+
+#include <string>
+
+#include "apps/hive-worker/input_state.hpp"
+#include "apps/hived/file_store/s3_access.hpp"
+#include "base/result.hpp"
+
+namespace hive::apps {
+
+/// Reads the state of URLs, with the AWS_* and proxy variables of this process. Thread-safe.
+class url_reader {
+ public:
+  url_reader();
+
+  /// An s3:// URL that ends with a slash stands for all objects below it. unavailable if another try may help.
+  result<input_state> read(const std::string& url, bool with_content);
+  /// Makes the calls under way, and all later ones, fail soon.
+  void abort();
+
+ private:
+  result<s3_answer> send(s3_request request, bool is_s3);
+  result<input_state> read_object(const std::string& url, bool is_s3, bool with_content);
+  result<input_state> read_prefix(const std::string& bucket_url, const std::string& prefix);
+
+  result<s3_access> s3_;
+  s3_http s3_http_;
+  s3_http web_;
+};
+
+}  // namespace hive::apps

@@ -1,0 +1,83 @@
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// External inputs: files and folders on a shared disk, and URLs, which steps read themselves. Nodes and hive-worker
+/// exchange them in the forms below. The rules use these functions, so their results must not change.
+namespace hive {
+
+/// The content type of a `process` task that takes fingerprints. Its payload is a list of inputs.
+inline constexpr const char* input_list_type = "text/vnd.hive.external-inputs";
+/// The member of a command's result that names an input which had changed when the command ended.
+inline constexpr const char* changed_input_member = "changed_input";
+/// Stands for the fingerprint or the stamp of an input whose changes cannot be noticed.
+inline constexpr const char* no_fingerprint = "-";
+
+/// With these sizes, the fingerprints of a plan fit into a result of 1 MiB.
+inline constexpr std::size_t external_inputs_max = 40'000;
+inline constexpr std::size_t fingerprint_digits = 16;
+inline constexpr std::size_t stamp_digits = 8;
+
+struct external_input {
+  std::string location;  // an absolute path or a URL
+  bool is_by_content = false;
+  std::string fingerprint = {};  // empty until it is taken
+  std::string stamp = {};        // a hash of the metadata, which is quick to take again
+
+  /// Whether `other` is this input, or lies within it.
+  [[nodiscard]] bool contains(std::string_view other) const;
+};
+using input_list = std::vector<external_input>;
+
+inline bool is_url(std::string_view location) {
+  return !location.starts_with('/') && location.find("://") != std::string_view::npos;
+}
+
+/// Why the text cannot name an external input; empty if it can.
+std::string location_fault(std::string_view text);
+
+/// The last name in a path or URL.
+std::string name_in_location(std::string_view location);
+
+/// For clients: a relative path as seen from `folder`, which may itself be relative to the current folder. Other
+/// locations stay as they are.
+std::string absolute_location(const std::string& folder, const std::string& written);
+
+/// Sorts by location and drops repeats. An input is checked by its content if any of its repeats asks for that.
+void sort_inputs(input_list& inputs);
+
+/// One line for each input. Reading skips malformed lines.
+std::string write_input_list(const input_list& inputs);
+input_list read_input_list(std::string_view text);
+
+/// The result of the task that takes fingerprints: a line for each input, without its location.
+std::string write_fingerprints(const input_list& inputs);
+/// If the text does not fit the list, no input has a fingerprint.
+void read_fingerprints(std::string_view text, input_list& inputs);
+
+/// Finds the inputs that a text names, also within shell quotes and JSON strings.
+class input_index {
+ public:
+  explicit input_index(input_list inputs);
+
+  /// The input with exactly this location, or null.
+  [[nodiscard]] const external_input* at(std::string_view location) const;
+  /// Appends each input whose location occurs in `text`, even as the start of a longer path, unless that longer path is
+  /// an input itself. Takes time in proportion to the text, and to the logarithm of the number of inputs.
+  void find_in(std::string_view text, input_list& found) const;
+
+ private:
+  struct entry {
+    std::string bare;  // the location without quoting
+    external_input input;
+  };
+  /// The entries that `text` starts with, shortest first.
+  [[nodiscard]] std::vector<const entry*> prefixes_of(std::string_view text) const;
+
+  std::vector<entry> entries_;  // sorted by `bare`, then by location
+};
+
+}  // namespace hive

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/external_inputs.hpp"
+#include "base/result.hpp"
+#include "core/validation/limits.hpp"
+#include "hive/v1/plan.pb.h"
+
+/// Generates the step that takes the fingerprints of a plan's external inputs. It is the plan's first step. No step
+/// needs it, so it is in nobody's inputs or key; core/plans/fingerprint_rules.hpp makes the others wait for it.
+namespace hive::core {
+
+inline constexpr const char* fingerprint_step_name = "hive.inputs";
+
+/// Whether the parameter, or one of its columns, is external.
+bool has_external_values(const v1::PlanParameter& parameter);
+
+/// The external inputs in `arguments`, a JSON object with values of the parameters of `head`.
+input_list inputs_in_arguments(const v1::PlanDocument& head, const std::string& arguments);
+
+/// Inserts the step before the sorted `steps` of `documents.head()`, if the plan or its sub-plans have external inputs,
+/// and replaces an earlier one. Its payload lists `further` and the inputs that the documents name. Those in the
+/// arguments are added when it starts.
+result<void> add_fingerprint_step(const v1::PlanDocuments& documents, const core_limits& limits,
+                                  std::vector<v1::PlannedStep>& steps, input_list further = {});
+
+/// Adds `distance` to the indices of the step's needs.
+void shift_needs(v1::PlanStep& step, int distance);
+
+/// Sends a command with a cache or with input files only to workers that can check and link external inputs.
+void require_input_support(v1::TaskSpec& task);
+
+}  // namespace hive::core

@@ -1,0 +1,278 @@
+"""Inputs on a shared disk: their paths, fingerprints and cache keys."""
+
+import json
+import os
+
+import pytest
+from file_rig import Rig
+from waiting_for import eventually
+
+from hive_orchestration import Client, Worker
+from hive_orchestration.errors import HiveError
+
+SHEET = """
+edition: 2027
+failure_policy: continue
+params:
+  samples: {type: list, columns: {id: string, reads: external, spare: {type: external, optional: true}}}
+steps:
+  - name: each
+    foreach: ${{ params.samples }}
+    name_by: id
+    run: echo ${{ item.id }} >> "$RUNS"; wc -c < ${{ item.reads }}
+    cache: true
+"""
+ONE = "edition: 2027\nparams: {data: {type: external, default: data}}\nsteps:\n"
+READ = ONE + """- {name: read, run: 'echo read >> "$RUNS"; ls ${{ params.data }}', cache: true}\n"""
+
+
+def ran(rig: Rig, text: str, *arguments: str) -> list[str]:
+    """What a plan that completes has written to $RUNS."""
+    rig.ctl("plan", "submit", "--wait", rig.write_plan(text), *arguments)
+    return rig.runs()
+
+
+def rerun(rig: Rig, plan: str, *arguments: str) -> str:
+    return rig.json("plan", "rerun", plan, "--wait", *arguments)["id"]
+
+
+def test_each_item_covers_only_the_inputs_that_it_gets(rig):
+    names = ["a.fq", "a.fq.gz", "it's $a \"b\"\\n.fq", "größe 😀.fq"]
+    for name in [*names, "spare"]:
+        rig.write(name, "1")
+    rows = "samples=" + json.dumps([{"id": str(i), "reads": name, "spare": "spare"} for i, name in enumerate(names)])
+    assert ran(rig, SHEET, "-p", rows) == ["0", "1", "2", "3"]
+    rig.write("spare", "22")
+    for i, name in enumerate(names):
+        rig.write(name, "22")
+        assert ran(rig, SHEET, "-p", rows) == [str(i)]
+
+
+def test_paths_start_at_the_sheet_or_the_current_folder(rig):
+    rig.write("config/a", "1")
+    rig.write("reads/b", "1")
+    rig.write("config/sheet.csv", "id,reads,spare\nA,a,NA\nB,reads/b,\nC,../reads/b,\n")
+    assert ran(rig, SHEET, "-p", "samples=@config/sheet.csv") == ["A", "B", "C"]
+    rig.write("a", "2")
+    assert "samples[0].reads: the path can mean" in rig.try_submit(SHEET, "-p", "samples=@config/sheet.csv").stderr
+
+
+def test_missing_inputs_are_named_before_any_work_and_a_retry_finds_them(rig):
+    rig.write("sheet.csv", "id,reads\nA,a\n")
+    inner = "  - {name: sub, plan: {steps: [{name: s, files: [{external: inner}], run: 'cat inner >> $RUNS'}]}}\n"
+    plan, steps = rig.run(SHEET + inner + "  - {name: free, run: echo free >> $RUNS}", "-p", "samples=@sheet.csv")
+    message = steps["hive.inputs"]["reason_text"]
+    assert f"cannot read 2 inputs: {rig.folder}/a (No such file or directory); {rig.folder}/inner" in message
+    assert (rig.state(plan), rig.runs()) == ("failed", [])
+    rig.write("a", "")
+    rig.write("inner", "inner\n")
+    rig.ctl("plan", "retry", plan)
+    rig.wait(plan)
+    assert (rig.state(plan), rig.runs()) == ("completed", ["A", "free", "inner"])
+
+
+def test_a_folder_covers_its_files_and_the_targets_of_its_links(rig):
+    rig.write("data/deep/a", "1")
+    (rig.folder / "data/link").symlink_to(rig.write("outside", "1"))
+    (rig.folder / "data/loop").symlink_to(".")
+    (rig.folder / "data/broken").symlink_to("nothing")
+    assert [ran(rig, READ), ran(rig, READ)] == [["read"], []]
+    for name in ("data/deep/a", "outside"):
+        rig.write(name, "22")
+        assert ran(rig, READ) == ["read"]
+
+
+def test_a_fingerprint_of_the_content_ignores_the_time(rig):
+    text = READ.replace("external,", "external, fingerprint: content,")
+    os.utime(rig.write("data", "1"), (1, 1))
+    assert ran(rig, text) == ["read"]
+    os.utime(rig.folder / "data", (2, 2))
+    assert ran(rig, text) == []
+    os.utime(rig.write("data", "2"), (2, 2))
+    assert ran(rig, text) == ["read"]
+
+
+def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
+    text = """
+        edition: 2027
+        params: {ref: {type: external, default: db/ref.fa}}
+        defaults: {cache: true}
+        steps:
+          - {name: prefix, run: "cat ${{ params.ref.replace('.fa', '') }}.f? >> $RUNS"}
+          - name: inner
+            params: {stem: "${{ params.ref.split('.fa')[0] }}"}
+            plan: {steps: [{name: s, run: "cat ${{ params.stem }}.f? >> $RUNS"}]}
+          - {name: link, files: ["${{ params.ref }}"], run: "test -L ref.fa; cat ref.fa >> $RUNS"}
+          - {name: folder, files: {in/d: {external: db}}, run: "cat in/d/ref.fa >> $RUNS"}
+          - {name: list, run: "echo ${{ params.ref }} > l", outputs: {l: l}}
+          - {name: copy, needs: list, run: "cp ${{ steps.list.files.l }} m", outputs: {m: m}}
+          - {name: read, needs: copy, run: "xargs cat < ${{ steps.copy.files.m }} >> $RUNS"}
+    """
+    for content in ("old", "newer"):
+        rig.write("db/ref.fa", content + "\n")
+        assert ran(rig, text) == [content] * 5
+    assert ran(rig, text) == []
+
+
+def test_a_function_gets_the_path_and_can_pass_it_on(rig):
+    text = """
+        params: {data: {type: external}}
+        defaults: {cache: true}
+        steps:
+          - {name: list, type: listed, payload: {path: "${{ params.data }}"}}
+          - {name: read, needs: list, foreach: "${{ steps.list.json }}", run: 'cat "$HIVE_ITEM" >> $RUNS'}
+    """
+    seen = []
+    worker = Worker(url=rig.nodes[0].url)
+
+    @worker.task
+    def listed(path: str) -> list[str]:
+        seen.append(path)
+        return [path]
+
+    with worker:
+        for content in ("old", "newer"):
+            path = rig.write("größe", content)
+            assert ran(rig, text, "-p", "data=größe") == [content]
+        assert ran(rig, text, "-p", "data=@größe") == []
+    assert seen == [str(path)] * 2
+
+
+def test_a_command_whose_input_changed_is_not_cached(rig):
+    text = READ.replace("ls ", "echo more >> ")
+    for _ in range(2):
+        os.utime(rig.write("data", "1"), (1, 1))
+        plan, _ = rig.run(text)
+        assert rig.runs() == ["read"]
+    assert f"{rig.folder}/data changed meanwhile" in rig.explain(plan, "read")
+
+
+def test_a_retry_refuses_changed_inputs_and_a_rerun_repeats_their_readers(rig):
+    steps = """
+      - {name: free, run: echo free >> $RUNS}
+      - {name: read, foreach: [1], run: "cat ${{ params.data }} | tee o >> $RUNS", outputs: {o: o}}
+      - {name: after, needs: [read, free], run: echo after >> $RUNS}
+      - {name: last, needs: after, run: "grep -q good ${{ params.data }}", retry: {max_attempts: 1}}
+    """
+    rig.write("data", "bad\n")
+    plan, _ = rig.run(ONE + steps)
+    assert rig.runs() == ["after", "bad", "free"]
+    rig.ctl("plan", "retry", plan)
+    assert (rig.wait(plan)["last"]["attempt"], rig.runs()) == (2, [])
+    rig.write("data", "good\n")
+    rig.ctl("plan", "retry", plan)
+    assert "use hivectl plan rerun --failed" in rig.wait(plan)["hive.inputs"]["reason_text"]
+    plan = rerun(rig, plan, "--failed")
+    assert rig.runs() == ["after", "good"]
+    plan = rerun(rig, plan, "--failed")
+    assert rig.runs() == []
+    rig.write("data", "good too\n")
+    plan = rerun(rig, plan, "--only", "last")
+    assert rig.runs() == []
+    rerun(rig, plan, "--failed")
+    assert rig.runs() == ["after", "good too"]
+
+
+def test_schedules_and_definitions_take_fingerprints_for_each_run(rig):
+    rig.ctl("plan", "define", rig.write_plan(READ))
+    rig.ctl("schedule", "create", "s", "--cron", "0 0 29 2 *", "--plan", rig.write_plan(READ))
+    caller = "steps: [{name: sub, plan: {definition: test}}]"
+    for content in ("1", "22"):
+        rig.write("data", content)
+        rig.wait(rig.ctl("schedule", "trigger", "s").split()[0])
+        assert rig.runs() == ["read"]
+    rig.ctl("plan", "run", "test", "--wait")
+    assert ran(rig, caller) == []
+    rig.write("data", "333")
+    assert ran(rig, caller) == ["read"]
+
+
+def test_a_sub_plan_takes_the_fingerprint_of_a_computed_path(rig):
+    rig.write("inner.yaml", READ)
+    text = """steps: [{name: sub, plan: inner.yaml, params: {data: "${{ 'FOLDER' + '/found' }}"}}]"""
+    text = text.replace("FOLDER", str(rig.folder))
+    rig.write("found", "1")
+    assert ran(rig, text) == ["read"]
+    plan, steps = rig.run(text)
+    assert rig.runs() == []
+    assert list(json.loads(rig.ctl("task", "result", steps["sub"]["task_id"]))) == ["read"]
+    rig.write("found", "22")
+    rerun(rig, plan, "--failed")
+    assert rig.runs() == ["read"]
+
+
+def test_the_rerun_of_a_sub_plan_checks_the_inputs_of_the_plan_above(rig):
+    inner = """{steps: [{name: s, run: "cat ${{ params.p }} >> $RUNS", cache: true}]}"""
+    rig.write("data", "old\n")
+    _, steps = rig.run(ONE + '- {name: sub, params: {p: "${{ params.data }}"}, plan: ' + inner + "}")
+    assert list(rig.steps(steps["sub"]["sub_plan_id"])) == ["s"]
+    rig.write("data", "newer\n")
+    rerun(rig, steps["sub"]["sub_plan_id"], "--failed")
+    assert rig.runs() == ["newer", "old"]
+
+
+def test_the_check_runs_where_the_first_reader_does(bare_rig):
+    rig = bare_rig
+    rig.write("data", "1")
+    text = READ.replace("cache: true", """cache: true, requires: [disk], queue: "${{ 'la' + 'b' }}" """)
+    plan = rig.submit(text)
+    assert "Waiting for the step 'hive.inputs'" in rig.explain(plan, "read")
+    assert "does not check the plan's external inputs" in rig.try_submit(text, "--dry-run").stderr
+    spec = rig.json("task", "get", rig.steps(plan)["hive.inputs"]["task_id"])["spec"]
+    assert (spec["queue"], spec["required_capabilities"]) == ("lab", ["disk"])
+    rig.check_tables()
+    rig.ctl("plan", "pause", plan)
+    rig.start_worker("--queue", "lab", "--capability", "disk")
+    rig.ctl("plan", "resume", plan)
+    eventually(lambda: rig.state(plan) == "completed", "the plan has completed")
+
+
+def test_the_check_needs_the_permission_for_process(bare_rig):
+    token = bare_rig.json("token", "create", "app", "--role", "submitter", "--type", "count")["secret"]
+    plan = bare_rig.write_plan("params: {data: {type: external, default: /data}}\nsteps: [{name: s, type: count}]")
+    with Client(bare_rig.nodes[0].url, token=token) as client, pytest.raises(HiveError, match="hive.inputs.*process"):
+        client.submit_plan_file(plan)
+
+
+def test_a_path_as_text_gets_a_warning_under_the_edition(rig):
+    path = rig.write("a", "1")
+    rig.write("sheet.csv", f"id,reads,unused\nA,{path},{path}\n")
+    as_text = SHEET.replace("reads: external", "reads: string")
+    for text, count in [(as_text, 1), (SHEET, 0), (as_text.replace("edition: 2027", "strict: true"), 0)]:
+        submitted = rig.try_submit(text, "-p", "samples=@sheet.csv")
+        assert submitted.stderr.count("as text, so the cache does not notice") == count
+    rig.write("data", "1")
+    rig.write("data.fai", "1")
+    _, steps = rig.run(READ.replace("}}'", "}} ${{ params.data }}.fai'"))
+    log = rig.try_ctl("task", "logs", steps["read"]["task_id"])
+    assert f"does not notice changes to {rig.folder}/data.fai;" in log.stdout + log.stderr
+
+
+def test_mistakes_are_named(rig):
+    rig.write("data", "1")
+    for text, message in {
+        READ.replace("default: data", "default: 'ftp://127.0.0.1/a'"): "must be an absolute path, or an https://",
+        READ.replace("default: data", 'default: "/a\\tb"'): "cannot contain a control character",
+        READ.replace("default: data", "default: " + "/a" * 65): "at most 4096 bytes and 64 slashes",
+        READ.replace("external,", "string, fingerprint: content,"): "applies only to the type `external`",
+        READ.replace("external,", "external, secret: true,"): "strings that are not secret",
+        ONE + "- {name: s, type: f, files: {a: {external: data}}}": "only a command gets links",
+        ONE + "- {name: s, run: ls, files: {a: {external: '${{ 1 }}'}}}": "cannot contain an expression",
+        ONE + "- {name: s, run: ls, files: {a: '${{ params.data }}.fai'}}": "is only text",
+        ONE + f"- {{name: s, run: ls, cwd: {rig.folder}, files: {{a: {{external: data}}}}}}": "gets no links",
+    }.items():
+        ended = rig.try_submit(text, "--wait")
+        assert ended.returncode != 0
+        assert message in ended.stdout + ended.stderr
+
+
+@pytest.mark.long
+def test_the_largest_number_of_inputs(rig):
+    rows = [f"{i},{rig.write(f'reads/{i}', '')}\n" for i in range(40_001)]
+    text = SHEET.replace("params.samples }}", "[params.samples[0], params.samples[39999]] }}")
+    rig.write("sheet.csv", "id,reads\n" + "".join(rows[:-1]))
+    assert ran(rig, text, "-p", "samples=@sheet.csv") == ["0", "39999"]
+    rig.write("reads/39999", "1")
+    assert ran(rig, text, "-p", "samples=@sheet.csv") == ["39999"]
+    rig.write("sheet.csv", "id,reads\n" + "".join(rows))
+    assert "at most 40000" in rig.run(text, "-p", "samples=@sheet.csv")[1]["hive.inputs"]["reason_text"]
