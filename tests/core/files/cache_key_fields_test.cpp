@@ -39,7 +39,7 @@ const std::vector<declared_fields>& key_declarations() {
       {"TaskSpec", indirect, "files"},
       // For people and tools.
       {"TaskSpec", outside, "title description labels stage annotations trace_parent trace_state type_module"},
-      // When and how often it runs.
+      // When and how often it runs. The queue counts in a plan with a scope or a hermetic cache.
       {"TaskSpec", outside, "priority not_before_unix_ms delay_ms retry timeouts limits queue fairness unique"},
       // Ids, resources, and the choice among workers of one kind.
       {"TaskSpec", outside, "idempotency_key plan_id step_index required_worker_id preferred_worker_id"},
@@ -84,7 +84,7 @@ const std::vector<declared_fields>& key_declarations() {
       {"TaskAssignment", inside, "item item_text marker_offsets has_marker_lookalikes"},
       {"TaskAssignment", if_named, "step_name item_index item_count"},
       {"TaskAssignment", by_field, "spec inputs"},
-      {"TaskAssignment", indirect, "inputs_omitted is_payload_resolved"},
+      {"TaskAssignment", indirect, "inputs_omitted is_payload_resolved withheld_variables"},
       {"TaskAssignment", outside, "task_id attempt attempts_left session run_deadline_unix_ms run_limit_ms grant"},
       {"TaskAssignment", outside,
        "must_confirm_start trace_parent journal journal_level step_key_prefix is_structured"},

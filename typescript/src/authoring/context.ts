@@ -10,6 +10,7 @@ import { type CallSource, Front } from "../durable/front.js";
 import type { DurableStepOptions, StepArguments } from "../durable/step_calls.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
+import { TaskError } from "../reports/failures.js";
 import type { Reporter } from "../reports/reporter.js";
 import { BATCH_OPTIONS, type BatchOptions, collectBatch } from "./batch.js";
 import type { Payload } from "./entity_state.js";
@@ -62,6 +63,12 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
     return new Runtime(this.#attempt.useJournal());
   }
 
+  #refuseWithheld(name: string, variable: string): void {
+    if (!this.#attempt.assignment.withheld_variables?.includes(variable)) return;
+    const problem = `ctx.${name} is not in the cache key of this step`;
+    throw new TaskError(`${problem}; add "${variable}" to cache.vary`, { isRetryable: false });
+  }
+
   get taskId(): string {
     return this.#attempt.assignment.task_id;
   }
@@ -76,6 +83,7 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
 
   /** In a plan, the name of the step; empty for other tasks. */
   get stepName(): string {
+    this.#refuseWithheld("stepName", "HIVE_STEP");
     return this.#attempt.assignment.step_name ?? "";
   }
 
@@ -139,11 +147,13 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
 
   /** The item's number, from 0. */
   get itemIndex(): number {
+    this.#refuseWithheld("itemIndex", "HIVE_ITEM_INDEX");
     return this.#attempt.assignment.item_index;
   }
 
   /** How many items the array has; 0 for other tasks. */
   get itemCount(): number {
+    this.#refuseWithheld("itemCount", "HIVE_ITEM_COUNT");
     return this.#attempt.assignment.item_count;
   }
 

@@ -7,3 +7,5 @@ export const WHOLE_LIST = "list:";
 export const UNREAD_INPUTS = "unread:";
 /** What a worker reports instead of the hash if that handler does, so that the result is not stored. */
 export const READ_INPUTS = "inputs";
+/** The start of a hash that also covers the handler's closure. It follows any prefix, and is a part of the hash. */
+export const WITH_CLOSURE = "closure:";

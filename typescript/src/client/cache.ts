@@ -2,10 +2,13 @@
 import { createHash } from "node:crypto";
 import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
+import { invalid } from "../base/errors.js";
 import { isRecord } from "../base/json.js";
+import { WITH_CLOSURE } from "../base/source_hashes.js";
 import type { Target, TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
+import { closureHashOf } from "./closure_hash.js";
 
 export interface CacheOptions {
   /** How long a result is kept. Default: 7 days. */
@@ -30,6 +33,9 @@ export const IGNORED_SOURCE = `the cache ignores edits to handlers until all nod
 const VARIABLES = { itemIndex: "HIVE_ITEM_INDEX", itemCount: "HIVE_ITEM_COUNT", stepName: "HIVE_STEP" } as const;
 /** The members of a request that lead to cache policies. */
 const HOLDERS = ["spec", "plan", "document", "steps", "sub_plan", "sub_plans", "task", "cache"];
+
+/** Leaves room in the field for the hashes of the step's needs. */
+const CLOSURE_DIGITS = 40;
 
 const warned = new WeakMap<TaskRef, string[]>();
 
@@ -81,6 +87,25 @@ export function cachePolicy(target: Target<never, unknown>, cache: true | CacheO
     warnOnce(target, `${problem}; ${VERSION_ADVICE}`);
   }
   return { ...policy, source_hash: sourceHashOf(target) };
+}
+
+/** Computed anew each time, because the values can change. */
+export function hashWithClosure({ type, handler }: TaskRef): string | undefined {
+  try {
+    return handler && WITH_CLOSURE + closureHashOf(handler).slice(0, CLOSURE_DIGITS);
+  } catch (error) {
+    throw invalid("cache", `the closure of ${type} cannot be hashed: ${(error as Error).message}`, VERSION_ADVICE);
+  }
+}
+
+/** The policy under the edition: the handler's closure and the variables in its source count. */
+export function hermeticPolicy(target: Target<never, unknown>, cache: true | CacheOptions): Api.CachePolicy {
+  if (typeof target === "string" || !target.handler) return cachePolicy(target, cache);
+  const options = cache === true ? {} : cache;
+  const named = Object.entries(VARIABLES).filter(([name]) => sourceOf(target).includes(name));
+  const vary = [...new Set([...(options.vary ?? []), ...named.map(([, variable]) => variable)])];
+  const policy = cachePolicy(target.type, { ...options, vary });
+  return options.version ? policy : { ...policy, source_hash: hashWithClosure(target) };
 }
 
 /** Whether a handler's source names `inputs`, or passes its context to a function. The worker notices other reads. */

@@ -21,7 +21,7 @@ import { runSubmitHooks } from "../base/submit_hooks.js";
 import { refOf, type Target } from "../base/target.js";
 import { roundTrip, type Schema } from "../base/values.js";
 import type * as Api from "../generated/api.js";
-import { CACHE_OPTIONS, type CacheOptions, cachePolicy, mayReadInputs, sourceHashOf } from "./cache.js";
+import { CACHE_OPTIONS, type CacheOptions, cachePolicy, hermeticPolicy, mayReadInputs, sourceHashOf } from "./cache.js";
 import { type StepSource, withNeedSources } from "./need_sources.js";
 
 declare const resultType: unique symbol;
@@ -221,7 +221,9 @@ export class PlanBuilder<Time extends Duration = Duration> {
     const task = runSubmitHooks(refOf(target).app, specOf(optionsFor(refOf(target), rest)), payload);
     // A step is purged with its plan. The node refuses a retention that is meant for this step alone.
     if (!(rest as TaskOptions).retention) task.retention = undefined;
-    if (cache) task.cache = cachePolicy(target, cache);
+    // An app's function also gets this in a plain builder, which may become a sub-plan of the app's plan.
+    const isHermetic = this.#head.has_hermetic_cache || refOf(target).app;
+    if (cache) task.cache = isHermetic ? hermeticPolicy(target, cache) : cachePolicy(target, cache);
     const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
     for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });
     const step = this.add({

@@ -1,8 +1,9 @@
 // The parts of an assignment that a handler starts from.
 import { incompleteValues, withValues } from "../base/markers.js";
+import { WITH_CLOSURE } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
-import { sourceHashOf } from "../client/cache.js";
+import { hashWithClosure, sourceHashOf } from "../client/cache.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 import type { JournalCache } from "./journal_cache.js";
@@ -66,7 +67,12 @@ export async function readInputs(connection: Connection, taskId: string, attempt
 
 /** The hash of the worker's own handler, if the node compares it with the step's. A handler declares no version. */
 export function sourceHashFor(spec: Api.TaskSpec, task: TaskRef): string | undefined {
-  return spec.cache?.source_hash && !spec.cache.version ? sourceHashOf(task) : undefined;
+  if (!spec.cache?.source_hash || spec.cache.version) return undefined;
+  try {
+    return spec.cache.source_hash.includes(WITH_CLOSURE) ? hashWithClosure(task) : sourceHashOf(task);
+  } catch {
+    return undefined; // the step runs, and `explain` says that its result is not stored
+  }
 }
 
 /** The payload, with values in place of its markers. */

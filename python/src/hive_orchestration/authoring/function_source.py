@@ -15,12 +15,16 @@ from types import CodeType, FunctionType
 from typing import Any, Callable
 
 from ..base.forks import lock_of_module
+from ..errors import InvalidArgumentError
 from ..messages.source_hashes import READ_INPUTS
+from .closure_hash import DEPTH_MAX, VALUES_MAX, ClosureHasher, ClosureTooLargeError
 
 _log = logging.getLogger("hive_orchestration")
 _parsing = lock_of_module()  # the parser of Python 3.11 is not thread-safe
 
 _OWN_DECORATORS = ("task", "workflow")
+_WITH_CLOSURE = "closure:"  # begins a hash that also covers the function's closure and defaults
+_CLOSURE_DIGITS = 40  # leaves room in the field for the hashes of the step's needs
 _VARIABLES = {"item_index": "HIVE_ITEM_INDEX", "item_count": "HIVE_ITEM_COUNT", "step_name": "HIVE_STEP"}
 
 
@@ -28,6 +32,8 @@ class FunctionSource:
     """Reads the function's file at once, because it may be edited while the program runs. Parses it on first use."""
 
     def __init__(self, function: Callable[..., Any], declared_cache: Any) -> None:
+        self._function = function
+        self._code_hashes: dict[CodeType, str] = {}
         self._parts: list[tuple[CodeType, list[str]]] = []
         self._version = declared_cache.get("version") if isinstance(declared_cache, Mapping) else None
         self._warned: set[str] = set()
@@ -54,6 +60,9 @@ class FunctionSource:
         """What a worker reports for a step with this policy; empty if the node compares nothing."""
         if read_mark is not None and read_mark[0]:
             return READ_INPUTS
+        if _WITH_CLOSURE in policy.get("source_hash", ""):
+            with suppress(ClosureTooLargeError):  # then it is not the submitted closure
+                return self._hash_with_closure()
         return self.hash_for(policy) if policy.get("source_hash") else ""
 
     def cache_option(self, cache: Any, task_type: str) -> dict[str, Any]:
@@ -61,6 +70,8 @@ class FunctionSource:
         policy = {} if cache is True else dict(cache)
         self._check_variables(policy, task_type)
         version = policy.get("version")
+        if policy.get("source_hash", "").startswith(_WITH_CLOSURE):
+            return policy
         if version and version != self._version:
             return policy  # only the call has this version, so no worker can confirm it
         expected = self.hash_for(policy)
@@ -70,6 +81,32 @@ class FunctionSource:
                 ' cache={"version": ...}, and change the version with the function'
             )
         return {**policy, "source_hash": expected} if expected else policy
+
+    def hermetic_option(self, cache: Any, task_type: str) -> dict[str, Any]:
+        """The ``cache`` option under the edition: the closure, the defaults and the variables in the source count."""
+        policy = {} if cache is True else dict(cache)
+        if named := [variable for name, variable in _VARIABLES.items() if name in self._names()]:
+            policy["vary"] = list(dict.fromkeys([*(policy.get("vary") or ()), *named]))
+        if policy.get("version") or not self._parts:
+            return policy
+        try:
+            return {**policy, "source_hash": self._hash_with_closure()}
+        except ClosureTooLargeError:
+            raise InvalidArgumentError(
+                f"the closure and defaults of {task_type} have more than {VALUES_MAX} values or {DEPTH_MAX} levels",
+                field="cache",
+                next_step='pass cache={"version": ...}, and change the version with the function and those values',
+            ) from None
+
+    def _hash_with_closure(self) -> str:
+        """Computed anew each time, because the values can change."""
+        return _WITH_CLOSURE + ClosureHasher(self._hash_code).hash([self.hash(), self._function])[:_CLOSURE_DIGITS]
+
+    def _hash_code(self, code: CodeType) -> str:
+        if code not in self._code_hashes:
+            lines = dict(self._parts).get(code) or linecache.getlines(code.co_filename)
+            self._code_hashes[code] = _hash_of(code, lines) or _describe(code)
+        return self._code_hashes[code]
 
     def may_read_inputs(self, context_name: str | None) -> bool:
         """Whether the code names ``inputs``, or may hand its context parameter to other code."""

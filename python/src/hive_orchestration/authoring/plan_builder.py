@@ -115,6 +115,10 @@ class PlanBuilder:
         ``needs=`` names more steps to wait for. If the function itself takes ``needs``, pass them to ``with_options``.
         """
         needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
+        # An app's function also gets this in a plain builder, which may become a sub-plan of the app's plan.
+        if function.options.get("cache") and (self._head.get("has_hermetic_cache") or function._app):
+            cache = function._source.hermetic_option(function.options["cache"], function.task_type)
+            function = function.with_options(cache=cache or True)
         with function._with_files():
             payload, options = function._parts_to_send(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)

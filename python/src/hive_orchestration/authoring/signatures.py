@@ -148,7 +148,7 @@ class Signature:
     ) -> Dict[str, Any]:
         """The keyword arguments that run a task: those of :meth:`arguments_of`, the item and the context. An app's
         workflow gets the same defaults in every replay."""
-        item = (context.item,) if context.item_count else ()
+        item = (context.item,) if context._assignment.get("item_count") else ()
         if (inputs or item) and not context._assignment.get("is_payload_resolved"):
             for warning in incomplete_values(payload, context._assignment.get("inputs", ()), inputs):
                 context.log(f"hive: {warning}", "stderr")

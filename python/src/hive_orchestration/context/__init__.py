@@ -201,6 +201,7 @@ class Context(DurableCalls):
     @property
     def step_name(self) -> str:
         """Of a step of a plan: its name."""
+        self._refuse_withheld("step_name", "HIVE_STEP")
         return str(self._assignment.get("step_name", ""))
 
     @property
@@ -211,11 +212,13 @@ class Context(DurableCalls):
     @property
     def item_index(self) -> int:
         """The item's number, from 0."""
+        self._refuse_withheld("item_index", "HIVE_ITEM_INDEX")
         return int(self._assignment.get("item_index", 0))
 
     @property
     def item_count(self) -> int:
         """How many items the array has; 0 for all other tasks."""
+        self._refuse_withheld("item_count", "HIVE_ITEM_COUNT")
         return int(self._assignment.get("item_count", 0))
 
     @property
@@ -225,6 +228,11 @@ class Context(DurableCalls):
         if self._read_mark is not None:
             self._read_mark[0] = 1
         return self._results_of_needs()
+
+    def _refuse_withheld(self, name: str, variable: str) -> None:
+        if variable in self._assignment.get("withheld_variables", ()):
+            problem = f"ctx.{name} is not in the cache key of this step"
+            raise TaskError(f'{problem}; add "{variable}" to cache.vary', is_retryable=False)
 
     def _results_of_needs(self) -> Dict[str, Any]:
         return {one["step_name"]: _input_of(one) for one in self._assignment.get("inputs", ())}

@@ -174,8 +174,8 @@ class Runtime:
 
     @property
     def has_inputs(self) -> bool:
-        """Whether the task has got the results of other steps of a plan. Asking does not count as reading them."""
-        return bool(self.context._assignment.get("inputs"))
+        """Whether the task has got an item, or the results of other steps. Asking does not count as reading them."""
+        return bool(self.context._assignment.get("item_count") or self.context._assignment.get("inputs"))
 
     @property
     def call_count(self) -> int:

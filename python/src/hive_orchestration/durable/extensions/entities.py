@@ -122,7 +122,7 @@ class _Entity:
     def check_hand_over(self) -> None:
         """Raises InvalidArgumentError if the function has not passed on the state in its payload."""
         ctx = self._ctx
-        has_placeholders = not self._runtime.generation and (ctx.item_count or self._runtime.has_inputs)
+        has_placeholders = not self._runtime.generation and self._runtime.has_inputs
         saved = payload.get(PARAMETER) if isinstance(payload := ctx.payload, dict) else None
         try:
             if saved and not has_placeholders:

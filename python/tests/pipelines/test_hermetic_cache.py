@@ -1,0 +1,169 @@
+"""Under the edition, a cached command gets only what its key covers."""
+
+import json
+from typing import Any
+
+import pytest
+from file_rig import Rig
+
+Step = dict[str, Any]
+OUT = {"out": "out"}
+
+
+def step(name: str, run: str = "true", **more: object) -> Step:
+    """A cached step that notes each of its runs."""
+    return {"name": name, "run": f"echo {name} >> $RUNS; {run}", "cache": True, **more}
+
+
+def plan_of(*steps: Step) -> str:
+    return "edition: 2027\nsteps: " + json.dumps(steps)
+
+
+def run_steps(rig: Rig, *steps: Step) -> list[str]:
+    plan, ended = rig.run(plan_of(*steps))
+    assert rig.state(plan) == "completed", ended
+    return rig.runs()
+
+
+def test_a_variable_is_unset_unless_it_counts(rig: Rig) -> None:
+    rig.write("show.sh", "echo $1 $(env | grep -oE '^HIVE_(ITEM|STEP|INPUTS)[A-Z_]*' | sort) >> $RUNS")
+
+    def show(name: str, arguments: str = "", **more: object) -> Step:
+        run = f"sh {rig.folder}/show.sh {name} {arguments}"
+        return {"name": name, "run": run, "foreach": [{"id": 1}], "cache": True, **more}
+
+    assert run_steps(
+        rig,
+        show("inputs", "$HIVE_INPUTS_DIR"),
+        show("listed", cache={"vary": ["HIVE_ITEM_COUNT", "HIVE_STEP"]}),
+        show("named", "$HIVE_ITEM $HIVE_ITEM_INDEX"),
+        show("none"),
+        show("plain", foreach=[1]),
+        show("uncached", cache=False),
+    ) == [
+        "inputs HIVE_INPUTS_DIR HIVE_INPUTS_INDEX",
+        "listed HIVE_ITEM_COUNT HIVE_STEP",
+        "named HIVE_ITEM HIVE_ITEM_INDEX",
+        "none",
+        "plain HIVE_ITEM",
+        "uncached HIVE_INPUTS_DIR HIVE_INPUTS_INDEX HIVE_ITEM HIVE_ITEM_COUNT HIVE_ITEM_INDEX HIVE_STEP",
+    ]
+
+
+def test_a_script_that_reads_the_fire_time_fails_and_explain_says_why(rig: Rig) -> None:
+    script = rig.write("day.sh", 'echo "${HIVE_FIRE_TIME:?}"')
+    named = step("named", f"sh {script}", cache={"vary": ["HIVE_FIRE_TIME"]})
+    hidden = step("hidden", f"sh {script}", needs="named", retry={"max_attempts": 1})
+    rig.ctl("schedule", "create", "yearly", "--cron", "@yearly", "--plan", rig.write_plan(plan_of(named, hidden)))
+    times = "--from", "2024-01-01T00:00:00Z", "--to", "2025-06-01T00:00:00Z"
+    for plan in rig.ctl("schedule", "backfill", "yearly", *times).split():
+        assert rig.wait(plan)["hidden"]["state"] == "failed"
+        assert "does not get HIVE_STEP, HIVE_SCHEDULE, HIVE_FIRE_TIME" in rig.explain(plan, "hidden")
+    assert rig.runs() == ["hidden", "hidden", "named", "named"]
+
+
+def test_an_uncached_need_makes_a_step_run_unless_the_step_refers_to_it(rig: Rig) -> None:
+    needs: list[Step] = [
+        {"name": "load", "run": "echo [1] | tee out", "outputs": OUT},
+        {"name": "sum", "needs": "load", "run": "echo 1"},
+        {"name": "gate", "needs": "load"},
+        {"name": "empty"},
+        {"name": "skipped", "needs": "load", "if": "false", "run": "echo ${{ steps.load.output }}"},
+        {"name": "array", "foreach": [1], "run": "true"},
+        {"name": "inner", "plan": {"steps": [{"name": "a", "run": "true"}]}},
+        {"name": "pause", "wait": "1ms"},
+    ]
+    repeated = [
+        *(step(f"after_{name}", needs=name) for name in ("load", "gate", "array", "inner", "pause", "after_load")),
+        step("after_skipped", needs="skipped", when="none_failed"),
+        step("state", "echo ${{ steps.load.state }}", needs="load"),
+        step("condition", needs="load", **{"if": "steps.load.json == [1]"}),
+        step("continued", items_of="array"),
+        {"name": "below", "needs": "load", "foreach": [1], "plan": {"steps": [step("below")]}},
+    ]
+    once = [
+        step("value", "echo ${{ steps.load.output }}", needs="load"),
+        step("file", needs="load", files={"in": "${{ steps.load.files.out }}"}),
+        step("input", 'cat "$HIVE_INPUTS_DIR/load"', needs="load"),
+        step("listed", needs="load", foreach="${{ steps.load.json }}"),
+        step("earlier", "echo ${{ steps.array.item.output }}", items_of="array"),
+        step("checksum", "echo ${{ steps.sum.output }}", needs="sum"),
+        {"name": "cached", "plan": {"steps": [step("cached")]}},
+        step("after_hits", needs=["value", "listed", "cached", "empty"]),
+    ]
+    assert run_steps(rig, *needs, *repeated, *once) == sorted(one["name"] for one in [*repeated, *once])
+    assert run_steps(rig, *needs, *repeated, *once) == sorted(one["name"] for one in repeated)
+
+
+def test_the_forecast_and_explain_name_the_need_that_makes_a_step_run(rig: Rig) -> None:
+    text = plan_of({"name": "load", "run": "true"}, step("count", needs="load"))
+    plan, _ = rig.run(text)
+    forecast = rig.json("plan", "submit", "--dry-run", rig.write_plan(text))["forecast"]["steps"][1]
+    assert forecast["outcome"] == "run"
+    assert forecast["reason"].startswith("'load' runs first")
+    rerun = rig.try_ctl("-o", "json", "plan", "rerun", plan, "--from", "load", "--wait")
+    assert "can still hit the cache" not in rerun.stderr
+    assert rig.runs() == ["count", "count"]
+    assert "runs again after each run of 'load'" in rig.explain(json.loads(rerun.stdout)["id"], "count")
+
+
+def test_a_column_counts_only_where_it_can_be_read(rig: Rig) -> None:
+    def run(*rows: dict[str, str]) -> list[str]:
+        items = {"foreach": rows, "name_by": "id"}
+        write = step("inner", "echo ${{ params.row.id }} > out", outputs=OUT)
+        inner = {"params": {"row": {"type": "object"}}, "steps": [write], "outputs": {"out": "steps.inner.files.out"}}
+        return run_steps(
+            rig,
+            step("column", "echo ${{ item.id }}", **items),
+            step("row", 'echo "$HIVE_ITEM"', **items),
+            {"name": "sample", "plan": inner, "params": {"row": "${{ item }}"}, **items},
+            step("join", needs=["sample", "column"], files={"all": "${{ steps.sample.files.out }}"}),
+            step("records", "cat $HIVE_INPUTS_DIR/column", needs="column"),
+        )
+
+    run({"id": "a"}, {"id": "b"})
+    assert run({"id": "b"}, {"id": "a"}) == ["records"]
+    assert run({"id": "b"}, {"id": "a", "note": "new"}) == ["records", "row"]
+    assert run({"id": "c"}, {"id": "b"}, {"id": "a"}) == ["column", "inner", "join", "records", "row"]
+
+
+def test_the_queue_counts_and_no_key_equals_a_released_one(rig: Rig) -> None:
+    def key(head: str, **more: str) -> str:
+        plan = rig.submit(f"{head}\nsteps: " + json.dumps([{"name": "a", "type": "a", "cache": True, **more}]))
+        return str(rig.json("task", "get", rig.steps(plan)["a"]["task_id"])["status"]["cache"]["key"])
+
+    of_1_2_0 = "5b4a418d434cd0198ca689e4ce09c40249dc3df6ea04a95f759679105972b36c"
+    assert key("strict: true") == key("strict: true", queue="other") == of_1_2_0
+    assert len({of_1_2_0, key("edition: 2027"), key("edition: 2027", queue="other")}) == 3
+
+
+@pytest.mark.long
+def test_editing_a_referenced_need_counts_unless_it_declares_outputs(rig: Rig) -> None:
+    def run(version: int) -> list[str]:
+        work = {"run": f"true {version}"}
+        return run_steps(
+            rig,
+            {"name": "a", **work},
+            {"name": "b", "foreach": [1], **work},
+            {"name": "c", "plan": {"steps": [{"name": "work", **work}]}},
+            {"name": "d", "run": f"echo {version}; touch out", "outputs": OUT},
+            step("single", "echo ${{ steps.a.output }}", needs="a"),
+            step("array", "echo ${{ steps.b.results[0].output }}", needs="b"),
+            step("sub_plan", "echo ${{ steps.c.output }}", needs="c"),
+            step("file", needs="d", files={"in": "${{ steps.d.files.out }}"}),
+        )
+
+    run(1)
+    assert run(1) == []
+    assert run(2) == ["array", "single", "sub_plan"]
+
+
+@pytest.mark.long
+def test_a_rerun_of_a_sub_plan_covers_the_runs_before_its_calling_step(rig: Rig) -> None:
+    load = {"name": "load", "run": "true"}
+    edited = rig.write_plan(plan_of(step("edited")))
+    for _ in range(2):
+        _, steps = rig.run(plan_of(load, {"name": "in", "needs": "load", "plan": {"steps": [step("read")]}}))
+        for _ in range(2):
+            rig.ctl("plan", "rerun", steps["in"]["sub_plan_id"], "--failed", "--file", edited, "--wait")
+        assert rig.runs() == ["edited", "read"]

@@ -1,0 +1,124 @@
+"""Under the edition, a cached function's closure and defaults count, and it cannot read what its key leaves out."""
+
+import functools
+import re
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+from waiting_for import SECONDS
+
+from hive_orchestration import Context, Hive, InvalidArgumentError, PlanBuilder, TaskFailedError, task
+
+runs: list[int] = []
+
+
+@dataclass
+class Scale:
+    factor: int
+
+    def apply(self) -> int:
+        return self.factor
+
+
+def holding(value: object) -> Callable[[], str]:
+    return lambda: str(value)
+
+
+def wrapped(factor: int) -> Callable[[], str]:
+    inner = holding("a")
+    return functools.wraps(inner)(lambda: inner() * factor)
+
+
+def cycle(number: int) -> list[object]:
+    made: list[object] = [number, threading.Lock()]
+    made.append(made)
+    return made
+
+
+def policy_of(function: Callable[..., Any], plan: Any = None, cache: Any = True) -> Any:
+    plan = plan or Hive("lab", edition=2027).plan("plan")
+    plan.call(task("work", cache=cache)(function))
+    return plan.document()["steps"][0]["task"]["cache"]
+
+
+@pytest.mark.parametrize(
+    "make",
+    [
+        holding,
+        wrapped,
+        lambda n: lambda factor=n: factor,
+        lambda n: lambda *, factor=n: factor,
+        lambda n: functools.partial(lambda factor: factor, n),
+        lambda n: Scale(n).apply,
+        lambda n: holding({"in": [{n, "a"}, b"b"]}),
+        lambda n: holding(Path(str(n))),
+        lambda n: holding(re.compile(str(n))),
+        lambda n: holding(functools.cache(holding(n))),
+        lambda n: holding(task("inner")(holding(n))),
+        lambda n: holding(cycle(n)),
+    ],
+)
+def test_the_values_that_a_function_holds_count_only_under_the_edition(make: Callable[[int], Any]) -> None:
+    assert policy_of(make(2)) == policy_of(make(2)) != policy_of(make(3))
+    assert policy_of(make(2), PlanBuilder("plan")) == policy_of(make(3), PlanBuilder("plan"))
+
+
+def test_a_closure_beyond_the_limits_needs_a_version() -> None:
+    deep: list[Any] = []
+    for _ in range(64):
+        deep = [deep]
+    for value in (deep, [None] * 100_000):
+        with pytest.raises(InvalidArgumentError, match=r"more than 100000 values or 64 levels.*version"):
+            policy_of(holding(value))
+    assert policy_of(holding(deep), cache={"version": "1"})["version"] == "1"
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_a_result_is_stored_only_for_the_closure_that_made_it() -> None:
+    app, settings = Hive("closures", edition=2027), {"factor": 0}
+
+    @app.task(cache=True)
+    def scale(number: int) -> int:
+        runs.append(settings["factor"])
+        return number * settings["factor"]
+
+    def run(submitted: int, in_worker: int) -> Any:
+        plan = app.plan("scale")
+        settings["factor"] = submitted
+        plan.call(scale, 10)
+        settings["factor"] = in_worker
+        return plan.submit().result(timeout=SECONDS)
+
+    runs.clear()
+    with app:
+        assert [run(2, 2), run(2, 2), run(3, 4), run(3, 3)] == [20, 20, 40, 30]
+    assert runs == [2, 4, 3]
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_a_function_gets_its_position_only_if_that_counts() -> None:
+    app = Hive("positions", edition=2027)
+
+    @app.task(cache=True)
+    def visible(ctx: Context, name: str) -> str:
+        return f"{name}{ctx.item_index}"
+
+    @app.task(cache=True)
+    def hidden(ctx: Context, name: str) -> str:
+        return str(getattr(ctx, name))
+
+    def run(function: Any, *items: str) -> Any:
+        plan = app.plan("positions")
+        plan.call(function.with_options(items=items))
+        return plan.submit().result(timeout=SECONDS)
+
+    with app:
+        assert run(visible, "a", "b") == ["a0", "b1"]
+        assert run(visible, "b", "a") == ["b0", "a1"]
+        for name in ("item_index", "item_count", "step_name"):
+            with pytest.raises(TaskFailedError, match=f"ctx.{name} is not in the cache key"):
+                run(hidden, name)

@@ -1,0 +1,86 @@
+// Under the edition, a cached handler's closure counts, and it cannot read what its key leaves out.
+import { Hive, PlanBuilder, type StepOptions, task } from "hive-orchestration";
+import { expect } from "vitest";
+import { test } from "./run_length.js";
+import { sharedNode, work } from "./scene.js";
+
+const { client } = await sharedNode();
+const app = new Hive("lab", { edition: 2027 });
+const holding = (value: unknown) => () => String(value);
+
+class Scale {
+  readonly #factor: number;
+
+  constructor(factor: number) {
+    this.#factor = factor;
+  }
+
+  apply(): number {
+    return this.#factor;
+  }
+}
+
+function policyOf(handler: () => unknown, plan = app.plan("plan"), cache: StepOptions["cache"] = true) {
+  plan.call(task("work", handler), undefined, { cache });
+  return plan.document().steps?.[0]?.task?.cache;
+}
+
+test("the values that a handler holds count only under the edition", () => {
+  const makers: ((n: number) => () => unknown)[] = [
+    holding,
+    (n) => (factor = n) => factor,
+    (n) => Scale.prototype.apply.bind(new Scale(n)),
+    (n) => holding(holding(n)),
+    (n) => holding(task("inner", holding(n))),
+    (n) => holding({ in: [new Map([["a", new Set([n])]])] }),
+    (n) => holding(new Date(n)),
+    (n) => holding(new RegExp(`${n}`)),
+    (n) => holding(new URL(`file:///${n}`)),
+    (n) => holding(Buffer.from([n])),
+    (n) => {
+      const cycle: unknown[] = [n];
+      cycle.push(cycle);
+      return () => [...cycle];
+    },
+  ];
+  for (const make of makers) {
+    expect(policyOf(make(2)), String(make)).toEqual(policyOf(make(2)));
+    expect(policyOf(make(2)), String(make)).not.toEqual(policyOf(make(3)));
+  }
+  expect(policyOf(holding(2), new PlanBuilder("plan"))).toEqual(policyOf(holding(3), new PlanBuilder("plan")));
+});
+
+test("a closure beyond the limits needs a version", () => {
+  const large = holding(new Array(100_000).fill(0));
+  expect(() => policyOf(large)).toThrow(/more than 100000 values.*cache.version/);
+  expect(policyOf(large, undefined, { version: "1" })?.version).toBe("1");
+});
+
+test("a result is stored only for the closure that made it", async () => {
+  let factor = 0;
+  const scale = task("scale", (number: number) => number * factor);
+  await work([scale]);
+  const run = async (submitted: number, inWorker: number) => {
+    const plan = app.plan("scale", { result: "steps.scale.json" });
+    factor = submitted;
+    plan.call(scale, 10, { cache: true });
+    factor = inWorker;
+    return (await client.submitPlan(plan)).result();
+  };
+  expect([await run(2, 2), await run(2, 5), await run(3, 4), await run(3, 3)]).toEqual([20, 20, 40, 30]);
+});
+
+test("a handler gets its position only if that counts", async () => {
+  const visible = task("visible", (name: string, ctx) => name + ctx.itemIndex);
+  const hidden = task("hidden", (name: string, ctx) => String(Reflect.get(ctx, name)));
+  await work([visible, hidden]);
+  const run = async (target: typeof visible, ...items: string[]) => {
+    const plan = app.plan("positions", { result: "steps.each.results.map(one, one.json)" });
+    plan.map(target, items, { name: "each", cache: true });
+    return (await client.submitPlan(plan)).result();
+  };
+  expect(await run(visible, "a", "b")).toEqual(["a0", "b1"]);
+  expect(await run(visible, "b", "a")).toEqual(["b0", "a1"]);
+  for (const name of ["itemIndex", "itemCount", "stepName"])
+    await expect(run(hidden, name)).rejects.toThrow(`ctx.${name} is not in the cache key`);
+});
