@@ -120,7 +120,10 @@ history_result run_history(std::uint64_t seed) {
   history_result result;
   try {
     world on{seed, result.log};
-    on.node.raise_level(seed % 4 == 0 ? core::level_20 : core::rules_level_max);
+    const bool needs_level_22 = seed % 100 > 60;
+    on.materials.has_edition = needs_level_22 && seed % 4 != 0;
+    on.materials.has_external_inputs = needs_level_22 && seed % 2 == 0;
+    on.node.raise_level(seed % 4 == 0 && !needs_level_22 ? core::level_20 : core::rules_level_max);
     history{on}.run();
   } catch (const check_failure& failure) {
     result.failure = failure.what();

@@ -12,7 +12,7 @@
 namespace hive::test::mixed {
 namespace {
 
-constexpr std::uint64_t default_histories = 60;
+constexpr std::uint64_t default_histories = 80;
 
 std::optional<std::uint64_t> number_setting(const char* variable) {
   const char* const text = std::getenv(variable);
@@ -53,6 +53,7 @@ void check_coverage(const coverage& seen) {
              "input file", "output file", "outputs of an array", "outputs of a sub-plan", "resources", "limits",
              "true condition", "finally", "repeat", "wait for a signal", "throttling", "strict plan"});
   check_all({"name_by", "items_of", "glob", "output template"});
+  check_all({"edition", "withheld variable", "run of a need", "group_by", "fingerprints", "external input"});
   check_all({"reason: cached", "reason: same_key_running", "reason: reused", "reason: condition_false",
              "reason: plan_limits", "reason: plan_deadline", "reason: plan_ended_early", "reason: run_timeout",
              "reason: total_timeout", "reason: bad_expression", "reason: parent_canceled"});

@@ -1,10 +1,11 @@
 """Random pipelines of shell steps, and random edits that know which steps they reach.
 
-Every step writes all that it was given into its result, so a stale result has other bytes. The plans use only keys
-that release 1.1.0 accepts.
+Every step writes all that it was given into its result, so a stale result has other bytes. A ``Pipeline`` uses only
+keys that release 1.1.0 accepts.
 """
 
 import itertools
+import json
 import random
 from dataclasses import dataclass, field
 
@@ -84,6 +85,18 @@ class Pipeline:
 
     def named(self, name):
         return next(step for step in self.steps if step.name == name)
+
+    def size_of(self, name):
+        """How many commands the step stands for."""
+        step = self.named(name)
+        return self.size_of(step.source) if step.source else len(self.items.get(step.kind, [step]))
+
+    def arguments(self):
+        return {**self.parameters, "list": json.dumps(self.items["list"]), "folder": "@items", "input": "@in"}
+
+    def files(self):
+        """The content of the files that the arguments name, by path."""
+        return {"in": self.input, **{f"items/{item}": f"{item}\n" for item in self.items["folder"]}}
 
     def document(self, shared, *, is_cached):
         """The plan. Its result lists every step's output, or the SHA-256 of its files."""
@@ -230,6 +243,53 @@ class Pipeline:
         """A step gets its inputs in the plan's order."""
         self.random.shuffle(self._order)
         return Edit("order", [step for step in self.steps if len(step.needs) + bool(step.source) > 1])
+
+
+class SheetPipeline(Pipeline):
+    """The list is a sheet with a column that no step reads. Each row names a file, which is uploaded or external."""
+
+    def __init__(self, seed, *, has_edition, is_external):
+        super().__init__(seed)
+        self.has_edition, self.is_external = has_edition, is_external
+        self.note = self.word()
+        self.data = {}  # by item, once it has been edited
+        if not self._lists():
+            next(step for step in self.steps if step.kind == "folder").kind = "list"
+
+    def _lists(self):
+        return [step for step in self.steps if step.kind == "list"]
+
+    def arguments(self):
+        return {**super().arguments(), "list": "@sheet.csv", "input": "in" if self.is_external else "@in"}
+
+    def files(self):
+        rows = "".join(f"{item},data/{item},{self.note}\n" for item in self.items["list"])
+        data = {f"data/{item}": self.data.get(item, item) for item in self.items["list"]}
+        return {**super().files(), **data, "sheet.csv": f"id,data,note\n{rows}"}
+
+    def document(self, shared, *, is_cached):
+        plan = super().document(shared, is_cached=is_cached)
+        plan["params"]["list"]["columns"] = {"id": "string", "data": "external" if self.is_external else "file"}
+        if self.is_external:
+            plan["params"]["input"]["type"] = "external"
+        return {"edition": 2027, **plan} if self.has_edition else plan
+
+    def _written(self, step, shared):
+        written = super()._written(step, shared)
+        return {**written, "run": written["run"].replace(template("item"), template("item.id"))}
+
+    def _inputs(self, step, shared):
+        files, lines = super()._inputs(step, shared)
+        return files, [*lines, "cat " + template("item.data")] if step.kind == "list" else lines
+
+    def _edit_data(self):
+        item = self.random.choice(self.items["list"])
+        self.data[item] = self.word()
+        return Edit("data", arrays=self._lists(), new_item=item)
+
+    def _edit_note(self):
+        self.note = self.word()
+        return Edit("unread column", steps=[] if self.has_edition else self._lists(), arrays=self._lists())
 
 
 def template(expression):

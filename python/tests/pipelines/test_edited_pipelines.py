@@ -1,18 +1,25 @@
 """After each edit of a generated pipeline, the cache and reruns give what a fresh run gives, and run nothing else.
 
-HIVE_PROPERTY_SEED is the first seed, and HIVE_PROPERTY_SEQUENCES the number of pipelines.
+HIVE_PROPERTY_SEED is the first seed, and HIVE_PROPERTY_SEQUENCES the number of pipelines of each kind.
 """
 
+import functools
 import json
 import os
 import shutil
 
 import pytest
-from pipeline_generator import MACHINES, Pipeline
+from pipeline_generator import MACHINES, Pipeline, SheetPipeline
 from waiting_for import SECONDS
 
 FIRST_SEED = int(os.environ.get("HIVE_PROPERTY_SEED", "1"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HIVE_PROPERTY_SEQUENCES", "2")))
+KINDS = {
+    "released": Pipeline,
+    "edition": functools.partial(SheetPipeline, has_edition=True, is_external=False),
+    "external": functools.partial(SheetPipeline, has_edition=False, is_external=True),
+    "edition-external": functools.partial(SheetPipeline, has_edition=True, is_external=True),
+}
 
 
 class History:
@@ -26,15 +33,14 @@ class History:
     def _command(self, pipeline):
         document = pipeline.document(self.rig.folder / self.name, is_cached=self.is_cached)
         path = self.rig.write(f"{self.name}.yaml", json.dumps(document, indent=1))
-        values = {**pipeline.parameters, "list": json.dumps(pipeline.items["list"]), "folder": "@items", "input": "@in"}
         start = ["rerun", self.plan, "--failed", "--file"] if self.is_rerun and self.plan else ["submit"]
-        return ["plan", *start, path, *(f"--param={name}={value}" for name, value in values.items())]
+        return ["plan", *start, path, *(f"--param={name}={value}" for name, value in pipeline.arguments().items())]
 
     def forecast(self, pipeline):
         answer = self.rig.json(*self._command(pipeline), "--dry-run")
         if self.is_rerun:
             return [step["forecast"] for step in answer["steps"] if step.get("forecast")]
-        return answer.get("forecast", {}).get("steps", [])
+        return [step for step in answer.get("forecast", {}).get("steps", []) if step["name"] != "hive.inputs"]
 
     def run(self, pipeline):
         """The results by tag, and the lines "TAG ITEM" of all that ran."""
@@ -45,10 +51,11 @@ class History:
 
 
 def write_inputs(rig, pipeline):
-    rig.write("in", pipeline.input)
     shutil.rmtree(rig.folder / "items", ignore_errors=True)
-    for item in pipeline.items["folder"]:
-        rig.write(f"items/{item}", f"{item}\n")
+    for name, content in pipeline.files().items():
+        path = rig.folder / name
+        if not path.exists() or path.read_text() != content:  # the time of an external input counts
+            rig.write(name, content)
 
 
 def find_faults(pipeline, edit, fresh, histories):
@@ -64,18 +71,19 @@ def find_faults(pipeline, edit, fresh, histories):
             yield f"{history.name}: needless runs of {needless}"
         for step in forecasts.get(history, ()):
             count = sum(line.split()[0] == pipeline.named(step["name"]).tag for line in runs)
-            missing = (step.get("items") or 1) - step.get("items_cached", 0)
+            missing = (step.get("items") or pipeline.size_of(step["name"])) - step.get("items_cached", 0)
             if count != {"cached": 0, "run": missing, "unknown": count}[step["outcome"]]:
                 yield f"{history.name}: {count} runs after the forecast {step}"
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.long
-def test_the_cache_and_reruns_equal_a_fresh_run_after_every_edit(bare_rig, seed):
+def test_the_cache_and_reruns_equal_a_fresh_run_after_every_edit(bare_rig, kind, seed):
     for machine in MACHINES:
         bare_rig.environment["MACHINE"] = machine
         bare_rig.start_worker("--label", f"machine={machine}")
-    pipeline = Pipeline(seed)
+    pipeline = KINDS[kind](seed)
     fresh = History(bare_rig, "fresh")
     histories = [
         History(bare_rig, "cache", is_cached=True),

@@ -9,6 +9,7 @@ void count_completed_plan(const world& on, std::uint64_t id, const v1::TaskStatu
   const v1::PlanSpec plan = core::views::read_plan(on.node.tables(), id).value();
   on.log.count("plan");
   if (plan.is_strict()) on.log.count("strict plan");
+  if (plan.has_hermetic_cache()) on.log.count("edition");
   if (plan.depth() > 1) on.log.count("nested sub-plan");
   if (!plan.definition().empty()) on.log.count(status.is_sub_plan() ? "definition as sub-plan" : "definition");
   if (status.is_sub_plan() && status.has_result_files()) on.log.count("outputs of a sub-plan");
@@ -24,7 +25,14 @@ void count_completed_step(const world& on, const v1::TaskStatus& status, const v
   if (status.is_array()) on.log.count(status.has_result_files() ? "outputs of an array" : "array");
   if (!spec.fan_out().name_by().empty()) on.log.count("name_by");
   if (!spec.fan_out().items_of().empty()) on.log.count("items_of");
+  if (!spec.fan_out().group_by().empty()) on.log.count("group_by");
   if (status.worker_id() == 0) return;
+  if (!status.cache().withheld_variables().empty()) on.log.count("withheld variable");
+  if (!status.lineage().needed_runs().empty()) on.log.count("run of a need");
+  if (step.takes_fingerprints()) on.log.count("fingerprints");
+  for (const v1::FileInput& input : spec.input_files()) {
+    if (!input.external().empty()) on.log.count("external input");
+  }
   for (const v1::OutputSpec& output : spec.outputs()) {
     if (output.is_glob()) on.log.count("glob");
     if (!output.path_template().empty()) on.log.count("output template");

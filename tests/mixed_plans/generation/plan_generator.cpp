@@ -30,8 +30,11 @@ class plan_writer {
 
   json write(int steps_max) {
     json plan;
+    if (materials_.has_edition && depth_ == 0) plan["edition"] = 2027;
     plan["params"] = {{"n", 1}, {"list", {1, 2}}, {"file", {{"type", "object"}}}};
     if (random_.wants("default file", 4)) plan["params"]["file"]["default"] = json::parse(materials_.file_value());
+    if (materials_.has_external_inputs) plan["params"]["data"] = {{"type", "external"}, {"default", location()}};
+    if (materials_.has_edition && random_.is_one_in(3)) plan["defaults"]["cache"] = true;
     add_policies(plan);
     std::vector<known_step> steps;
     for (int count = random_.between(1, steps_max); count > 0; --count) {
@@ -51,6 +54,8 @@ class plan_writer {
 
  private:
   std::string duration() { return random_.text({"10ms", "200ms", "2s", "30s"}); }
+
+  std::string location() { return random_.text({"/data/a", "/data/b", "/data/a/part"}); }
 
   void add_policies(json& plan) {
     if (random_.is_one_in(2)) plan["failure_policy"] = "continue";
@@ -84,6 +89,7 @@ class plan_writer {
       return step;
     }
     add_item_sources(step);
+    if (!step.known.is_array && materials_.has_edition && random_.is_one_in(8)) add_groups(step);
     if (!step.known.is_array && random_.wants("array", 4)) add_items(step);
     const int copies = copies_ * (step.known.is_array ? 3 : 1);
     if (depth_ < plan_depth_max && copies <= plan_copies_max && random_.wants("sub-plan", 5)) {
@@ -105,6 +111,8 @@ class plan_writer {
     if (step.fields.contains("needs") && random_.wants("when", 4)) {
       step.fields["when"] =
           random_.text({"completed", "all_completed", "none_failed", "any_completed", "failed", "ended", "always"});
+    } else if (materials_.has_edition && step.fields.contains("needs") && step.fields["needs"].size() > 1) {
+      step.fields["when"] = "completed";  // one of the needs may be skipped
     }
   }
 
@@ -118,6 +126,12 @@ class plan_writer {
       need.is_array = false;
       step.known.is_array = step.scope.has_item = true;
     }
+  }
+
+  static void add_groups(step_draft& step) {
+    step.fields["foreach"] = json::parse(R"([{"x": 2, "y": "b"}, {"x": 1, "y": "a"}, {"x": 2, "y": "a"}])");
+    step.fields["group_by"] = "x";
+    step.known.is_array = step.scope.has_item = true;
   }
 
   void add_items(step_draft& step) {
@@ -160,6 +174,8 @@ class plan_writer {
     if (random_.is_one_in(3)) fields["params"]["n"] = random_template(random_, step.scope, shape::number);
     if (random_.is_one_in(4)) fields["params"]["list"] = random_template(random_, step.scope, shape::list);
     if (random_.is_one_in(2)) fields["params"]["file"] = random_template(random_, step.scope, shape::file);
+    if (materials_.has_external_inputs && random_.is_one_in(2))
+      fields["params"]["data"] = random_.is_one_in(2) ? "${{ params.data }}" : location();
     add_attempt_rules(step);
     add_placement(step);
   }
@@ -170,7 +186,7 @@ class plan_writer {
       wait = duration();
       return;
     }
-    if (random_.is_one_in(2)) {
+    if (materials_.has_edition || random_.is_one_in(2)) {  // the edition refuses a step that can run past an approval
       wait["signal"] = "go";
     } else {
       wait["approval"]["prompt"] = "Continue?";
@@ -188,8 +204,10 @@ class plan_writer {
     const std::string type = step.known.returns == shape::number ? "number"
                              : step.known.returns == shape::list ? "list"
                                                                  : "file";
-    if (random_.wants("process", 5)) {
+    if (random_.wants("process", 5) || (materials_.has_external_inputs && random_.is_one_in(2))) {
       fields["argv"] = {"print-" + type, random_template(random_, step.scope, shape::any)};
+      if (materials_.has_external_inputs)
+        fields["files"]["data"] = random_.is_one_in(2) ? json("${{ params.data }}") : json{{"external", location()}};
       if (random_.wants("on_exit", 3)) {
         fields["on_exit"]["1"] = step.scope.is_finally
                                      ? random_.text({"complete", "fail", "skip"})
@@ -229,7 +247,7 @@ class plan_writer {
                                                                               : random_.text({"queue", "run", "total"});
       fields["timeouts"][kind] = duration();
     }
-    if (random_.wants("repeat", 12)) {
+    if (!materials_.has_edition && random_.wants("repeat", 12)) {
       fields["repeat"] = {{"until", random_.text({"round == 1", "json == 1", "false"})},
                           {"every", "100ms"},
                           {"max", 2},

@@ -59,7 +59,8 @@ void simulated_operator::set_limit(std::uint32_t max_running) {
 
 void simulated_operator::define(std::size_t index) {
   // A definition runs only earlier ones, so there is no cycle.
-  const plan_materials earlier{index, on_.materials.file_value, on_.materials.has_level_21};
+  plan_materials earlier = on_.materials;
+  earlier.definitions = index;
   on_.front.define(definition_name(index), random_plan_file(on_.random, earlier, 2));
 }
 

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/external_inputs.hpp"
 #include "base/file_tree.hpp"
 #include "base/utf8.hpp"
 #include "core/records/file_rows.hpp"
@@ -29,7 +30,7 @@ v1::Worker new_worker(const std::string& name, const resource_pools& pools, std:
   spec.set_slots(3);
   spec.set_incarnation(1);
   spec.set_supports_files(!pools.empty());
-  spec.add_features("background_wait");
+  for (const char* feature : {"background_wait", "guarded_steps", "external_inputs"}) spec.add_features(feature);
   if (!pools.empty()) spec.add_features("output_globs");
   spec.set_grants_max(grants_max);
   for (const char* type : {"process", "function", "number", "list", "file"}) spec.add_task_types(type);
@@ -53,6 +54,18 @@ std::string process_result(dice& random, const std::string& output, int exit_cod
   if (is_utf8(output)) result["stdout"] = output + "\n";
   if (random.is_one_in(20)) result["stdout_truncated"] = true;
   return result.dump();
+}
+
+/// Most inputs stay as they are. Some change, or have no fingerprint.
+std::string fingerprints_for(dice& random, const v1::TaskSpec& spec) {
+  input_list inputs = read_input_list(spec.payload());
+  for (external_input& input : inputs) {
+    const char digit = random.is_one_in(4) ? '1' : '0';
+    input.fingerprint.assign(fingerprint_digits, digit);
+    input.stamp.assign(stamp_digits, digit);
+    if (random.is_one_in(10)) input.fingerprint = input.stamp = no_fingerprint;
+  }
+  return write_fingerprints(inputs);
 }
 
 }  // namespace
@@ -137,6 +150,7 @@ function_move simulated_workers::outcome_of(const v1::TaskSpec& spec) {
   const bool fails = random.wants("failure", 7);
   std::string result = fails && random.is_one_in(2) ? "" : on_.value(shape_asked_by(spec));
   if (spec.type() == "process") result = process_result(random, result, fails ? 1 : 0);
+  if (spec.content_type() == input_list_type && !random.is_one_in(10)) result = fingerprints_for(random, spec);
   function_move move;
   if (fails) {
     v1::TaskReport::Failed& failed = *move.report.mutable_failed();
@@ -240,7 +254,7 @@ bool simulated_workers::upgrade() {
   for (v1::Worker& worker : workers_) {
     worker.mutable_spec()->add_capabilities("rare");
     worker.mutable_spec()->set_supports_files(true);
-    if (worker.spec().features_size() == 1) worker.mutable_spec()->add_features("output_globs");
+    if (worker.spec().resources().empty()) worker.mutable_spec()->add_features("output_globs");
     set_pools(*worker.mutable_spec(), {{"cpus", "16"}, {"gpus", "[0-1]"}, {"memory", "64GiB"}});
     enroll(worker);
   }
