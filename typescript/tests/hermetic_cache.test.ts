@@ -20,7 +20,11 @@ class Scale {
   }
 }
 
-function policyOf(handler: () => unknown, plan = app.plan("plan"), cache: StepOptions["cache"] = true) {
+function policyOf(
+  handler: (input: undefined) => unknown,
+  plan: PlanBuilder = app.plan("plan"),
+  cache: StepOptions["cache"] = true,
+) {
   plan.call(task("work", handler), undefined, { cache });
   return plan.document().steps?.[0]?.task?.cache;
 }
@@ -72,7 +76,13 @@ test("a result is stored only for the closure that made it", async () => {
 
 test("a handler gets its position only if that counts", async () => {
   const visible = task("visible", (name: string, ctx) => name + ctx.itemIndex);
-  const hidden = task("hidden", (name: string, ctx) => String(Reflect.get(ctx, name)));
+  const hidden = task("hidden", (name: string, ctx) => {
+    try {
+      return String(Reflect.get(ctx, name));
+    } catch (error) {
+      return String(error);
+    }
+  });
   await work([visible, hidden]);
   const run = async (target: typeof visible, ...items: string[]) => {
     const plan = app.plan("positions", { result: "steps.each.results.map(one, one.json)" });
@@ -82,5 +92,5 @@ test("a handler gets its position only if that counts", async () => {
   expect(await run(visible, "a", "b")).toEqual(["a0", "b1"]);
   expect(await run(visible, "b", "a")).toEqual(["b0", "a1"]);
   for (const name of ["itemIndex", "itemCount", "stepName"])
-    await expect(run(hidden, name)).rejects.toThrow(`ctx.${name} is not in the cache key`);
+    expect(String(await run(hidden, name))).toContain(`TaskError: ctx.${name} is not in the cache key`);
 });

@@ -100,7 +100,7 @@ def test_the_forecast_and_explain_name_the_need_that_makes_a_step_run(rig: Rig) 
     plan, _ = rig.run(text)
     forecast = rig.json("plan", "submit", "--dry-run", rig.write_plan(text))["forecast"]["steps"][1]
     assert forecast["outcome"] == "run"
-    assert forecast["reason"].startswith("'load' runs first")
+    assert forecast["reason"].startswith('"load" runs first')
     rerun = rig.try_ctl("-o", "json", "plan", "rerun", plan, "--from", "load", "--wait")
     assert "can still hit the cache" not in rerun.stderr
     assert rig.runs() == ["count", "count"]
@@ -118,7 +118,7 @@ def test_a_column_counts_only_where_it_can_be_read(rig: Rig) -> None:
             step("row", 'echo "$HIVE_ITEM"', **items),
             {"name": "sample", "plan": inner, "params": {"row": "${{ item }}"}, **items},
             step("join", needs=["sample", "column"], files={"all": "${{ steps.sample.files.out }}"}),
-            step("records", "cat $HIVE_INPUTS_DIR/column", needs="column"),
+            step("records", "cat $HIVE_INPUTS_DIR/column.jsonl", needs="column"),
         )
 
     run({"id": "a"}, {"id": "b"})

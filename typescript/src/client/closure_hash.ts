@@ -26,21 +26,27 @@ export function closureHashOf(handler: object): string {
 }
 
 class ClosureHasher {
-  readonly #enclosing: unknown[] = [];
+  /** By object. While it is being hashed, an object has its number instead, which ends a cycle. */
+  readonly #hashes = new Map<unknown, string>();
+  #depth = 0;
   #count = 0;
 
   constructor(private readonly slots: SlotReader) {}
 
   hash(value: unknown): string {
-    if (++this.#count > VALUES_MAX || this.#enclosing.length > DEPTH_MAX)
+    if (++this.#count > VALUES_MAX || this.#depth > DEPTH_MAX)
       throw new Error(`it has more than ${VALUES_MAX} values or ${DEPTH_MAX} levels`);
     if (Object(value) !== value) return `${typeof value} ${Object.is(value, -0) ? "-0" : String(value)}`;
-    if (this.#enclosing.includes(value)) return `cycle ${this.#enclosing.indexOf(value)}`;
-    this.#enclosing.push(value);
+    const known = this.#hashes.get(value);
+    if (known) return known;
+    this.#hashes.set(value, `cycle ${this.#hashes.size}`);
+    this.#depth++;
     const parts = typeof value === "function" ? this.#partsOfFunction(value) : this.#partsOfObject(value as object);
     const text = JSON.stringify([Object.prototype.toString.call(value), ...parts.map((part) => this.hash(part))]);
-    this.#enclosing.pop();
-    return createHash("sha256").update(text).digest("hex");
+    this.#depth--;
+    const hash = createHash("sha256").update(text).digest("hex");
+    this.#hashes.set(value, hash);
+    return hash;
   }
 
   #partsOfObject(value: object): unknown[] {
@@ -66,7 +72,7 @@ class ClosureHasher {
     const all = Array.from((new Map(slots).get(SCOPES) ?? []) as ArrayLike<Scope>);
     const scopes = all.filter(({ description }) => description !== "Global" && description !== "Script");
     // The modules of other functions would lead through all libraries. That of CommonJS is a closure without a name.
-    const isHandler = this.#enclosing.length === 1;
+    const isHandler = this.#depth === 1;
     if (!isHandler && ["Module", "Closure"].includes(scopes.at(-1)?.description ?? "")) scopes.pop();
     const variables = [...new Set(source.match(VARIABLE))].flatMap((name) => {
       const scope = scopes.find(({ object }) => Object.hasOwn(object, name));

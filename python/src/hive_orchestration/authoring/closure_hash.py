@@ -79,7 +79,7 @@ def _state_of(value: Any) -> list[Any]:
     reducer = copyreg.dispatch_table.get(type(value))
     try:
         reduced = reducer(value) if reducer else value.__reduce_ex__(_PICKLE_PROTOCOL)
-    except Exception:  # noqa: BLE001 - each class refuses in its own way
+    except Exception:  # each class refuses in its own way
         return []
     if isinstance(reduced, str):
         return [reduced]
