@@ -46,11 +46,11 @@ const std::vector<declared_fields>& key_declarations() {
       {"TaskSpec", outside, "resources resource_variants prefer worker_features context_labels keeps_merged_key"},
       {"TaskSpec", outside, "retention"},
       {"Label", inside, "key value"},
-      {"FileInput", inside, "path"},
+      {"FileInput", inside, "path external"},
       {"FileInput", by_field, "file"},  // also a plan's local files
       {"FileInput", indirect, "source keeps_name is_derived"},
       // Through the fingerprints of the plan.
-      {"FileInput", indirect, "external fingerprint"},
+      {"FileInput", indirect, "fingerprint"},
       {"TaskSpec", indirect, "checked_inputs"},
       {"FileRef", inside, "tree"},
       {"FileRef", indirect, "bytes has_parts"},

@@ -219,6 +219,8 @@ class plan_writer {
       if (random_.wants("payload file", 8)) fields["payload"]["file"] = json::parse(materials_.file_value());
     }
     if (random_.wants("input file", 5)) fields["files"]["in"] = random_template(random_, step.scope, shape::file);
+    if (materials_.has_edition && !fields.contains("files") && random_.is_one_in(6))
+      fields["files"].push_back(random_template(random_, step.scope, shape::file));
     if (random_.wants("output file", 4)) add_output(step);
     add_attempt_rules(step);
     if (!fields.contains("repeat") && random_.wants("cache", 4))
