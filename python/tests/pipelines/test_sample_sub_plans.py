@@ -16,6 +16,7 @@ result: steps.each.items
 
 SAMPLES = """
 edition: 2027
+defaults: {cache: true}
 params: {rows: {type: list, columns: {id: string, reads: file}}}
 steps:
   - name: sample
