@@ -163,6 +163,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {with("x-mine: 1"),
      "p.yaml:3: steps[0].x-mine: unknown key; valid keys: name, needs, if, when, allow_failure, wait, repeat, on_exit, "
      "end_plan, fails_plan, message, foreach, array, exclude, include, max_parallel, max_failures, name_by, items_of, "
+     "group_by, order_by, "
      "title, description, "
      "stage, annotations, delay, start_at, payload, content_type, files, outputs, cache, plan, params, same_worker_as, "
      "type, priority, requires, labels, worker_labels, queue, limits, fairness, retry, timeouts, resources, prefer, "
