@@ -36,24 +36,6 @@ std::string take_unicode_escapes(std::string_view& text) {
   return escapes.empty() ? escapes : json_string_value('"' + escapes + '"');
 }
 
-/// Shell quoting and JSON add only quotes and backslashes to a location, so a search ignores those on both sides.
-std::string without_quoting(std::string_view text) {
-  std::string bare;
-  while (!text.empty()) {
-    const std::size_t plain = std::min(text.find('\\'), text.size());
-    bare += text.substr(0, plain);
-    text.remove_prefix(plain);
-    bare += take_unicode_escapes(text);
-    if (!text.starts_with('\\')) continue;
-    text.remove_prefix(std::min(text.find_first_not_of('\\'), text.size()));
-    if (!text.starts_with('n') && !text.starts_with('t')) continue;
-    bare += ' ';
-    text.remove_prefix(1);
-  }
-  std::erase_if(bare, [](char one) { return one == '\'' || one == '"' || one == '\\'; });
-  return bare;
-}
-
 bool starts_with_separator(std::string_view text) {
   return text.empty() || std::string_view{" \t\n,;|&<>)]}"}.find(text.front()) != std::string_view::npos;
 }
@@ -134,6 +116,23 @@ void read_fingerprints(std::string_view text, input_list& inputs) {
     inputs[i].fingerprint = digits_or_none(words[2 * i], fingerprint_digits);
     inputs[i].stamp = digits_or_none(words[2 * i + 1], stamp_digits);
   }
+}
+
+std::string without_quoting(std::string_view text) {
+  std::string bare;
+  while (!text.empty()) {
+    const std::size_t plain = std::min(text.find('\\'), text.size());
+    bare += text.substr(0, plain);
+    text.remove_prefix(plain);
+    bare += take_unicode_escapes(text);
+    if (!text.starts_with('\\')) continue;
+    text.remove_prefix(std::min(text.find_first_not_of('\\'), text.size()));
+    if (!text.starts_with('n') && !text.starts_with('t')) continue;
+    bare += ' ';
+    text.remove_prefix(1);
+  }
+  std::erase_if(bare, [](char one) { return one == '\'' || one == '"' || one == '\\'; });
+  return bare;
 }
 
 input_index::input_index(input_list inputs) {

@@ -58,6 +58,9 @@ std::string write_fingerprints(const input_list& inputs);
 /// If the text does not fit the list, no input has a fingerprint.
 void read_fingerprints(std::string_view text, input_list& inputs);
 
+/// Shell quoting and JSON add only quotes and backslashes to a location, so a search ignores those on both sides.
+std::string without_quoting(std::string_view text);
+
 /// Finds the inputs that a text names, also within shell quotes and JSON strings.
 class input_index {
  public:

@@ -131,8 +131,9 @@ void warn_of_undeclared_file(task_context& task) {
   const v1::TaskSpec& spec = task.spec();
   if (!spec.has_cache() || std::ranges::count(spec.worker_features(), worker_feature::guarded_steps) == 0) return;
   const input_list inputs = read_input_list(spec.checked_inputs());
+  const std::string text = without_quoting(task.payload());
   int paths = 0;
-  for (const std::string_view word : split_words(task.payload(), " \"'\\=,;|&<>()")) {
+  for (const std::string_view word : split_words(text, " =:,;|&<>()[]{}")) {
     if (!word.starts_with('/') || word.starts_with("/dev/") || word.starts_with("/proc/")) continue;
     if (++paths > paths_max) return;
     const std::string path{word};

@@ -37,7 +37,7 @@ def rerun(rig: Rig, plan: str, *arguments: str) -> str:
 
 
 def test_each_item_covers_only_the_inputs_that_it_gets(rig):
-    names = ["a.fq", "a.fq.gz", "it's $a \"b\"\\n.fq", "größe 😀.fq"]
+    names = ["a.fq", "a.fq.gz", 'it\'s $a "b"\\n.fq', "größe 😀.fq"]
     for name in [*names, "spare"]:
         rig.write(name, "1")
     rows = "samples=" + json.dumps([{"id": str(i), "reads": name, "spare": "spare"} for i, name in enumerate(names)])
@@ -101,7 +101,7 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
           - {name: prefix, run: "cat ${{ params.ref.replace('.fa', '') }}.f? >> $RUNS"}
           - name: inner
             params: {stem: "${{ params.ref.split('.fa')[0] }}"}
-            plan: {steps: [{name: s, run: "cat ${{ params.stem }}.f? >> $RUNS"}]}
+            plan: {steps: [{name: s, run: "cat ${{ params.stem }}.?a >> $RUNS"}]}
           - {name: link, files: ["${{ params.ref }}"], run: "test -L ref.fa; cat ref.fa >> $RUNS"}
           - {name: folder, files: {in/d: {external: db}}, run: "cat in/d/ref.fa >> $RUNS"}
           - {name: list, run: "echo ${{ params.ref }} > l", outputs: {l: l}}
@@ -112,6 +112,29 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
         rig.write("db/ref.fa", content + "\n")
         assert ran(rig, text) == [content] * 5
     assert ran(rig, text) == []
+
+
+def test_a_changed_lane_runs_only_its_sample_and_the_join(rig):
+    text = """
+        edition: 2027
+        params: {rows: {type: list, columns: {id: string, reads: external}}}
+        defaults: {cache: true}
+        steps:
+          - name: sample
+            foreach: ${{ params.rows }}
+            group_by: [id]
+            params: {id: "${{ item.id }}", lanes: "${{ item.rows.map(r, r.reads) }}"}
+            plan:
+              steps: [{name: s, run: "echo ${{ params.id }} >> $RUNS; ls ${{ params.lanes }} > l", outputs: {l: l}}]
+              outputs: {l: steps.s.files.l}
+          - {name: join, needs: sample, run: "cat ${{ steps.sample.files.l }}/*/l | xargs cat >> $RUNS"}
+    """
+    rows = [f"{name[0].upper()},{rig.write(name, name)}\n" for name in ("a1", "a2", "b1")]
+    for order, expected in [(rows, ["A", "B", "a1a2b1"]), (rows[::-1], [])]:
+        rig.write("sheet.csv", "id,reads\n" + "".join(order))
+        assert ran(rig, text, "-p", "rows=@sheet.csv") == expected
+    rig.write("a2", "-")
+    assert ran(rig, text, "-p", "rows=@sheet.csv") == ["A", "a1-b1"]
 
 
 def test_a_function_gets_the_path_and_can_pass_it_on(rig):
@@ -230,7 +253,8 @@ def test_the_check_runs_where_the_first_reader_does(bare_rig):
 def test_the_check_needs_the_permission_for_process(bare_rig):
     token = bare_rig.json("token", "create", "app", "--role", "submitter", "--type", "count")["secret"]
     plan = bare_rig.write_plan("params: {data: {type: external, default: /data}}\nsteps: [{name: s, type: count}]")
-    with Client(bare_rig.nodes[0].url, token=token) as client, pytest.raises(HiveError, match="hive.inputs.*process"):
+    client = Client(bare_rig.nodes[0].url, token=token)
+    with pytest.raises(HiveError, match=r"hive\.inputs.*process"):
         client.submit_plan_file(plan)
 
 
@@ -264,6 +288,16 @@ def test_mistakes_are_named(rig):
         ended = rig.try_submit(text, "--wait")
         assert ended.returncode != 0
         assert message in ended.stdout + ended.stderr
+
+
+@pytest.mark.long
+def test_a_sub_plan_that_is_created_in_parts_keeps_its_order(rig):
+    chain = "".join(f"- {{name: s{i + 1}, needs: s{i}}}\n" for i in range(1100))
+    last = "- {name: last, needs: s1100, run: 'cat ${{ params.data }} >> $RUNS'}"
+    rig.write("inner.yaml", ONE + "- {name: s0}\n" + chain + last)
+    _, steps = rig.run(f"steps: [{{name: sub, plan: inner.yaml, params: {{data: {rig.write('found', 'read')}}}}}]")
+    inner = rig.steps(steps["sub"]["sub_plan_id"])
+    assert (inner["s1"]["needs"], inner["last"]["needs"], rig.runs()) == (["s0"], ["s1100"], ["read"])
 
 
 @pytest.mark.long

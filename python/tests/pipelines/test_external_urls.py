@@ -117,7 +117,9 @@ def test_s3_uses_the_workers_keys_and_the_objects_version(bare_rig):
 
 def test_a_cancel_ends_a_check_that_hangs_and_nothing_is_cached(rig, site):
     site.is_open.clear()
-    plan = rig.submit(PLAN + "finally: [{name: f, run: 'echo ${{ params.url }}', cache: true}]", "-p", f"url={site.url}/a")
+    plan = rig.submit(
+        PLAN + "finally: [{name: f, run: 'echo ${{ params.url }}', cache: true}]", "-p", f"url={site.url}/a"
+    )
     eventually(lambda: site.requests, "the worker has asked")
     rig.ctl("plan", "cancel", plan)
     states = {name: step["state"] for name, step in rig.wait(plan).items()}
