@@ -282,6 +282,12 @@ class SheetPipeline(Pipeline):
         files, lines = super()._inputs(step, shared)
         return files, [*lines, "cat " + template("item.data")] if step.kind == "list" else lines
 
+    def may_run(self, edit, *, is_cached):
+        """Once any external input has changed, a rerun reuses no step that gets one."""
+        if self.is_external and not is_cached and edit.name in ("data", "input"):
+            edit = Edit(edit.name, [step for step in self.steps if step.reads_input or step.kind == "list"])
+        return super().may_run(edit, is_cached=is_cached)
+
     def _edit_data(self):
         item = self.random.choice(self.items["list"])
         self.data[item] = self.word()
