@@ -13,6 +13,7 @@
 #include "core/files/needed_runs.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/fingerprints.hpp"
 #include "core/scope/item_lister.hpp"
 #include "core/scope/step_references.hpp"
 
@@ -57,6 +58,8 @@ bool reads_whole_need(const table_reader& tables, const v1::TaskSpec& spec, cons
 std::set<std::string> needs_left_out(const table_reader& tables, const v1::TaskSpec& array, const v1::PlanStep& step) {
   std::set<std::string> names{array.fan_out().items_of().begin(), array.fan_out().items_of().end()};
   const auto lister = find_item_lister(array.fan_out());
+  // A listed file may only name an external input, and so stay the same when that input changes.
+  if (lister && lister->field == "files" && !known_inputs{tables, array.plan_id()}.empty()) return names;
   if (lister && !reads_whole_need(tables, array, step, lister->step)) names.insert(lister->step);
   return names;
 }

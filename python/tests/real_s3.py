@@ -177,7 +177,7 @@ def test_a_worker_takes_fingerprints_of_objects_and_of_a_folder_with_two_pages(m
     """
     both = ["s3://hive/data/", "s3://hive/data/z a+b=ü"]
     put("/hive/data/[0-1000]", "1")
-    with node_with({}, tmp_path) as rig:
+    with node_with({"HIVE_FILES_STORE": str(tmp_path / "store")}, tmp_path) as rig:
         names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
         keys = minio.temporary_keys("GetObject", "ListBucket")
         rig.environment.update(zip(names, keys), AWS_REGION=REGION, AWS_ENDPOINT_URL=minio.url)

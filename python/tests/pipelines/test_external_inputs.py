@@ -107,10 +107,12 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
           - {name: list, run: "echo ${{ params.ref }} > l", outputs: {l: l}}
           - {name: copy, needs: list, run: "cp ${{ steps.list.files.l }} m", outputs: {m: m}}
           - {name: read, needs: copy, run: "xargs cat < ${{ steps.copy.files.m }} >> $RUNS"}
+          - {name: split, run: "echo ${{ params.ref }} > part", outputs: {parts: {glob: "par*"}}}
+          - {name: each, needs: split, foreach: "${{ steps.split.files.parts }}", run: "cat $(<${{ item }}) >> $RUNS"}
     """
     for content in ("old", "newer"):
         rig.write("db/ref.fa", content + "\n")
-        assert ran(rig, text) == [content] * 5
+        assert ran(rig, text) == [content] * 6
     assert ran(rig, text) == []
 
 
@@ -256,6 +258,7 @@ def test_the_check_needs_the_permission_for_process(bare_rig):
     client = Client(bare_rig.nodes[0].url, token=token)
     with pytest.raises(HiveError, match=r"hive\.inputs.*process"):
         client.submit_plan_file(plan)
+    client.close()
 
 
 def test_a_path_as_text_gets_a_warning_under_the_edition(rig):
