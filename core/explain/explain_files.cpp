@@ -5,10 +5,9 @@
 #include <vector>
 
 #include "core/explain/worker_fit.hpp"
-#include "core/files/cache_key.hpp"
-#include "core/files/needed_runs.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/needed_runs.hpp"
 #include "core/scope/step_references.hpp"
 
 namespace hive::core {

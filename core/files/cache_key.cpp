@@ -11,12 +11,12 @@
 #include "base/markers.hpp"
 #include "core/expr/json.hpp"
 #include "core/files/cache_key_20.hpp"
-#include "core/files/needed_runs.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/earlier_items.hpp"
 #include "core/scope/fingerprints.hpp"
+#include "core/scope/needed_runs.hpp"
 #include "core/scope/step_references.hpp"
 #include "core/state/plan_record.hpp"
 

@@ -13,9 +13,6 @@
 /// for every field whether the key covers it.
 namespace hive::core {
 
-/// How `explain` names the part for core/files/needed_runs.hpp.
-inline constexpr std::string_view needed_runs_part = "the runs of its needs";
-
 /// The key of a step or an item, with its parts and the variables that it withholds. `filled` is its spec after
 /// templates. The step, or the item's array, must have its lineage (core/files/lineage.hpp).
 v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::TaskStatus& status,

@@ -10,11 +10,11 @@
 #include "base/item_only.hpp"
 #include "base/markers.hpp"
 #include "core/files/cache_key.hpp"
-#include "core/files/needed_runs.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/fingerprints.hpp"
 #include "core/scope/item_lister.hpp"
+#include "core/scope/needed_runs.hpp"
 #include "core/scope/step_references.hpp"
 
 namespace hive::core {

@@ -7,11 +7,11 @@
 #include "core/expr/json.hpp"
 #include "core/files/cache_key.hpp"
 #include "core/files/lineage.hpp"
-#include "core/files/needed_runs.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/fingerprints.hpp"
 #include "core/scope/item_names.hpp"
+#include "core/scope/needed_runs.hpp"
 #include "core/state/plan_record.hpp"
 
 namespace hive::core {

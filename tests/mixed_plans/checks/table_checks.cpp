@@ -38,6 +38,9 @@ void check_queries(const simulated_node& node) {
 
 void check_nothing_is_left(const world& on) {
   using core::table;
+  const auto left = on.node.tasks();
+  for (const auto& [id, status] : left) on.log.lines.push_back(id_text(id) + " is left: " + status.ShortDebugString());
+  if (!left.empty()) throw check_failure{"tasks are left after their retention"};
   if (on.store.object_count() != 0) throw check_failure{"the store has objects after everything was purged"};
   const std::set<table> lasting{table::meta,  table::counter,    table::event,    table::timer,      table::signature,
                                 table::limit, table::definition, table::fair_key, table::bulk_change};

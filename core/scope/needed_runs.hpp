@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "base/ids.hpp"
 #include "core/tables/table.hpp"
@@ -9,6 +10,9 @@
 /// With `has_hermetic_cache`, a cached step runs again whenever a need that it does not refer to has run, because that
 /// need may have left its work anywhere. The step's key therefore covers these runs.
 namespace hive::core {
+
+/// How `explain` names that part of a key.
+inline constexpr std::string_view needed_runs_part = "the runs of its needs";
 
 /// Identifies the attempt that did a task's work. A cache hit stands for the task that stored the entry.
 std::string own_run(task_id id, const v1::TaskStatus& status);

@@ -1,4 +1,4 @@
-#include "core/files/needed_runs.hpp"
+#include "core/scope/needed_runs.hpp"
 
 #include <algorithm>
 #include <set>
