@@ -64,6 +64,7 @@ class plan_reader {
       plan_ = packed_plan{};
       refused_.reset();
       calls_.clear();
+      lax_sub_plan_.reset();
       in_place_bytes_ = 0;
       walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); });
       read_head(root);
@@ -74,6 +75,7 @@ class plan_reader {
     if (!check_graph(plan_, fault)) refuse_graph(fault);
     check_rules();
     check_default_interpreter();
+    warn_of_lax_sub_plan();
     for (const std::size_t index : calls_) check_call(index);
     if (has_shell_code_ && !states_strictness_) plan_.note_unchecked_shell_code();
     return std::move(plan_);
@@ -209,6 +211,7 @@ class plan_reader {
       plan_reader reader{where, inherited_defaults(defaults_, map, step), files_, depth_ + 1};
       if (defaults_.has_edition) reader.passed_params_ = map.find_filled("params");
       *sub_plan.mutable_document() = adopt(reader.read());
+      if (!lax_sub_plan_ && plan_.has_unchecked_shell_code()) lax_sub_plan_ = step.name();
       // Aliases can repeat a document many times over.
       in_place_bytes_ += sub_plan.document().ByteSizeLong();
       if (auto wrong = core::check_document_bounds(0, in_place_bytes_)) refuse(where, wrong->message);
@@ -260,6 +263,13 @@ class plan_reader {
     const std::string place =
         depth_ == 0 ? "" : "sub-plan " + (in_place_ ? in_place_->path : std::string{file_name_}) + ": ";
     plan_.warnings().push_back(place + "step " + std::string{plan_.name(index)} + ": " + problem);
+  }
+
+  void warn_of_lax_sub_plan() {
+    if (!lax_sub_plan_ || !plan_.head().is_strict()) return;
+    plan_.warnings().push_back("step " + *lax_sub_plan_ +
+                               ": sub-plans do not inherit 'strict', so shell code in this one goes on after a "
+                               "failed command; set 'strict' in each sub-plan");
   }
 
   /// The document of a sub-plan, whose warnings become this plan's.
@@ -359,6 +369,7 @@ class plan_reader {
   bool has_shell_code_ = false;
   bool states_strictness_ = false;                  // the plan has an edition, or `strict` with either value
   bool has_rules_ = false;                          // a step says more than its task and its needs
+  std::optional<std::string> lax_sub_plan_;         // the first step whose plan in place has unchecked shell code
   std::optional<error> refused_;                    // the first step that is
   std::optional<std::size_t> ignores_interpreter_;  // the first step with `run`, if the defaults have an interpreter
   std::size_t first_finally_ = SIZE_MAX;

@@ -1,4 +1,5 @@
 // The plan_supervisor's handlers for plan files and definitions.
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,8 +21,8 @@ namespace {
 /// The response has the warnings about the file already.
 void add_created_plan(plan_supervisor_state&, const v1::CreatePlanResponse& plan,
                       v1::SubmitPlanFileResponse& response) {
-  for (int i = 0; i < plan.warnings_size(); ++i) {
-    if (plan.warning_codes(i).kind() != v1::WarningCode::KIND_DOCUMENT) response.add_warnings(plan.warnings(i));
+  for (const std::string& line : plan.warnings()) {
+    if (std::ranges::count(response.warnings(), line) == 0) response.add_warnings(line);
   }
 }
 

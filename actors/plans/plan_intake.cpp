@@ -16,11 +16,13 @@
 #include "base/plan_flags.hpp"
 #include "base/syntax_scope.hpp"
 #include "core/definitions/step_defaults.hpp"
+#include "core/plan_documents/value_warnings.hpp"
 #include "core/plan_validation/gate_warnings.hpp"
 #include "core/plan_validation/packed_validation.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/request_warnings.hpp"
+#include "core/queries/scoped_files.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/content_hash.hpp"
@@ -70,6 +72,17 @@ void finish(intake_pointer self, const v1::Outcome& outcome) {
   add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_RESOURCES);
   self->state.promise.deliver(std::move(response));
   self->quit();
+}
+
+void warn_of_values(const service_context& node, const v1::Caller& caller, plan_commands& plan) {
+  const auto readable_listing = [&](const std::string& tree) {
+    if (tree.empty()) return v1::TreeListing{};
+    const auto tables = node.store->read();
+    const bool may_read = !caller.has_scope() || core::scoped_files{*tables, caller}.has_tree(tree);
+    return may_read ? core::stored_listings(*tables)(tree) : v1::TreeListing{};
+  };
+  for (std::string& line : core::find_value_warnings(plan.begin, plan.steps, readable_listing))
+    plan.warnings.Add(std::move(line));
 }
 
 result<void> warn_of_links(const service_context& node, const v1::Caller& caller, plan_commands& plan) {
@@ -359,6 +372,7 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 }
                 self->state.commands = std::move(*prepared);
                 set_origin(self->state.origin, self->state.commands.begin);
+                if (!rerun) warn_of_values(node, self->state.caller, self->state.commands);
                 self->state.document_warnings = self->state.commands.warnings.size();
                 if (const auto checked =
                         rerun ? result<void>{} : warn_of_links(node, self->state.caller, self->state.commands);

@@ -97,14 +97,15 @@ result<void> resolve_external_values(const v1::PlanParameter& parameter, const s
 }
 
 void warn_of_paths_as_text(const packed_plan& plan) {
-  if (!plan.head().has_hermetic_cache() || plan.head().parameters().empty()) return;
+  if (plan.head().parameters().empty()) return;
   const std::string cached = text_of_cached_steps(plan);
+  if (cached.empty()) return;
   const auto arguments = nlohmann::json::parse(plan.head().arguments(), nullptr, false);
   for (const v1::PlanParameter& parameter : plan.head().parameters()) {
     const auto given = arguments.find(parameter.name());
     const auto value =
         plan_files::read_exact_json(given != arguments.end() ? given->dump() : parameter.default_value());
-    if (!value || !core::mentions_name(cached, "params." + parameter.name())) continue;
+    if (!value || parameter.is_secret() || !core::mentions_name(cached, "params." + parameter.name())) continue;
     for (const auto& [column, path] : find_paths_as_text(parameter, *value)) {
       if (!column.empty() && !core::mentions_name(cached, column) && !core::mentions_name(cached, "HIVE_ITEM"))
         continue;

@@ -14,7 +14,7 @@ namespace hive::hivectl {
 result<void> resolve_external_values(const v1::PlanParameter& parameter, const std::filesystem::path& folder,
                                      plan_files::json& value);
 
-/// In a plan with a hermetic cache, warns of each parameter and column that gives cached steps a file's path as text.
+/// Warns of each parameter and column that gives cached steps a file's path as text.
 void warn_of_paths_as_text(const packed_plan& plan);
 
 }  // namespace hive::hivectl

@@ -261,11 +261,11 @@ def test_the_check_needs_the_permission_for_process(bare_rig):
     client.close()
 
 
-def test_a_path_as_text_gets_a_warning_under_the_edition(rig):
+def test_a_path_as_text_gets_a_warning(rig):
     path = rig.write("a", "1")
     rig.write("sheet.csv", f"id,reads,unused\nA,{path},{path}\n")
     as_text = SHEET.replace("reads: external", "reads: string")
-    for text, count in [(as_text, 1), (SHEET, 0), (as_text.replace("edition: 2027", "strict: true"), 0)]:
+    for text, count in [(as_text, 1), (SHEET, 0), (as_text.replace("edition: 2027", "strict: true"), 1)]:
         submitted = rig.try_submit(text, "-p", "samples=@sheet.csv")
         assert submitted.stderr.count("as text, so the cache does not notice") == count
     rig.write("data", "1")
