@@ -1,10 +1,12 @@
 """A sub-plan for each sample: groups of rows, the names of files, and samples that fail."""
 
 import json
+from pathlib import Path
 from typing import Any
 
 import pytest
 from file_rig import Rig
+from waiting_for import eventually
 
 from hive_orchestration import Hive, InvalidArgumentError, PlanBuilder
 
@@ -109,6 +111,34 @@ def test_the_other_samples_finish_before_the_plan_fails(rig: Rig, policy: str, r
     assert rig.runs() == ["w.bam", "y.bam"]
     assert (rig.folder / "results/all").read_text() == "wxyz"
     assert results(rig)[:2] == ["all", "bam/w/w.bam"]
+
+
+def test_a_sample_that_times_out_stops_no_other(rig: Rig) -> None:
+    hang = "{name: hang, if: params.id == 'w', run: tail -f /dev/null, timeouts: {run: 50ms}, retry: {max_attempts: 1}}"
+    text = SAMPLES.replace("- name: call", f"- {hang}\n        - name: call")
+    ended = rig.try_submit(text, *write_samples(rig, bad=""))
+    assert ended.returncode == 3
+    assert "4 items: 1 failed (w)" in ended.stdout
+    assert "cause: sample[w]/hang failed" in ended.stderr
+    assert [path for path in results(rig) if path.startswith("bam/")] == ["bam/x/x.bam", "bam/y/y.bam", "bam/z/z.bam"]
+
+
+def test_a_cancel_stops_the_running_sample_and_the_cache_keeps_the_finished_ones(rig: Rig) -> None:
+    text = SAMPLES.replace("exit 65", '{ echo $$ "$PWD" > "$RUNS-hanging"; exec tail -f /dev/null; }')
+    arguments = write_samples(rig, bad="x")
+    plan = rig.submit(text, "-p", "rows=@sheet.csv")
+    hanging = rig.folder / "runs-hanging"
+    eventually(lambda: hanging.exists() and hanging.read_text(), "the second sample runs")
+    process, folder = hanging.read_text().strip().split(" ", 1)
+    rig.ctl("plan", "cancel", plan)
+    rig.wait(plan)
+    eventually(lambda: not Path("/proc", process).exists() and not Path(folder).exists(), "its command is cleaned up")
+    assert (rig.state(plan), rig.runs()) == ("canceled", ["w.bam"])
+
+    (rig.folder / "runs-bad-x").unlink()
+    assert rig.try_submit(text, *arguments).returncode == 0
+    assert rig.runs() == ["x.bam", "y.bam", "z.bam"]
+    assert (rig.folder / "results/all").read_text() == "wxyz"
 
 
 def test_a_written_fail_fast_stops_the_other_samples(rig: Rig) -> None:
