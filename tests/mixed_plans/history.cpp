@@ -2,6 +2,7 @@
 
 #include <exception>
 
+#include "core/records/interrupted_holder.hpp"
 #include "core/state/rules_level.hpp"
 #include "tests/mixed_plans/checks/canary.hpp"
 #include "tests/mixed_plans/checks/feature_count.hpp"
@@ -93,7 +94,8 @@ class history {
     workers_.deregister();
     for (const auto& [id, status] : on_.node.tasks()) {
       const bool is_outermost = status.plan_id() == 0 && !status.is_sub_plan();
-      if (is_outermost && on_.random.is_one_in(2)) operator_.purge(id);
+      const bool never_expires = core::is_kept_for_key(on_.node.tables(), task_id{id}, status);
+      if (is_outermost && (on_.random.is_one_in(2) || never_expires)) operator_.purge(id);
     }
     operator_.delete_definitions();
     pass_a_day();
