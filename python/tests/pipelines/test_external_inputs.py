@@ -48,6 +48,7 @@ def test_each_item_covers_only_the_inputs_that_it_gets(rig):
         assert ran(rig, SHEET, "-p", rows) == [str(i)]
 
 
+@pytest.mark.long
 def test_paths_start_at_the_sheet_or_the_current_folder(rig):
     rig.write("config/a", "1")
     rig.write("reads/b", "1")
@@ -71,6 +72,7 @@ def test_missing_inputs_are_named_before_any_work_and_a_retry_finds_them(rig):
     assert (rig.state(plan), rig.runs()) == ("completed", ["A", "free", "inner"])
 
 
+@pytest.mark.long
 def test_a_folder_covers_its_files_and_the_targets_of_its_links(rig):
     rig.write("data/deep/a", "1")
     (rig.folder / "data/link").symlink_to(rig.write("outside", "1"))
@@ -82,6 +84,7 @@ def test_a_folder_covers_its_files_and_the_targets_of_its_links(rig):
         assert ran(rig, READ) == ["read"]
 
 
+@pytest.mark.long
 def test_a_fingerprint_of_the_content_ignores_the_time(rig):
     text = READ.replace("external,", "external, fingerprint: content,")
     os.utime(rig.write("data", "1"), (1, 1))
@@ -116,6 +119,7 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
     assert ran(rig, text) == []
 
 
+@pytest.mark.long
 def test_a_changed_lane_runs_only_its_sample_and_the_join(rig):
     text = """
         edition: 2027
@@ -139,6 +143,7 @@ def test_a_changed_lane_runs_only_its_sample_and_the_join(rig):
     assert ran(rig, text, "-p", "rows=@sheet.csv") == ["A", "a1-b1"]
 
 
+@pytest.mark.long
 def test_a_function_gets_the_path_and_can_pass_it_on(rig):
     text = """
         params: {data: {type: external}}
@@ -198,6 +203,7 @@ def test_a_retry_refuses_changed_inputs_and_a_rerun_repeats_their_readers(rig):
     assert rig.runs() == ["after", "good too"]
 
 
+@pytest.mark.long
 def test_schedules_and_definitions_take_fingerprints_for_each_run(rig):
     rig.ctl("plan", "define", rig.write_plan(READ))
     rig.ctl("schedule", "create", "s", "--cron", "0 0 29 2 *", "--plan", rig.write_plan(READ))
@@ -226,6 +232,7 @@ def test_a_sub_plan_takes_the_fingerprint_of_a_computed_path(rig):
     assert rig.runs() == ["read"]
 
 
+@pytest.mark.long
 def test_the_rerun_of_a_sub_plan_checks_the_inputs_of_the_plan_above(rig):
     inner = """{steps: [{name: s, run: "cat ${{ params.p }} >> $RUNS", cache: true}]}"""
     rig.write("data", "old\n")
@@ -236,6 +243,7 @@ def test_the_rerun_of_a_sub_plan_checks_the_inputs_of_the_plan_above(rig):
     assert rig.runs() == ["newer", "old"]
 
 
+@pytest.mark.long
 def test_the_check_runs_where_the_first_reader_does(bare_rig):
     rig = bare_rig
     rig.write("data", "1")
@@ -275,6 +283,7 @@ def test_a_path_as_text_gets_a_warning(rig):
     assert f"does not notice changes to {rig.folder}/data.fai;" in log.stdout + log.stderr
 
 
+@pytest.mark.long
 def test_mistakes_are_named(rig):
     rig.write("data", "1")
     for text, message in {

@@ -56,6 +56,7 @@ def failure(rig: Rig, url: str, text: str = PLAN) -> str:
     return rig.explain(plan, "hive.inputs")
 
 
+@pytest.mark.long
 def test_https_follows_redirects_but_not_to_http(bare_rig, site):
     rig = bare_rig
     command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out ca.pem"
@@ -76,6 +77,7 @@ def test_https_follows_redirects_but_not_to_http(bare_rig, site):
     assert site.requests == []
 
 
+@pytest.mark.long
 def test_a_server_that_refuses_head(rig, site):
     site.refuses_head = True
     for headers in ({"ETag": '"1"'}, {"ETag": '"2"'}, {"Last-Modified": "Fri, 01 Jan 2027 00:00:00 GMT"}):
@@ -98,6 +100,7 @@ def test_a_url_with_only_a_weak_etag_is_cached_only_by_its_content(rig, site):
     assert "set AWS_ENDPOINT_URL_S3 on the worker" in failure(rig, "s3://hive/a")
 
 
+@pytest.mark.long
 def test_s3_uses_the_workers_keys_and_the_objects_version(bare_rig):
     rig = bare_rig
     with Bucket() as bucket:
@@ -115,6 +118,7 @@ def test_s3_uses_the_workers_keys_and_the_objects_version(bare_rig):
         assert "check AWS_ACCESS_KEY_ID" in failure(rig, "s3://hive/a b")
 
 
+@pytest.mark.long
 def test_a_cancel_ends_a_check_that_hangs_and_nothing_is_cached(rig, site):
     site.is_open.clear()
     plan = rig.submit(
