@@ -27,7 +27,7 @@ const std::vector<malformed_plan> malformed_plans = {
     {"step: []\n", "p.yaml:1: step: unknown key; did you mean 'steps'?", "step"},
     {"zzzzzz: 1\n",
      "p.yaml:1: zzzzzz: unknown key; valid keys: name, failure_policy, deadline, max_parallel, limits, params, "
-     "defaults, steps, finally, result, finally_timeout, description, labels, outputs, strict",
+     "defaults, steps, finally, result, finally_timeout, description, labels, outputs, strict, edition",
      "zzzzzz"},
     {"name: a\nname: b\nsteps: []\n", "p.yaml:2: name: is given twice", "name"},
     {"name: [a]\nsteps: []\n", "p.yaml:1: name: must be text, not a list", "name"},
