@@ -56,6 +56,35 @@ result<void> set_priority(const std::string& text, v1::TaskSpec& spec) {
   return {};
 }
 
+/// The first absolute path or URL in the value that is not within an external input; empty if there is none.
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a value is bounded
+std::string find_uncovered_location(const known_inputs& known, const expr::value& value) {
+  if (value.is_string())
+    return location_fault(value.as_string()).empty() && !known.covers(value.as_string()) ? value.as_string() : "";
+  expr::list parts = value.is_list() ? value.as_list() : expr::list{};
+  if (value.is_map()) {
+    for (const auto& member : value.as_map()) parts.push_back(member.second);
+  }
+  for (const expr::value& part : parts) {
+    if (std::string found = find_uncovered_location(known, part); !found.empty()) return found;
+  }
+  return {};
+}
+
+/// A payload records the inputs whose paths it has edited. Items and results cannot, so no key would cover those
+/// inputs.
+result<void> check_edited_paths(const context& on, const plan_record& plan, const std::string& edited,
+                                const expr::list& values) {
+  if (edited.empty() || !plan.status.tracks_lineage()) return {};
+  const known_inputs known{on.tables, plan.status};
+  const std::string path = known.find_in(edited).empty() ? "" : find_uncovered_location(known, values);
+  if (path.empty()) return {};
+  return error{errc::invalid_argument,
+               "edits the path of an external input, and the cache cannot tell which input " + in_quotes(path) +
+                   " stands for; edit the path in the step that reads it, or declare its folder as `external`",
+               {}};
+}
+
 /// The worker that ran the step, or the earlier step whose result it reuses. 0: none did, or that step has been purged.
 std::uint64_t find_worker_of_step(const context& on, task_id step) {
   constexpr int reruns_max = 64;
@@ -343,6 +372,7 @@ result<void> step_values::fill_json(std::string& json, const char* field) {
 
 result<item_values> step_values::list(const v1::FanOut& fan_out) {
   v1::FanOut made = fan_out;
+  scope_.take_edited();  // by the condition
   result<void> filled = fill_json(*made.mutable_items(), "foreach");
   const bool skips_hidden = plan_.spec.has_guarded_steps();
   if (filled && on_.has(feature::reported_links)) {
@@ -363,7 +393,11 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   if (on_.has(feature::item_depth_limit)) items = with_readable_depth(std::move(items));
   if (const auto denied = items && plan_.spec.has_scope() ? check_made_items(made, *items) : std::nullopt)
     return in_field(*denied, "foreach");
-  if (items) return items;
+  if (items) {
+    const auto checked = check_edited_paths(on_, plan_, scope_.take_edited(), items->list);
+    if (!checked) return in_field(checked.failure(), "foreach");
+    return items;
+  }
   const std::string& field = items.failure().field;
   const bool is_whole = field.empty() || field == "items";
   return error{items.failure().code, items.failure().message, is_whole ? "foreach" : "foreach." + field};
@@ -376,6 +410,10 @@ result<std::string> step_values::evaluate_json(const std::string& expression) {
   if (!parsed) return parsed.failure();
   const auto value = parsed->evaluate(scope_, cost_);
   if (!value) return value.failure();
+  if (plan_.spec.parent_step_id() != 0) {
+    const auto checked = check_edited_paths(on_, plan_, scope_.take_edited(), expr::list{*value});
+    if (!checked) return checked.failure();
+  }
   std::string json = expr::write_json(*value);
   if (cost_.bytes_factor != 1 && json.size() > expr::budget::result_bytes_max) return expr::result_too_large();
   if (auto allowed = check_files_in(json, ""); !allowed) return allowed.failure();

@@ -119,6 +119,19 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
     assert ran(rig, text) == []
 
 
+def test_items_and_results_cannot_hide_an_input_behind_an_edited_path(rig):
+    rig.write("data", "1")
+    stem = "params.data.substring(0, size(params.data) - 1)"
+    for step, is_refused in [
+        ({"foreach": "${{ [{'stem': " + stem + "}] }}", "run": "true"}, True),
+        ({"params": {"data": "${{ params.data }}"}, "plan": {"steps": [{"name": "a"}], "result": stem}}, True),
+        ({"foreach": "${{ [params.data.split('/')[1], params.data] }}", "run": "true"}, False),
+    ]:
+        ended = rig.try_submit(f"{READ}- {json.dumps({'name': 's', **step})}", "--wait")
+        assert ended.returncode == (3 if is_refused else 0)
+        assert ("edits the path of an external input" in ended.stderr) == is_refused
+
+
 @pytest.mark.long
 def test_a_changed_lane_runs_only_its_sample_and_the_join(rig):
     text = """
@@ -263,9 +276,13 @@ def test_the_check_runs_where_the_first_reader_does(bare_rig):
 def test_the_check_needs_the_permission_for_process(bare_rig):
     token = bare_rig.json("token", "create", "app", "--role", "submitter", "--type", "count")["secret"]
     plan = bare_rig.write_plan("params: {data: {type: external, default: /data}}\nsteps: [{name: s, type: count}]")
-    client = Client(bare_rig.nodes[0].url, token=token)
-    with pytest.raises(HiveError, match=r"hive\.inputs.*process"):
-        client.submit_plan_file(plan)
+    inner = "{params: {data: {type: external}}, steps: [{name: s}]}"
+    caller = bare_rig.write_plan(f"steps: [{{name: sub, params: {{data: /data}}, plan: {inner}}}]")
+    with Client(bare_rig.nodes[0].url, token=token) as client:
+        with pytest.raises(HiveError, match=r"hive\.inputs.*process"):
+            client.submit_plan_file(plan)
+        steps = bare_rig.wait(client.submit_plan_file(caller).plan_id)
+    assert "the type 'process' is outside the scope" in steps["sub"]["reason_text"]
     client.close()
 
 
