@@ -69,11 +69,12 @@ class explainer {
     set_value(parsed->evaluate(scope_, cost), one);
   }
 
-  void add_json(const char* field, const std::string& source, bool is_process = false) {
+  /// `stored`: the filled text, if only the rules can make it.
+  void add_json(const char* field, const std::string& source, bool is_process = false, const std::string& stored = {}) {
     if (source.find("${{") == std::string::npos) return;
     v1::ExplainedExpression& one = add(field, source);
     if (const auto found = expr::check_json_template(source)) name_all(*found, one);
-    const auto filled = fill(source, is_process);
+    const auto filled = stored.empty() ? fill(source, is_process) : result<std::string>{stored};
     if (filled) {
       one.set_value(cut(*filled, value_bytes_max));
     } else {
@@ -161,7 +162,9 @@ void explain_expressions(const table_reader& tables, task_id id, const v1::TaskS
     for (const requirement_map& map : requirement_maps) {
       for (const v1::Label& label : (made_from.*map.read)()) to.add_text(map.key, label.value());
     }
-    to.add_json("payload", made_from.payload(), spec->type() == "process");
+    const bool is_process = spec->type() == "process";
+    const bool has_paths = is_process && plan_spec->has_guarded_steps() && spec->payload() != made_from.payload();
+    to.add_json("payload", made_from.payload(), is_process, has_paths ? spec->payload() : "");
   }
   if (status.attempt() == 0) return;
   scope.name_attempt(status, id);

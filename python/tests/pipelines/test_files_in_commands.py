@@ -107,3 +107,10 @@ def test_a_plan_without_the_edition_gets_json(rig: Rig) -> None:
     check_outputs(rig, [({"run": "echo ${{ params.odd }} ${{ [1, 2] }}"}, f"{reference} [1,2]")], "strict: true")
     refused = run_steps(rig, [{"run": "true", "files": ["${{ params.odd }}"]}], "strict: true")
     assert "only in a plan with an edition" in refused.stderr
+
+
+def test_explain_shows_the_arguments_that_the_command_got(rig: Rig) -> None:
+    rig.write("a.fq", "read")
+    text = "edition: 2027\nparams: {f: {type: file}}\nsteps: [{name: a, run: 'cat ${{ [params.f, params.f] }}'}]"
+    plan, _ = rig.run(text, "-p", "f=@a.fq")
+    assert rig.explain(plan, "a").split("->")[-1].count(".hive-files/") == 2
