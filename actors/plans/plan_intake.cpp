@@ -74,6 +74,24 @@ void finish(intake_pointer self, const v1::Outcome& outcome) {
   self->quit();
 }
 
+/// Otherwise a step would fail only after it has done its work.
+result<void> check_store_for_outputs(const service_context& node, const plan_commands& plan) {
+  if (node.pieces || !plan.begin.document().has_guarded_steps()) return {};
+  const auto has_outputs = [](const v1::PlannedStep& one) {
+    return !one.step().is_left_out() && !one.task().outputs().empty();
+  };
+  const auto has_inner_outputs = [&](const v1::PreparedPlan& one) {
+    return std::ranges::any_of(one.steps(), has_outputs);
+  };
+  if (std::ranges::none_of(plan.steps, has_outputs) &&
+      std::ranges::none_of(plan.begin.documents().plans(), has_inner_outputs))
+    return {};
+  return error{
+      errc::failed_precondition,
+      "the plan's outputs need a file store: set files.store on every member to a shared folder or an S3 bucket",
+      "files.store"};
+}
+
 void warn_of_values(const service_context& node, const v1::Caller& caller, plan_commands& plan) {
   const auto readable_listing = [&](const std::string& tree) {
     if (tree.empty()) return v1::TreeListing{};
@@ -374,9 +392,9 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 set_origin(self->state.origin, self->state.commands.begin);
                 if (!rerun) warn_of_values(node, self->state.caller, self->state.commands);
                 self->state.document_warnings = self->state.commands.warnings.size();
-                if (const auto checked =
-                        rerun ? result<void>{} : warn_of_links(node, self->state.caller, self->state.commands);
-                    !checked) {
+                auto checked = check_store_for_outputs(node, self->state.commands);
+                if (checked && !rerun) checked = warn_of_links(node, self->state.caller, self->state.commands);
+                if (!checked) {
                   self->quit();
                   return make_error(checked.failure());
                 }

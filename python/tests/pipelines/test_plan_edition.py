@@ -123,6 +123,15 @@ def test_the_rules_outlast_a_killed_worker_and_a_failover(tmp_path):
         assert "unbound variable" in steps["later"]["reason_text"]
 
 
+@pytest.mark.long
+def test_outputs_are_refused_at_once_without_a_file_store(tmp_path):
+    step = {"name": "a", "run": "touch o", "outputs": {"o": "o"}}
+    with Cluster({}) as cluster, Rig(cluster.nodes, tmp_path) as rig:
+        for text in (listed(a=step), listed(a={"plan": {"steps": [step]}})):
+            assert "outputs need a file store" in rig.try_submit(EDITION + text).stderr
+            assert rig.try_submit(text).returncode == 0
+
+
 def test_only_a_step_that_opens_cut_output_fails(shared):
     cut = {"run": "seq 1000", "output_bytes_max": 100}
     readers = {
