@@ -172,6 +172,7 @@ int plan_waiter::wait(const session& context, client& connection, plan_id id, bo
   const auto plan = watch_plan(connection, id, 0, is_shown);
   if (!plan) return fail(context, plan.failure());
   print_plan(context.out, *plan);
+  if (has_completed(*plan) && !folder_) report_failed_items(connection, *plan);
   if (has_completed(*plan)) return folder_ ? write_outputs(connection, *plan) : 0;
   report_first_failure(connection, id);
   if (folder_ && has_stored_outputs(connection, *plan)) {

@@ -45,7 +45,8 @@ def test_items_that_dropped_out_of_the_outputs_are_named_also_if_they_are_reused
     first = rig.try_submit(LANES.replace("ALLOWED", "1"), "--output-dir", "results", "-o", "json")
     plan = json.loads(first.stdout)["id"]
     again = rig.try_ctl("plan", "rerun", plan, "--failed", "--output-dir", "results")
-    for ended in (first, again, rig.try_ctl("plan", "outputs", plan)):
+    waited = rig.try_submit(LANES.replace("ALLOWED", "1"), "--wait")
+    for ended in (first, again, waited, rig.try_ctl("plan", "outputs", plan)):
         assert ended.returncode == 0
         assert f"warning: a result is missing, because {FAILURE}\n" in ended.stderr
         assert ended.stderr.count("warning") == 1
