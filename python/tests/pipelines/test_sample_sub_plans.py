@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from cluster import Cluster
 from file_rig import Rig
 from waiting_for import eventually
 
@@ -139,6 +140,24 @@ def test_a_cancel_stops_the_running_sample_and_the_cache_keeps_the_finished_ones
     assert rig.try_submit(text, *arguments).returncode == 0
     assert rig.runs() == ["x.bam", "y.bam", "z.bam"]
     assert (rig.folder / "results/all").read_text() == "wxyz"
+
+
+@pytest.mark.long
+def test_the_samples_go_on_after_a_killed_worker_and_a_failover(tmp_path: Path) -> None:
+    text = SAMPLES.replace("exit 65", '{ rm "$RUNS-bad-x"; exec tail -f /dev/null; }')
+    with Cluster({"HIVE_FILES_STORE": str(tmp_path / "store")}) as cluster, Rig(cluster.nodes, tmp_path) as rig:
+        worker = rig.start_worker("--name", "w")
+        arguments = write_samples(rig, bad="x")
+        plan = rig.submit(text, "-p", "rows=@sheet.csv")
+        eventually(lambda: not (tmp_path / "runs-bad-x").exists(), "the second sample runs")
+        worker.kill()
+        cluster.kill_leader()
+        rig.start_worker("--name", "w")
+        assert rig.wait(plan)["join"]["state"] == "completed"
+        assert rig.try_submit(text, *arguments).returncode == 0
+        assert rig.runs() == ["w.bam", "x.bam", "y.bam", "z.bam"]
+        assert (tmp_path / "results/all").read_text() == "wxyz"
+        rig.check_tables()
 
 
 def test_a_written_fail_fast_stops_the_other_samples(rig: Rig) -> None:
