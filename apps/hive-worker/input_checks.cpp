@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <stop_token>
@@ -15,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/hive-worker/path_state.hpp"
+#include "apps/hive-worker/sidecars.hpp"
 #include "apps/hive-worker/url_state.hpp"
 #include "base/external_inputs.hpp"
 #include "base/file_tree.hpp"
@@ -26,7 +28,7 @@ namespace hive::apps {
 namespace {
 
 /// Reads several inputs at a time, because each may wait for a server.
-std::vector<result<input_state>> read_states(const input_list& inputs, const std::stop_token& stop) {
+std::vector<result<input_state>> read_states(const std::vector<external_input>& inputs, const std::stop_token& stop) {
   constexpr std::size_t threads_max = 16;
   std::optional<url_reader> urls;
   if (std::ranges::any_of(inputs, is_url, &external_input::location)) urls.emplace();
@@ -51,6 +53,37 @@ std::vector<result<input_state>> read_states(const input_list& inputs, const std
 
 std::string short_hash_of(const std::string& state, std::size_t digits) {
   return state.empty() ? no_fingerprint : sha256_hex(state).substr(0, digits);
+}
+
+/// The first half of a fingerprint leaves out the sidecar files, which steps may create while the plan runs.
+constexpr std::size_t own_digits = fingerprint_digits / 2;
+
+std::string fingerprint_of(const external_input& input, const input_state& state, const std::string& sidecars) {
+  const std::string& own = input.is_by_content ? state.content : state.metadata;
+  return own.empty() ? no_fingerprint
+                     : short_hash_of(own, own_digits) + short_hash_of(own + '+' + sidecars, own_digits);
+}
+
+bool has_same_data(const external_input& input, const input_state& state) {
+  return input.fingerprint.substr(0, own_digits) == fingerprint_of(input, state, {}).substr(0, own_digits);
+}
+
+enum class input_change : std::uint8_t {
+  none,
+  possible,  // a folder has gained files, or the input cannot be reached
+  certain,
+};
+
+/// `state` has only the metadata.
+input_change find_change(const external_input& input, result<input_state> state, const std::stop_token& stop) {
+  const auto is_stamped = [&input](const std::string& text) {
+    return short_hash_of(text, stamp_digits) == input.stamp;
+  };
+  if (state && is_stamped(state->metadata)) return input_change::none;
+  if (state && std::ranges::any_of(state->before_additions, is_stamped)) return input_change::possible;
+  if (state && input.is_by_content) state = read_states({input}, stop).front();
+  if (stop.stop_requested() || (!state && state.failure().code == errc::unavailable)) return input_change::possible;
+  return state && has_same_data(input, *state) ? input_change::none : input_change::certain;
 }
 
 void log_input_note(task_context& task, const std::string& text) {
@@ -78,8 +111,9 @@ bool is_data_file(const std::string& path) {
 }  // namespace
 
 task_outcome take_fingerprints(task_context& task) {
-  input_list inputs = read_input_list(task.payload());
+  std::vector<external_input> inputs = read_input_list(task.payload());
   const auto states = read_states(inputs, task.cancel_token());
+  const auto sidecars = read_sidecars(inputs, task.cancel_token());
   if (task.is_canceled()) return task_canceled{};
   std::vector<std::string> unreadable;
   std::vector<std::string> changed;
@@ -92,8 +126,8 @@ task_outcome take_fingerprints(task_context& task) {
       may_pass = may_pass && state.failure().code == errc::unavailable;
       continue;
     }
-    const std::string now = short_hash_of(input.is_by_content ? state->content : state->metadata, fingerprint_digits);
-    if (!input.fingerprint.empty() && input.fingerprint != now) changed.push_back(input.location);
+    const std::string now = fingerprint_of(input, *state, sidecars[i]);
+    if (!input.fingerprint.empty() && !has_same_data(input, *state)) changed.push_back(input.location);
     if (now == no_fingerprint)
       log_input_note(task, input.location + " has no fingerprint, so its steps are not cached");
     input.fingerprint = now;
@@ -111,17 +145,28 @@ task_outcome take_fingerprints(task_context& task) {
 task_outcome with_checked_inputs(task_context& task, task_outcome outcome) {
   auto* const output = std::get_if<task_output>(&outcome.value());
   if (output == nullptr || task.spec().checked_inputs().empty() || !task.spec().has_cache()) return outcome;
-  input_list inputs = read_input_list(task.spec().checked_inputs());
+  std::vector<external_input> inputs = read_input_list(task.spec().checked_inputs());
   std::erase_if(inputs, [](const external_input& one) { return one.stamp == no_fingerprint; });
-  for (external_input& input : inputs) input.is_by_content = false;
-  const auto states = read_states(inputs, task.cancel_token());
+  std::vector<external_input> by_metadata = inputs;
+  for (external_input& input : by_metadata) input.is_by_content = false;
+  auto states = read_states(by_metadata, task.cancel_token());
   for (std::size_t i = 0; i < inputs.size(); ++i) {
-    if (states[i] && short_hash_of(states[i]->metadata, stamp_digits) == inputs[i].stamp) continue;
-    log_input_note(task, inputs[i].location + " has changed since the plan began, so this result is not cached");
+    const input_change change = find_change(inputs[i], std::move(states[i]), task.cancel_token());
+    if (change == input_change::none) continue;
+    // Without the process's result, whose exit code 0 would let an exit rule complete the step.
+    if (change == input_change::certain) {
+      return task_failure{
+          "the input " + inputs[i].location +
+              " has changed since the plan began; use hivectl plan rerun --failed. If a step writes there, let it "
+              "write an output instead. If only the time or ETag varies, set `fingerprint: content`",
+          false,
+          {},
+          {}};
+    }
+    log_input_note(task, inputs[i].location + " has gained files or cannot be reached, so this result is not cached");
     auto report = nlohmann::json::parse(output->payload);
     report[changed_input_member] = inputs[i].location;
     output->payload = report.dump();
-    break;
   }
   return outcome;
 }
@@ -130,15 +175,18 @@ void warn_of_undeclared_file(task_context& task) {
   constexpr int paths_max = 100;
   const v1::TaskSpec& spec = task.spec();
   if (!spec.has_cache() || std::ranges::count(spec.worker_features(), worker_feature::guarded_steps) == 0) return;
-  const input_list inputs = read_input_list(spec.checked_inputs());
+  const std::vector<external_input> inputs = read_input_list(spec.checked_inputs());
   const std::string text = without_quoting(task.payload());
   int paths = 0;
   for (const std::string_view word : split_words(text, " =:,;|&<>()[]{}")) {
     if (!word.starts_with('/') || word.starts_with("/dev/") || word.starts_with("/proc/")) continue;
     if (++paths > paths_max) return;
     const std::string path{word};
-    if (std::ranges::any_of(inputs, [&](const auto& one) { return one.contains(path); }) || !is_data_file(path))
-      continue;
+    const auto is_covered = [&path](const external_input& one) {
+      const std::string stem = std::filesystem::path{one.location}.replace_extension().string() + '.';
+      return one.contains(path) || (path.starts_with(stem) && path.find('/', stem.size()) == std::string::npos);
+    };
+    if (std::ranges::any_of(inputs, is_covered) || !is_data_file(path)) continue;
     return log_input_note(task, "warning: the cache does not notice changes to " + path +
                                     "; if the step reads it, declare it as an external input");
   }

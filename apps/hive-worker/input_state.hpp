@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/sha256.hpp"
 
@@ -13,6 +14,8 @@ namespace hive::apps {
 struct input_state {
   std::string metadata;
   std::string content;  // only on request
+  /// For a folder: its `metadata` without its newest path, without the two newest, and so on, in reverse order.
+  std::vector<std::string> before_additions = {};
 };
 
 /// Hashes any number of bytes. The result does not depend on how they are split between calls.

@@ -22,7 +22,7 @@ class path_walk {
   result<input_state> read() {
     std::error_code failure;
     // A link may be pointed at another file with the same size and time.
-    metadata_.add(std::filesystem::canonical(root_, failure).string());
+    const std::string real = std::filesystem::canonical(root_, failure).string();
     if (failure) return unreadable({}, failure.value());
     while (!open_.empty() && !is_opaque_ && !stop_.stop_requested()) {
       const std::string name = std::move(open_.back());
@@ -30,10 +30,18 @@ class path_walk {
       if (auto added = add(name); !added) return added.failure();
     }
     if (is_opaque_ || stop_.stop_requested()) return input_state{};
-    return input_state{metadata_.finish(), with_content_ ? content_.finish() : ""};
+    input_state state{sha256_bytes(real), with_content_ ? content_.finish() : ""};
+    std::sort(entries_.begin(), entries_.end());
+    // An exclusive or, so that the order does not count.
+    for (const auto& [time, hash] : entries_) {
+      state.before_additions.push_back(state.metadata);
+      for (std::size_t i = 0; i < hash.size(); ++i) state.metadata[i] = static_cast<char>(state.metadata[i] ^ hash[i]);
+    }
+    return state;
   }
 
  private:
+  using change_time = std::pair<time_t, long>;
   static constexpr std::size_t paths_max = 1'000'000;
 
   static error unreadable(const std::string& name, int number) {
@@ -47,18 +55,21 @@ class path_walk {
     const std::string path = root_ + name;
     std::error_code no_link;
     const std::string target = std::filesystem::read_symlink(path, no_link).string();
-    metadata_.add('\0' + name + '\0' + target + '\0');
+    const std::string place = name + '\0' + target + '\0';
     content_.add('\0' + name + '\0');
     struct stat facts {};
     if (::stat(path.c_str(), &facts) != 0) return no_link ? unreadable(name, errno) : result<void>{};
+    const change_time time{facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec};
     if (S_ISDIR(facts.st_mode)) {
+      if (!target.empty()) entries_.emplace_back(change_time{}, sha256_bytes(place));
       if (folders_.emplace(facts.st_dev, facts.st_ino).second) return add_folder(name);
       content_.add(target);
       return {};
     }
     is_opaque_ = !S_ISREG(facts.st_mode);
-    metadata_.add(std::to_string(facts.st_size) + ' ' + std::to_string(facts.st_mtim.tv_sec) + ' ' +
-                  std::to_string(facts.st_mtim.tv_nsec));
+    entries_.emplace_back(
+        time, sha256_bytes(place + std::to_string(facts.st_size) + ' ' + std::to_string(facts.st_mtim.tv_sec) + ' ' +
+                           std::to_string(facts.st_mtim.tv_nsec)));
     return with_content_ && !is_opaque_ ? add_content(name) : result<void>{};
   }
 
@@ -96,7 +107,7 @@ class path_walk {
   std::set<std::pair<dev_t, ino_t>> folders_;  // links may form a loop
   std::size_t paths_ = 0;
   bool is_opaque_ = false;
-  running_hash metadata_;
+  std::vector<std::pair<change_time, std::string>> entries_;  // a hash for each file, and each link to a folder
   running_hash content_;
 };
 

@@ -134,6 +134,19 @@ std::optional<task_outcome> task_files::link_external_inputs() {
   return std::nullopt;
 }
 
+void task_files::remove_inner_links() {
+  for (const v1::FileInput& input : task_.spec().input_files()) {
+    if (input.external().empty() || input.path().find('/') == std::string::npos) continue;
+    const auto leads_through = [&](const v1::OutputSpec& one) {
+      return (one.path() + '/').starts_with(input.path() + '/');
+    };
+    if (std::ranges::any_of(task_.spec().outputs(), leads_through)) continue;
+    const std::filesystem::path link = folder_ / input.path();
+    std::error_code ignored;
+    if (std::filesystem::read_symlink(link, ignored) == input.external()) std::filesystem::remove(link, ignored);
+  }
+}
+
 std::optional<task_outcome> task_files::stage_inputs(client& node) {
   std::error_code failure;
   if (is_own_folder_) std::filesystem::create_directory(folder_, failure);
@@ -241,6 +254,7 @@ void task_files::log_dropped_outputs(const std::vector<v1::NamedFile>& stored) {
 }
 
 task_outcome task_files::store_outputs(task_outcome outcome) {
+  remove_inner_links();
   if (in_cwd_ && !task_.is_canceled()) {
     if (auto changed = in_cwd_->check_shared_files()) outcome = *std::move(changed);
   }

@@ -41,6 +41,8 @@ class task_files {
   transfer_options options_for(const std::string& activity);
   /// Returns how the attempt ends if a link cannot be made.
   std::optional<task_outcome> link_external_inputs();
+  /// Removes those links from subfolders, because a stored folder cannot have a link that leads out of it.
+  void remove_inner_links();
   /// Adds an input and all paths in it to `input_paths_`, if the task has a glob.
   result<void> note_input_paths(const v1::FileInput& input);
   result<v1::FileRef> upload_output(const v1::OutputSpec& output, const found_output& found);

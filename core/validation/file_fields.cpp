@@ -141,6 +141,11 @@ result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path) {
 result<void> check_external_link(const v1::TaskSpec& task, const std::string& location, const std::string& field) {
   if (const std::string fault = location_fault(location); !fault.empty())
     return invalid_field(field, "the external input " + in_quotes(location) + " " + fault);
+  if (is_url(location)) {
+    return invalid_field(field, in_quotes(location) +
+                                    " is a URL, so it cannot appear as a file; write its parameter or column in the "
+                                    "command, as in curl -fLO ${{ item.reads }}");
+  }
   if (task.type() == "process") return {};
   return invalid_field(field,
                        "only a command gets links to external inputs; pass the path to a function as an argument");

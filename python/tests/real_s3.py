@@ -171,9 +171,10 @@ def test_a_worker_takes_fingerprints_of_objects_and_of_a_folder_with_two_pages(m
 
     plan = """
         defaults: {cache: true}
+        params: {a: {type: external, default: "s3://hive/data/z a+b=ü"}, b: {type: external, default: s3://hive/data/}}
         steps:
-          - {name: object, files: {in: {external: "s3://hive/data/z a+b=ü"}}, run: readlink in >> $RUNS}
-          - {name: folder, files: {in: {external: "s3://hive/data/"}}, run: readlink in >> $RUNS}
+          - {name: object, run: 'echo "${{ params.a }}" >> $RUNS'}
+          - {name: folder, run: 'echo "${{ params.b }}" >> $RUNS'}
     """
     both = ["s3://hive/data/", "s3://hive/data/z a+b=ü"]
     put("/hive/data/[0-1000]", "1")

@@ -181,13 +181,33 @@ def test_a_function_gets_the_path_and_can_pass_it_on(rig):
     assert seen == [str(path)] * 2
 
 
-def test_a_command_whose_input_changed_is_not_cached(rig):
-    text = READ.replace("ls ", "echo more >> ")
-    for _ in range(2):
-        os.utime(rig.write("data", "1"), (1, 1))
-        plan, _ = rig.run(text)
-        assert rig.runs() == ["read"]
+def test_a_command_fails_if_its_input_changed_and_is_not_cached_if_a_folder_grew(rig):
+    rig.write("data/old", "1")
+    plan, steps = rig.run(READ.replace("ls ${{ params.data }}", "touch ${{ params.data }}/new"))
+    assert steps["read"]["state"] == "completed"
     assert f"{rig.folder}/data changed meanwhile" in rig.explain(plan, "read")
+    touch = READ.replace("ls ${{ params.data }}", "touch -d @TIME ${{ params.data }}/old")
+    assert "has changed since the plan began" in rig.run(touch.replace("TIME", "1"))[1]["read"]["reason_text"]
+    assert rig.totals().get("cache_entries", 0) == 0
+    ran(rig, touch.replace("TIME", "2").replace("external,", "external, fingerprint: content,"))
+    assert rig.totals()["cache_entries"] == 1
+
+
+def test_a_file_covers_its_sidecars_but_not_those_of_other_inputs(rig):
+    rig.write("sheet.csv", f"id,reads\nA,{rig.write('r.1', '')}\nB,{rig.write('r.2', '')}\n")
+    for name, expected in [("other", "AB"), ("r.2.fai", "B"), ("r.dict", "AB"), ("r.dict", ""), ("r.2", "B")]:
+        rig.write(name, "1")
+        assert ran(rig, SHEET, "-p", "samples=@sheet.csv") == list(expected)
+
+
+@pytest.mark.long
+def test_a_step_can_write_an_index_beside_an_input_or_its_link(rig):
+    rig.write("data", "1")
+    text = READ.replace("ls ${{ params.data }}", "echo index > ${{ params.data }}.fai")
+    assert [ran(rig, text) for _ in range(3)] == [["read"], ["read"], []]
+    plan, _ = rig.run(ONE + "- {name: s, files: {d/ref: {external: data}}, run: cp d/ref d/index, outputs: {d: d}}")
+    rig.ctl("file", "get", f"{plan}/s/d", "got")
+    assert [path.name for path in (rig.folder / "got").iterdir()] == ["index"]
 
 
 def test_a_retry_refuses_changed_inputs_and_a_rerun_repeats_their_readers(rig):
@@ -294,10 +314,10 @@ def test_a_path_as_text_gets_a_warning(rig):
         submitted = rig.try_submit(text, "-p", "samples=@sheet.csv")
         assert submitted.stderr.count("as text, so the cache does not notice") == count
     rig.write("data", "1")
-    rig.write("data.fai", "1")
-    _, steps = rig.run(READ.replace("}}'", "}} ${{ params.data }}.fai'"))
+    rig.write("data_2", "1")
+    _, steps = rig.run(READ.replace("}}'", "}} ${{ params.data }}_2'"))
     log = rig.try_ctl("task", "logs", steps["read"]["task_id"])
-    assert f"does not notice changes to {rig.folder}/data.fai;" in log.stdout + log.stderr
+    assert f"does not notice changes to {rig.folder}/data_2;" in log.stdout + log.stderr
 
 
 @pytest.mark.long
@@ -309,6 +329,7 @@ def test_mistakes_are_named(rig):
         READ.replace("default: data", "default: " + "/a" * 65): "at most 4096 bytes and 64 slashes",
         READ.replace("external,", "string, fingerprint: content,"): "applies only to the type `external`",
         READ.replace("external,", "external, secret: true,"): "strings that are not secret",
+        ONE + "- {name: s, run: ls, files: [{external: 'http://127.0.0.1/a'}]}": "is a URL, so it cannot appear",
         ONE + "- {name: s, type: f, files: {a: {external: data}}}": "only a command gets links",
         ONE + "- {name: s, run: ls, files: {a: {external: '${{ 1 }}'}}}": "cannot contain an expression",
         ONE + "- {name: s, run: ls, files: {a: '${{ params.data }}.fai'}}": "is only text",
