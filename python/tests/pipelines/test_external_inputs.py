@@ -2,6 +2,7 @@
 
 import json
 import os
+from contextlib import closing
 
 import pytest
 from file_rig import Rig
@@ -298,12 +299,11 @@ def test_the_check_needs_the_permission_for_process(bare_rig):
     plan = bare_rig.write_plan("params: {data: {type: external, default: /data}}\nsteps: [{name: s, type: count}]")
     inner = "{params: {data: {type: external}}, steps: [{name: s}]}"
     caller = bare_rig.write_plan(f"steps: [{{name: sub, params: {{data: /data}}, plan: {inner}}}]")
-    with Client(bare_rig.nodes[0].url, token=token) as client:
+    with closing(Client(bare_rig.nodes[0].url, token=token)) as client:
         with pytest.raises(HiveError, match=r"hive\.inputs.*process"):
             client.submit_plan_file(plan)
         steps = bare_rig.wait(client.submit_plan_file(caller).plan_id)
     assert "the type 'process' is outside the scope" in steps["sub"]["reason_text"]
-    client.close()
 
 
 def test_a_path_as_text_gets_a_warning(rig):
