@@ -58,8 +58,10 @@ bool reads_whole_need(const table_reader& tables, const v1::TaskSpec& spec, cons
 std::set<std::string> needs_left_out(const table_reader& tables, const v1::TaskSpec& array, const v1::PlanStep& step) {
   std::set<std::string> names{array.fan_out().items_of().begin(), array.fan_out().items_of().end()};
   const auto lister = find_item_lister(array.fan_out());
-  // A listed file may only name an external input, and so stay the same when that input changes.
-  if (lister && lister->field == "files" && !known_inputs{tables, array.plan_id()}.empty()) return names;
+  // A listed file may only name an external input, and so stay the same when that input changes. The key of
+  // an item covers the maker of its file, but the keys in a sub-plan do not.
+  if (lister && lister->field == "files" && step.sub_plan() != 0 && !known_inputs{tables, array.plan_id()}.empty())
+    return names;
   if (lister && !reads_whole_need(tables, array, step, lister->step)) names.insert(lister->step);
   return names;
 }

@@ -111,7 +111,7 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
           - {name: list, run: "echo ${{ params.ref }} > l", outputs: {l: l}}
           - {name: copy, needs: list, run: "cp ${{ steps.list.files.l }} m", outputs: {m: m}}
           - {name: read, needs: copy, run: "xargs cat < ${{ steps.copy.files.m }} >> $RUNS"}
-          - {name: split, run: "echo ${{ params.ref }} > part", outputs: {parts: {glob: "par*"}}}
+          - {name: split, foreach: [a], name_by: "${{ item }}", run: "echo ${{ params.ref }} > p", outputs: {parts: p}}
           - {name: each, needs: split, foreach: "${{ steps.split.files.parts }}", run: "cat $(<${{ item }}) >> $RUNS"}
     """
     for content in ("old", "newer"):
