@@ -11,7 +11,7 @@ import { findMatches } from "../src/files/globs.js";
 import { listChosen } from "../src/files/listing.js";
 import { amountOf } from "../src/worker/held_shares.js";
 import { longTest, test } from "./run_length.js";
-import { collect, sharedNode, temporaryFolder, work } from "./scene.js";
+import { collect, newApp, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { server, client, warnings } = await sharedNode();
 const template = (expression: string) => `\${{ ${expression} }}`;
@@ -275,7 +275,8 @@ test("a worker warns once that it cannot hide GPUs", async () => {
   expect(warnings.filter((text) => text.startsWith("the worker cannot hide GPUs"))).toHaveLength(1);
 });
 
-test("a command in a strict plan waits for its background processes", async () => {
+/** Runs hive-worker until the end of the test. */
+function startCommandWorker(): void {
   const { clients } = JSON.parse(readFileSync(join(server.folder, "data", "ports.json"), "utf8"));
   const env = { PATH: process.env.PATH, HIVE_ENDPOINT: `127.0.0.1:${clients}`, TMPDIR: temporaryFolder() };
   const worker = spawn(join(dirname(process.env.HIVED ?? ""), "hive-worker"), { env, stdio: "ignore" });
@@ -284,6 +285,41 @@ test("a command in a strict plan waits for its background processes", async () =
     worker.kill();
     await exited;
   });
+}
+
+test("an app's plan runs a sub-plan for each group, with external inputs and lists of files", async () => {
+  startCommandWorker();
+  const [app, folder] = [newApp(), temporaryFolder()];
+  for (const name of ["a1", "a2", "b1", "ref"]) writeFileSync(join(folder, name), name);
+  const template = (expression: string) => `\${{ ${expression} }}`;
+  const inner = app.plan("sample", { parameters: [{ name: "reads" }] });
+  const merge = { name: "merge", cache: true, files: [template("params.reads")], outputs: { all: "all" } };
+  inner.call("process", { argv: ["bash", "-c", "cat [ab]? > all"] }, merge);
+  const files = { all: template("steps.merge.files.all"), ref: { external: join(folder, "ref") } };
+  const align = { argv: ["bash", "-c", `echo $(cat ref all) >> ${folder}/runs`] };
+  inner.call("process", align, { needs: ["merge"], cache: true, files });
+  const reads = { name: "reads", type: "string", external: "metadata" } as const;
+  const plan = app.plan("samples", {
+    parameters: [{ name: "rows", type: "list", columns: [{ name: "id", type: "string" }, reads] }],
+    arguments: { rows: ["a2", "b1", "a1"].map((name) => ({ id: name[0], reads: join(folder, name) })) },
+  });
+  plan.add({
+    name: "sample",
+    sub_plan: { document: inner.document() },
+    has_templates: true,
+    task: {
+      payload: { reads: template("item.rows.map(r, r.reads)") },
+      fan_out: { items: template("params.rows"), group_by: ["id"] },
+    },
+  });
+  await (await plan.submit()).result();
+  writeFileSync(join(folder, "b1"), "new");
+  await (await plan.submit()).result();
+  expect(readFileSync(join(folder, "runs"), "utf8").trim().split("\n").sort()).toEqual(["refa1a2", "refb1", "refnew"]);
+});
+
+test("a command in a strict plan waits for its background processes", async () => {
+  startCommandWorker();
   const plan = new PlanBuilder("late", { strict: true });
   const code = "(while kill -0 $$ 2>/dev/null; do sleep 0.01; done; echo late) &";
   plan.call("process", { argv: ["sh", "-c", code] }, { name: "a" });

@@ -180,3 +180,32 @@ def test_an_apps_plan_groups_rows_and_goes_on_after_a_failure(rig: Rig) -> None:
     plan.sub_plan("single", inner, group_by="id")
     with pytest.raises(InvalidArgumentError, match="only applies to arrays"):
         plan.document()
+
+
+def test_an_apps_plan_takes_external_inputs_and_lists_of_files(rig: Rig, tmp_path: Path) -> None:
+    for name in ("a1", "a2", "b1", "ref"):
+        (tmp_path / name).write_text(name)
+    app = Hive("lab", edition=2027)
+    inner = app.plan(parameters=[{"name": "reads"}])
+    merge = {"argv": ["bash", "-c", "cat [ab]? > all"]}
+    options: dict[str, Any] = {"cache": True, "has_templates": True}
+    inner.step("merge", "process", merge, files=["${{ params.reads }}"], outputs={"all": "all"}, **options)
+    align = {"argv": ["bash", "-c", "echo $(cat ref all) >> $RUNS"]}
+    files = {"all": "${{ steps.merge.files.all }}", "ref": {"external": tmp_path / "ref"}}
+    inner.step("align", "process", align, needs="merge", files=files, **options)
+    columns = [{"name": "id", "type": "string"}, {"name": "reads", "type": "string", "external": "metadata"}]
+    rows = [{"id": name[0], "reads": str(tmp_path / name)} for name in ("a2", "b1", "a1")]
+    plan = app.plan(parameters=[{"name": "rows", "type": "list", "columns": columns}], arguments={"rows": rows})
+    reads = {"reads": "${{ item.rows.map(r, r.reads) }}"}
+    plan.sub_plan("sample", inner, reads, items="${{ params.rows }}", group_by="id")
+
+    def run() -> list[str]:
+        assert rig.wait(plan.submit(client=rig.nodes[0].client).plan_id)["sample"]["state"] == "completed"
+        return rig.runs()
+
+    assert run() == ["refa1a2", "refb1"]
+    (tmp_path / "b1").write_text("new")
+    assert run() == ["refnew"]
+    plan.step("plain", "process", merge, files=["a1"])
+    with pytest.raises(InvalidArgumentError, match="a list of templates"):
+        plan.document()

@@ -70,8 +70,11 @@ export interface TaskOptions extends RetryOptions {
   resources?: Amounts;
   /** Alternatives that add to `resources`. The task gets the first that has room. */
   resourceVariants?: readonly Amounts[];
-  /** What to put into `ctx.folder`, by path. In a plan, a string is a template that gives the file. */
-  files?: Record<string, FileRef | string>;
+  /**
+   * What to put into `ctx.folder`, by path. In a plan, a string is a template that gives the file, and the files of a
+   * list of templates keep their names. `external` gives a command a link to an absolute path on a shared disk.
+   */
+  files?: Record<string, FileRef | string | { external: string; fingerprint?: Api.Fingerprint }> | readonly string[];
   /** Paths in `ctx.folder` to store after the task, by name. A `glob` gives a folder of its matches. */
   outputs?: Record<string, string | Output>;
   /** The content type of a payload that is not JSON. */
@@ -193,9 +196,10 @@ export function timeText(time: Date, field: string): string {
 }
 
 function inputFiles(files: NonNullable<TaskOptions["files"]>): Api.FileInput[] {
-  return Object.entries(files).map(([path, file]) =>
-    typeof file === "string" ? { path, source: file } : { path, file: { tree: file.$file, bytes: file.bytes } },
-  );
+  return Object.entries(files).map(([path, file]) => {
+    if (typeof file === "string") return { ...(Array.isArray(files) ? { keeps_name: true } : { path }), source: file };
+    return "external" in file ? { ...file, path } : { path, file: { tree: file.$file, bytes: file.bytes } };
+  });
 }
 
 function outputSpecs(outputs: NonNullable<TaskOptions["outputs"]>): Api.OutputSpec[] {

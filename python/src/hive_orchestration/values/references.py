@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, ClassVar
@@ -71,14 +71,24 @@ def _references_in(value: Any, seen: set[int]) -> Iterator[Mapping[str, Any]]:
             yield from _references_in(part, seen)
 
 
-def input_files(files: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """``TaskSpec.input_files`` for a mapping of paths to files, or to the templates of a step."""
+def input_files(files: Mapping[str, Any] | Sequence[Any]) -> list[dict[str, Any]]:
+    """``TaskSpec.input_files`` for a mapping of paths to files, or to a step's templates and external inputs.
+
+    The files that a list of templates gives keep their names."""
+    if not hasattr(files, "items"):
+        if not all(isinstance(source, str) and "${{" in source for source in files):
+            raise InvalidArgumentError(
+                "must be a dict, or a list of templates", field="files", next_step="write {path: File(...)}"
+            )
+        return [{"source": source, "keeps_name": True} for source in files]
     inputs: list[dict[str, Any]] = []
     for path, source in files.items():
         if isinstance(source, str) and "${{" in source:
             inputs.append({"path": path, "source": source})
         elif isinstance(source, Referable) or is_reference(source):
             inputs.append({"path": path, "file": file_refs_in(source)[0]})
+        elif isinstance(source, Mapping) and "external" in source:
+            inputs.append({**source, "path": path, "external": str(source["external"])})
         else:
             raise InvalidArgumentError(
                 f"must be a File or a template, got {source!r}", field=f"files.{path}", next_step="write File(path)"
