@@ -1,10 +1,12 @@
 // Under the edition, a cached handler's closure counts, and it cannot read what its key leaves out.
+import { Socket } from "node:net";
 import { Hive, PlanBuilder, type StepOptions, task } from "hive-orchestration";
 import { expect } from "vitest";
+import { z } from "zod";
 import { test } from "./run_length.js";
 import { sharedNode, work } from "./scene.js";
 
-const { client } = await sharedNode();
+const { client, warnings } = await sharedNode();
 const app = new Hive("lab", { edition: 2027 });
 const holding = (value: unknown) => () => String(value);
 
@@ -54,6 +56,25 @@ test("the values that a handler holds count only under the edition", () => {
   expect(policyOf(holding(2), new PlanBuilder("plan"))).toEqual(policyOf(holding(3), new PlanBuilder("plan")));
 });
 
+const settings = { limit: 0, unused: new WeakMap() };
+const readLimit = () => settings.limit;
+
+test("a module's values count through helpers, but only the members that they name", () => {
+  const handler = () => z.number().parse(readLimit());
+  const before = policyOf(handler);
+  handler();
+  expect(policyOf(handler)).toEqual(before);
+  settings.limit++;
+  expect(policyOf(handler)).not.toEqual(before);
+});
+
+test("a value that cannot be read needs a version", () => {
+  for (const value of [{ socket: new Socket() }, Promise.resolve(1), new WeakMap(), new Intl.NumberFormat("de")]) {
+    expect(() => policyOf(holding(value))).toThrow(/whose state cannot be read \(in value\).*cache.version/);
+    expect(policyOf(holding(value), new PlanBuilder("plan"))?.source_hash).toBeTruthy();
+  }
+});
+
 test("a closure beyond the limits needs a version", () => {
   const large = holding(new Array(100_000).fill(0));
   expect(() => policyOf(large)).toThrow(/more than 100000 values.*cache.version/);
@@ -72,6 +93,7 @@ test("a result is stored only for the closure that made it", async () => {
     return (await client.submitPlan(plan)).result();
   };
   expect([await run(2, 2), await run(2, 5), await run(3, 4), await run(3, 3)]).toEqual([20, 20, 40, 30]);
+  expect(warnings.filter((text) => text.includes("a result of scale is not cached"))).toHaveLength(1);
 });
 
 test("a handler gets its position only if that counts", async () => {

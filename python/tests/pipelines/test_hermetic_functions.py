@@ -2,18 +2,47 @@
 
 import functools
 import re
+import sqlite3
+import sys
 import threading
 from collections.abc import Callable
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
+from types import ModuleType
 from typing import Any
+from unittest.mock import patch
 
+import pydantic
 import pytest
 from waiting_for import SECONDS
 
 from hive_orchestration import Context, Hive, InvalidArgumentError, PlanBuilder, TaskFailedError, task
 
-runs: list[int] = []
+PROGRAM = """
+import dataclasses, enum, functools, json, logging, os, typing
+from pathlib import Path
+from statistics import mean
+log = logging.getLogger(__name__)
+LIMIT = %d
+def helper(): return [LIMIT for _ in "a"] or helper()
+@functools.cache
+def loaded(): return LIMIT
+class Level(enum.Enum):
+    LOW = 0
+    HIGH = LIMIT
+class Model(pydantic.BaseModel):
+    limit: int = LIMIT
+class Pair(typing.NamedTuple):
+    limit: int = LIMIT
+@dataclasses.dataclass
+class Filter:
+    names: list[str] = dataclasses.field(default_factory=list)
+    @property
+    def limit(self): return LIMIT
+instance = Filter()
+def work(): return %s
+"""
 
 
 @dataclass
@@ -67,6 +96,37 @@ def test_the_values_that_a_function_holds_count_only_under_the_edition(make: Cal
     assert policy_of(make(2), PlanBuilder("plan")) == policy_of(make(3), PlanBuilder("plan"))
 
 
+def policy_in_module(expression: str, limit: int, name: str = "__main__") -> Any:
+    settings = ModuleType("settings")
+    vars(settings).update(LIMIT=limit, OTHER=1)
+    module = ModuleType(name)
+    vars(module).update(settings=settings, pydantic=pydantic)
+    with patch.dict(sys.modules, {name: module}):
+        exec(PROGRAM % (limit, expression), vars(module))
+        return policy_of(module.work)
+
+
+@pytest.mark.parametrize(
+    "code",
+    ["LIMIT", "helper()", "loaded()", "Level", "Model()", "Pair()", "instance", "settings.LIMIT", "vars(settings)"],
+)
+def test_the_global_values_that_a_function_names_count(code: str) -> None:
+    assert policy_in_module(code, 2) == policy_in_module(code, 2, "imported") != policy_in_module(code, 3)
+
+
+def test_other_global_values_and_the_state_of_libraries_do_not_count() -> None:
+    code = "settings.OTHER, log, json.dumps, os.environ, Path, mean, __name__"
+    assert policy_in_module(code, 2) == policy_in_module(code, 3, "imported")
+
+
+def test_a_value_that_cannot_be_read_needs_a_version() -> None:
+    with closing(sqlite3.connect(":memory:")) as database:
+        with pytest.raises(InvalidArgumentError, match=r"type Connection, whose state cannot be read.*version"):
+            policy_of(holding(database))
+        assert policy_of(holding(database), cache={"version": "1"})["version"] == "1"
+        assert policy_of(holding(database), PlanBuilder("plan"))["source_hash"]
+
+
 def test_a_closure_beyond_the_limits_needs_a_version() -> None:
     deep: list[Any] = []
     for _ in range(64):
@@ -78,12 +138,11 @@ def test_a_closure_beyond_the_limits_needs_a_version() -> None:
 
 
 @pytest.mark.usefixtures("hive_server")
-def test_a_result_is_stored_only_for_the_closure_that_made_it() -> None:
+def test_a_result_is_stored_only_for_the_closure_that_made_it(caplog: pytest.LogCaptureFixture) -> None:
     app, settings = Hive("closures", edition=2027), {"factor": 0}
 
     @app.task(cache=True)
     def scale(number: int) -> int:
-        runs.append(settings["factor"])
         return number * settings["factor"]
 
     def run(submitted: int, in_worker: int) -> Any:
@@ -93,10 +152,9 @@ def test_a_result_is_stored_only_for_the_closure_that_made_it() -> None:
         settings["factor"] = in_worker
         return plan.submit().result(timeout=SECONDS)
 
-    runs.clear()
     with app:
-        assert [run(2, 2), run(2, 2), run(3, 4), run(3, 3)] == [20, 20, 40, 30]
-    assert runs == [2, 4, 3]
+        assert [run(2, 2), run(2, 5), run(3, 4), run(3, 3)] == [20, 20, 40, 30]
+    assert caplog.text.count("a result of scale is not cached") == 1
 
 
 @pytest.mark.usefixtures("hive_server")

@@ -94,7 +94,7 @@ export function hashWithClosure({ type, handler }: TaskRef): string | undefined 
   try {
     return handler && WITH_CLOSURE + closureHashOf(handler).slice(0, CLOSURE_DIGITS);
   } catch (error) {
-    throw invalid("cache", `the closure of ${type} cannot be hashed: ${(error as Error).message}`, VERSION_ADVICE);
+    throw invalid("cache", `${type} cannot be hashed: ${(error as Error).message}`, VERSION_ADVICE);
   }
 }
 

@@ -1,19 +1,28 @@
-// A hash of a handler with the current values of the outer variables that its body and its defaults name.
+// A hash of a handler with every outer value that it names, followed through all code but that of libraries.
 import { createHash } from "node:crypto";
+import { EventEmitter } from "node:events";
 import { types } from "node:util";
 import { SlotReader } from "./internal_slots.js";
 
 const VALUES_MAX = 100_000;
 const DEPTH_MAX = 64;
 const SCOPES = "[[Scopes]]";
+const LOCATION = "[[FunctionLocation]]";
 const VALUE_SLOTS = ["[[TargetFunction]]", "[[BoundThis]]", "[[BoundArgs]]", "[[PrimitiveValue]]"];
-/** A name, unless it follows the dot of a member access. */
-const VARIABLE = /(?<![\p{ID_Continue}$]|[^.]\.)[\p{ID_Start}$_][\p{ID_Continue}$]*/gu;
+const NAME = String.raw`[\p{ID_Start}$_][\p{ID_Continue}$]*`;
+/** A variable, and the members that follow it. */
+const PATH = new RegExp(String.raw`(?<![\p{ID_Continue}$]|[^.]\.)${NAME}(?:\s*\.${NAME})*`, "gu");
+const USES_OWNER = /\b(this|super|native code)\b/;
+const LIBRARY_URL = /^(node|ext):|[\\/]node_modules[\\/]/;
+/** The tags of objects whose state lies inside the runtime. */
+const OPAQUE_TAG = /^\[object (Promise|Weak\w+|\w*Generator|.* Iterator|Intl\.\w+|Blob|File|KeyObject|CryptoKey)\]$/;
 
 interface Scope {
   description: string;
   object: Record<string, unknown>;
 }
+
+let ownUrl: string | undefined;
 
 /** Equal for equal values in every process. Throws if they cannot be read, or exceed the limits above. */
 export function closureHashOf(handler: object): string {
@@ -25,9 +34,44 @@ export function closureHashOf(handler: object): string {
   }
 }
 
+/** An ES module, also after its conversion to CommonJS. */
+function isModule(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return Object.hasOwn(value, "__esModule") || Reflect.get(value, Symbol.toStringTag) === "Module";
+}
+
+/** Whether code that uses this member cannot reach the rest of its owner, as a getter or a method could. */
+function isIndependent(owner: unknown, member: string): boolean {
+  if (isModule(owner)) return true;
+  const property = Object.getOwnPropertyDescriptor(Object(owner), member);
+  if (!property || property.get) return false;
+  return typeof property.value !== "function" || !USES_OWNER.test(Function.prototype.toString.call(property.value));
+}
+
+/** The outer values that the source names, by their paths. `z.string` names only that member of `z`. */
+function variablesOf(source: string, scopes: Scope[]): Map<string, unknown> {
+  const found = new Map<string, unknown>();
+  for (const text of new Set(source.match(PATH))) {
+    let [path = "", ...members] = text.split(/\s*\./);
+    const scope = scopes.find(({ object }) => Object.hasOwn(object, path));
+    if (!scope) continue;
+    let value = scope.object[path];
+    for (const member of members) {
+      if (!isIndependent(value, member)) break;
+      [path, value] = [`${path}.${member}`, Object(value)[member]];
+    }
+    found.set(path, value);
+  }
+  return found;
+}
+
 class ClosureHasher {
+  /** The variables that lead to the value that is being hashed. */
+  readonly #trail: string[] = [];
   /** By object. While it is being hashed, an object has its number instead, which ends a cycle. */
   readonly #hashes = new Map<unknown, string>();
+  /** The handler's file is no library, even if it is installed. */
+  #handlerUrl: string | undefined;
   #depth = 0;
   #count = 0;
 
@@ -35,7 +79,7 @@ class ClosureHasher {
 
   hash(value: unknown): string {
     if (++this.#count > VALUES_MAX || this.#depth > DEPTH_MAX)
-      throw new Error(`it has more than ${VALUES_MAX} values or ${DEPTH_MAX} levels`);
+      this.#refuse(`more than ${VALUES_MAX} values or ${DEPTH_MAX} levels`);
     if (Object(value) !== value) return `${typeof value} ${Object.is(value, -0) ? "-0" : String(value)}`;
     const known = this.#hashes.get(value);
     if (known) return known;
@@ -49,7 +93,16 @@ class ClosureHasher {
     return hash;
   }
 
+  #refuse(what: string): never {
+    throw new Error(`it uses ${what}${this.#trail.length > 0 ? ` (in ${this.#trail.slice(0, 3).join(", ")})` : ""}`);
+  }
+
   #partsOfObject(value: object): unknown[] {
+    if (value === process || value === process.env || value === globalThis) return [];
+    if (isModule(value)) return Object.entries(value).flat();
+    // Connections, pools and streams emit events: their state is elsewhere.
+    if (value instanceof EventEmitter || OPAQUE_TAG.test(Object.prototype.toString.call(value)))
+      this.#refuse(`an object of type ${value.constructor.name}, whose state cannot be read`);
     if (Array.isArray(value) || types.isMap(value) || types.isSet(value)) return [...value];
     if (types.isDate(value)) return [value.getTime()];
     if (types.isRegExp(value)) return [String(value)];
@@ -57,27 +110,51 @@ class ClosureHasher {
     if (types.isArrayBufferView(value)) return [createHash("sha256").update(value).digest("hex")];
     const maker = Object.getPrototypeOf(value)?.constructor;
     const hidden = maker && maker.name !== "Object" ? [maker, ...this.slots.read(value, VALUE_SLOTS)] : [];
-    const properties = Reflect.ownKeys(value).flatMap((name) => {
-      const property = Object.getOwnPropertyDescriptor(value, name);
-      return [name, property?.get ?? property?.value]; // calling a getter could have effects
-    });
-    return [...hidden, ...properties];
+    return [...hidden, ...propertiesOf(value, Reflect.ownKeys(value))];
   }
 
   #partsOfFunction(value: object): unknown[] {
     // A task function also holds its app and client, whose state differs between processes.
     if ("type" in value && "handler" in value) return [value.type, value.handler];
     const source = Function.prototype.toString.call(value).replaceAll("\r\n", "\n");
-    const slots = this.slots.read(value, [SCOPES, ...VALUE_SLOTS]);
-    const all = Array.from((new Map(slots).get(SCOPES) ?? []) as ArrayLike<Scope>);
-    const scopes = all.filter(({ description }) => description !== "Global" && description !== "Script");
-    // The modules of other functions would lead through all libraries. That of CommonJS is a closure without a name.
-    const isHandler = this.#depth === 1;
-    if (!isHandler && ["Module", "Closure"].includes(scopes.at(-1)?.description ?? "")) scopes.pop();
-    const variables = [...new Set(source.match(VARIABLE))].flatMap((name) => {
-      const scope = scopes.find(({ object }) => Object.hasOwn(object, name));
-      return scope ? [name, scope.object[name]] : [];
-    });
-    return [source, ...slots.filter(([name]) => name !== SCOPES), ...variables];
+    const slots = new Map(this.slots.read(value, [SCOPES, LOCATION, ...VALUE_SLOTS]));
+    const held = [...slots].filter(([name]) => name !== SCOPES && name !== LOCATION);
+    if (source.endsWith("{ [native code] }")) return [source, ...held];
+    if (!slots.has(SCOPES)) throw new Error("this runtime does not show the variables of a function");
+    const all = Array.from(slots.get(SCOPES) as ArrayLike<Scope>);
+    const scopes = all.filter(({ description }) => description !== "Global");
+    const url = slots.has(LOCATION) ? this.slots.urlOf(slots.get(LOCATION)) : "";
+    this.#handlerUrl ??= url;
+    if (url === this.#handlerUrl || !this.#isLibrary(url)) {
+      const statics = [Object.getPrototypeOf(value), ...propertiesOf(value, Object.keys(value))];
+      return [source, ...held, ...statics, ...this.#hashVariables(source, scopes)];
+    }
+    // A library's function may wrap the user's, so only its module is left out. In CommonJS, that is a nameless closure.
+    const inner = scopes.filter(({ description }) => description !== "Script");
+    if (["Module", "Closure"].includes(inner.at(-1)?.description ?? "")) inner.pop();
+    return [source, ...this.#hashVariables(source, inner)];
   }
+
+  #hashVariables(source: string, scopes: Scope[]): string[] {
+    return [...variablesOf(source, scopes)].map(([path, value]) => {
+      this.#trail.push(path);
+      const hash = this.hash(value);
+      this.#trail.pop();
+      return `${path} ${hash}`;
+    });
+  }
+
+  /** This package is one even if it is only linked into node_modules. */
+  #isLibrary(url: string): boolean {
+    ownUrl ??= this.slots.urlOf(this.slots.read(closureHashOf, [LOCATION])[0]?.[1]);
+    const [, folder] = /^(.+)client.closure_hash\.js$/.exec(ownUrl) ?? [];
+    return LIBRARY_URL.test(url) || (folder !== undefined && url.startsWith(folder));
+  }
+}
+
+function propertiesOf(value: object, names: (string | symbol)[]): unknown[] {
+  return names.flatMap((name) => {
+    const property = Object.getOwnPropertyDescriptor(value, name);
+    return [name, property?.get ?? property?.value]; // calling a getter could have effects
+  });
 }

@@ -1,10 +1,13 @@
-// Reads what JavaScript hides: a function's scopes, a bound function's target, and private fields.
+// Reads what JavaScript hides: a function's scopes and file, a bound function's target, and private fields.
 // It asks V8's inspector within this thread, which answers at once and opens no port.
 import type { Runtime, Session } from "node:inspector";
 import { createRequire } from "node:module";
 import { runInThisContext } from "node:vm";
 
 const MAILBOX = "hive-orchestration.mailbox";
+
+/** By script id. Listing the scripts is slow, so it is repeated only for an unknown id. */
+const scriptUrls = new Map<string, string>();
 
 interface Properties {
   internalProperties?: Runtime.InternalPropertyDescriptor[];
@@ -21,6 +24,7 @@ export class SlotReader {
 
   constructor() {
     this.#session.connect();
+    this.#session.on("Debugger.scriptParsed", ({ params }) => scriptUrls.set(params.scriptId, params.url));
     const root = runInThisContext("globalThis"); // a test runner may give this module another one
     root[MAILBOX] = this.#mailbox;
     try {
@@ -40,6 +44,17 @@ export class SlotReader {
       this.#callOnMailbox("function (value) { this.value = value; }", slot.value);
       return [slot.name, this.#mailbox.value];
     });
+  }
+
+  /** The URL or path of the script that a `[[FunctionLocation]]` lies in. Empty for evaluated code. */
+  urlOf(location: unknown): string {
+    const { scriptId } = location as { scriptId: string };
+    if (!scriptUrls.has(scriptId)) {
+      scriptUrls.set(scriptId, "");
+      this.#post("Debugger.enable", {});
+      this.#post("Debugger.disable", {});
+    }
+    return scriptUrls.get(scriptId) ?? "";
   }
 
   close(): void {

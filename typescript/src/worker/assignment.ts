@@ -1,4 +1,5 @@
 // The parts of an assignment that a handler starts from.
+import { type Logger, warnOnce } from "../base/logger.js";
 import { incompleteValues, withValues } from "../base/markers.js";
 import { WITH_CLOSURE } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
@@ -66,12 +67,21 @@ export async function readInputs(connection: Connection, taskId: string, attempt
 }
 
 /** The hash of the worker's own handler, if the node compares it with the step's. A handler declares no version. */
-export function sourceHashFor(spec: Api.TaskSpec, task: TaskRef): string | undefined {
-  if (!spec.cache?.source_hash || spec.cache.version) return undefined;
+export function sourceHashFor({ cache }: Api.TaskSpec, task: TaskRef, logger: Logger): string | undefined {
+  if (!cache?.source_hash || cache.version) return undefined;
+  if (!cache.source_hash.includes(WITH_CLOSURE)) return sourceHashOf(task);
+  const notCached = `a result of ${task.type} is not cached`;
   try {
-    return spec.cache.source_hash.includes(WITH_CLOSURE) ? hashWithClosure(task) : sourceHashOf(task);
-  } catch {
-    return undefined; // the step runs, and `explain` says that its result is not stored
+    const hash = hashWithClosure(task);
+    if (hash && !cache.source_hash.includes(hash)) {
+      const cause = "its code or a value that it names differs from the program that built the plan";
+      const advice = "if it names state that changes, such as a client, set cache.version";
+      warnOnce(logger, `${notCached}, because ${cause}; ${advice}`);
+    }
+    return hash;
+  } catch (error) {
+    warnOnce(logger, `${notCached}: ${(error as Error).message}`);
+    return undefined;
   }
 }
 

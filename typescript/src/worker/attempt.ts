@@ -86,7 +86,13 @@ export class Attempt implements Link {
     this.spec = assignment.spec;
     this.#attemptsLeft = assignment.attempts_left;
     this.reporter =
-      reporter ?? new Reporter(name, services.outbox, () => this.stop("canceled"), sourceHashFor(this.spec, task));
+      reporter ??
+      new Reporter(
+        name,
+        services.outbox,
+        () => this.stop("canceled"),
+        sourceHashFor(this.spec, task, services.connection.logger),
+      );
   }
 
   /** Until the run timeout; negative after it. */

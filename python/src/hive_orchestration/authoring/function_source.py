@@ -17,13 +17,13 @@ from typing import Any, Callable
 from ..base.forks import lock_of_module
 from ..errors import InvalidArgumentError
 from ..messages.source_hashes import READ_INPUTS
-from .closure_hash import DEPTH_MAX, VALUES_MAX, ClosureHasher, ClosureTooLargeError
+from .closure_hash import ClosureHasher, UnhashableError
 
 _log = logging.getLogger("hive_orchestration")
 _parsing = lock_of_module()  # the parser of Python 3.11 is not thread-safe
 
 _OWN_DECORATORS = ("task", "workflow")
-_WITH_CLOSURE = "closure:"  # begins a hash that also covers the function's closure and defaults
+_WITH_CLOSURE = "closure:"  # begins a hash that also covers the values that the function names
 _CLOSURE_DIGITS = 40  # leaves room in the field for the hashes of the step's needs
 _VARIABLES = {"item_index": "HIVE_ITEM_INDEX", "item_count": "HIVE_ITEM_COUNT", "step_name": "HIVE_STEP"}
 
@@ -61,8 +61,14 @@ class FunctionSource:
         if read_mark is not None and read_mark[0]:
             return READ_INPUTS
         if _WITH_CLOSURE in policy.get("source_hash", ""):
-            with suppress(ClosureTooLargeError):  # then it is not the submitted closure
-                return self._hash_with_closure()
+            with suppress(UnhashableError):  # then these are not the submitted values
+                if (own := self._hash_with_closure()) in policy["source_hash"]:
+                    return own
+            self._warn_once(
+                f"a result of {getattr(self._function, '__name__', 'a function')} is not cached, because its code or a"
+                " value that it names differs from the program that built the plan; if it names state that changes,"
+                ' such as a client, pass cache={"version": ...}'
+            )
         return self.hash_for(policy) if policy.get("source_hash") else ""
 
     def cache_option(self, cache: Any, task_type: str) -> dict[str, Any]:
@@ -83,7 +89,7 @@ class FunctionSource:
         return {**policy, "source_hash": expected} if expected else policy
 
     def hermetic_option(self, cache: Any, task_type: str) -> dict[str, Any]:
-        """The ``cache`` option under the edition: the closure, the defaults and the variables in the source count."""
+        """The ``cache`` option under the edition: the values and the variables that the source names count."""
         policy = {} if cache is True else dict(cache)
         if named := [variable for name, variable in _VARIABLES.items() if name in self._names()]:
             policy["vary"] = list(dict.fromkeys([*(policy.get("vary") or ()), *named]))
@@ -91,16 +97,17 @@ class FunctionSource:
             return policy
         try:
             return {**policy, "source_hash": self._hash_with_closure()}
-        except ClosureTooLargeError:
+        except UnhashableError as error:
             raise InvalidArgumentError(
-                f"the closure and defaults of {task_type} have more than {VALUES_MAX} values or {DEPTH_MAX} levels",
+                f"{task_type} {error}",
                 field="cache",
-                next_step='pass cache={"version": ...}, and change the version with the function and those values',
+                next_step='create that value inside the function, or pass cache={"version": ...}',
             ) from None
 
     def _hash_with_closure(self) -> str:
         """Computed anew each time, because the values can change."""
-        return _WITH_CLOSURE + ClosureHasher(self._hash_code).hash([self.hash(), self._function])[:_CLOSURE_DIGITS]
+        hasher = ClosureHasher(self._hash_code, getattr(_written_function(self._function), "__module__", None) or "")
+        return _WITH_CLOSURE + hasher.digest([self.hash(), self._function])[:_CLOSURE_DIGITS]
 
     def _hash_code(self, code: CodeType) -> str:
         if code not in self._code_hashes:
