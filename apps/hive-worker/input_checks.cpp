@@ -55,13 +55,13 @@ std::string short_hash_of(const std::string& state, std::size_t digits) {
   return state.empty() ? no_fingerprint : sha256_hex(state).substr(0, digits);
 }
 
-/// The first half of a fingerprint leaves out the sidecar files, which steps may create while the plan runs.
+/// The first half of a fingerprint leaves out sidecars and empty folders, which steps may create while the plan runs.
 constexpr std::size_t own_digits = fingerprint_digits / 2;
 
 std::string fingerprint_of(const external_input& input, const input_state& state, const std::string& sidecars) {
   const std::string& own = input.is_by_content ? state.content : state.metadata;
   return own.empty() ? no_fingerprint
-                     : short_hash_of(own, own_digits) + short_hash_of(own + '+' + sidecars, own_digits);
+                     : short_hash_of(own, own_digits) + short_hash_of(own + '+' + state.names + sidecars, own_digits);
 }
 
 bool has_same_data(const external_input& input, const input_state& state) {
@@ -183,7 +183,7 @@ void warn_of_undeclared_file(task_context& task) {
     if (++paths > paths_max) return;
     const std::string path{word};
     const auto is_covered = [&path](const external_input& one) {
-      const std::string stem = std::filesystem::path{one.location}.replace_extension().string() + '.';
+      const std::string stem = sidecar_stem(one.location).string() + '.';
       return one.contains(path) || (path.starts_with(stem) && path.find('/', stem.size()) == std::string::npos);
     };
     if (std::ranges::any_of(inputs, is_covered) || !is_data_file(path)) continue;

@@ -16,6 +16,8 @@ struct input_state {
   std::string content;  // only on request
   /// For a folder: its `metadata` without its newest path, without the two newest, and so on, in reverse order.
   std::vector<std::string> before_additions = {};
+  /// A hash of all names in a folder. `metadata` leaves out empty subfolders and broken links.
+  std::string names = {};
 };
 
 /// Hashes any number of bytes. The result does not depend on how they are split between calls.

@@ -31,6 +31,7 @@ class path_walk {
     }
     if (is_opaque_ || stop_.stop_requested()) return input_state{};
     input_state state{sha256_bytes(real), with_content_ ? content_.finish() : ""};
+    state.names = names_.finish();
     std::sort(entries_.begin(), entries_.end());
     // An exclusive or, so that the order does not count.
     for (const auto& [time, hash] : entries_) {
@@ -56,6 +57,7 @@ class path_walk {
     std::error_code no_link;
     const std::string target = std::filesystem::read_symlink(path, no_link).string();
     const std::string place = name + '\0' + target + '\0';
+    names_.add(name + '\0');
     content_.add('\0' + name + '\0');
     struct stat facts {};
     if (::stat(path.c_str(), &facts) != 0) return no_link ? unreadable(name, errno) : result<void>{};
@@ -108,6 +110,7 @@ class path_walk {
   std::size_t paths_ = 0;
   bool is_opaque_ = false;
   std::vector<std::pair<change_time, std::string>> entries_;  // a hash for each file, and each link to a folder
+  running_hash names_;
   running_hash content_;
 };
 

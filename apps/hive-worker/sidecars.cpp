@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -50,9 +51,8 @@ void add_sidecars_in(const std::filesystem::path& path, input_folder& folder, co
   for (std::filesystem::directory_iterator at{path, failure}, end; !failure && at != end && !stop.stop_requested();
        at.increment(failure)) {
     const std::string name = at->path().filename().string();
-    if (folder.by_name.contains(name)) continue;
     auto groups = groups_extended_by(name, folder.by_name);
-    if (groups.empty()) groups = groups_extended_by(name, folder.by_stem);
+    if (groups.empty() && !folder.by_name.contains(name)) groups = groups_extended_by(name, folder.by_stem);
     if (!groups.empty()) sorted[name] = std::move(groups);
   }
   for (const auto& [name, groups] : sorted) {
@@ -62,6 +62,12 @@ void add_sidecars_in(const std::filesystem::path& path, input_folder& folder, co
 
 }  // namespace
 
+std::filesystem::path sidecar_stem(std::filesystem::path file) {
+  static const std::set<std::string> compressed{".bgz", ".bz2", ".gz", ".lz4", ".xz", ".zst"};
+  if (compressed.contains(file.extension().string())) file.replace_extension();
+  return file.replace_extension();
+}
+
 std::vector<std::string> read_sidecars(const std::vector<external_input>& inputs, const std::stop_token& stop) {
   std::map<std::string, input_folder> folders;
   std::vector<std::vector<sidecar_group*>> groups(inputs.size());
@@ -70,7 +76,7 @@ std::vector<std::string> read_sidecars(const std::vector<external_input>& inputs
     std::error_code unknown;
     if (!path.is_absolute() || !std::filesystem::is_regular_file(path, unknown)) continue;
     input_folder& folder = folders[path.parent_path().string()];
-    groups[i] = {&folder.by_name[path.filename().string()], &folder.by_stem[path.stem().string()]};
+    groups[i] = {&folder.by_name[path.filename().string()], &folder.by_stem[sidecar_stem(path).filename().string()]};
     for (sidecar_group* const group : groups[i]) group->is_by_content |= inputs[i].is_by_content;
   }
   for (auto& [path, folder] : folders) add_sidecars_in(path, folder, stop);

@@ -83,6 +83,8 @@ def test_a_folder_covers_its_files_and_the_targets_of_its_links(rig):
     for name in ("data/deep/a", "outside"):
         rig.write(name, "22")
         assert ran(rig, READ) == ["read"]
+    (rig.folder / "data/empty").mkdir()
+    assert ran(rig, READ) == ["read"]
 
 
 @pytest.mark.long
@@ -199,6 +201,15 @@ def test_a_file_covers_its_sidecars_but_not_those_of_other_inputs(rig):
     for name, expected in [("other", "AB"), ("r.2.fai", "B"), ("r.dict", "AB"), ("r.dict", ""), ("r.2", "B")]:
         rig.write(name, "1")
         assert ran(rig, SHEET, "-p", "samples=@sheet.csv") == list(expected)
+
+
+def test_a_compressed_file_covers_its_sidecars_even_a_declared_index(rig):
+    text = READ.replace("default: data}", "default: ref.fa.gz}, index: {type: external, default: ref.fa.gz.fai}")
+    rig.write("ref.fa.gz.fai", "")
+    for name in ("ref.fa.gz", "ref.dict", "ref.fa.gz.fai"):
+        rig.write(name, "1")
+        assert ran(rig, text) == ["read"]
+    assert ran(rig, text) == []
 
 
 @pytest.mark.long
