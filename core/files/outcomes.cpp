@@ -100,8 +100,7 @@ bool declares_outputs(const context& on, task_id id, const v1::TaskStatus& statu
 /// An output may only name an external input, as a list of paths does. It then stays the same when that input changes,
 /// so it cannot stand for the task's work.
 bool may_name_external_inputs(const context& on, const v1::TaskStatus& status) {
-  return !known_inputs{on.tables, status.plan_id()}.empty() ||
-         (status.has_sub_plan() && !known_inputs{on.tables, status.sub_plan().plan_id()}.empty());
+  return !known_inputs{on.tables, status.plan_id()}.empty();
 }
 
 void compute_outcome(context& on, task_id id, v1::TaskStatus& status) {

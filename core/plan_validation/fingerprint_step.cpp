@@ -32,6 +32,10 @@ void add_inputs_in(const v1::PlanParameter& parameter, const expr::value& value,
   }
 }
 
+bool has_external_parameters(const v1::PlanDocument& head) {
+  return std::ranges::any_of(head.parameters(), has_external_values);
+}
+
 const v1::PreparedPlan* document_run_by(const v1::PlanDocuments& documents, const v1::PlannedStep& planned) {
   const auto number = static_cast<int>(planned.step().sub_plan());
   return number < 1 || number > documents.plans_size() ? nullptr : &documents.plans(number - 1);
@@ -46,7 +50,7 @@ void add_written_inputs(const v1::PlanDocuments& documents, const v1::PlannedSte
   }
   const v1::PreparedPlan* const inner = document_run_by(documents, planned);
   if (inner == nullptr) return;
-  if (std::ranges::any_of(inner->head().parameters(), has_external_values)) {
+  if (has_external_parameters(inner->head())) {
     const expr::value given = read_any_size(planned.task().payload());
     for (const v1::PlanParameter& parameter : inner->head().parameters()) {
       if (!given.is_string() && given.member(parameter.name()).is_null())
@@ -99,7 +103,7 @@ bool has_external_values(const v1::PlanParameter& parameter) {
 
 input_list inputs_in_arguments(const v1::PlanDocument& head, const std::string& arguments) {
   input_list inputs;
-  if (std::ranges::none_of(head.parameters(), has_external_values)) return inputs;
+  if (!has_external_parameters(head)) return inputs;
   const expr::value values = read_any_size(arguments);
   for (const v1::PlanParameter& parameter : head.parameters())
     add_inputs_in(parameter, values.member(parameter.name()), inputs);
@@ -124,7 +128,9 @@ result<void> add_fingerprint_step(const v1::PlanDocuments& documents, const core
     steps.erase(steps.begin());
     for (v1::PlannedStep& planned : steps) shift_needs(*planned.mutable_step(), -1);
   }
-  const bool has_parameters = std::ranges::any_of(documents.head().parameters(), has_external_values);
+  // The outputs of a sub-plan may name its inputs, so the rules for plans with inputs must also hold above it.
+  const bool has_parameters = has_external_parameters(documents.head()) ||
+                              std::ranges::any_of(documents.plans(), has_external_parameters, &v1::PreparedPlan::head);
   input_list inputs;
   std::set<const v1::PreparedPlan*> seen;
   const v1::PlannedStep* reader = nullptr;

@@ -122,6 +122,27 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
     assert ran(rig, text) == []
 
 
+def test_a_manifest_covers_inputs_that_only_sub_plans_declare(rig):
+    text = """
+        edition: 2027
+        defaults: {cache: true}
+        steps:
+          - name: sub
+            foreach: [FOLDER/data]
+            params: {data: "${{ item }}"}
+            plan:
+              params: {data: {type: external}}
+              steps: [{name: s, run: "echo ${{ params.data }} > l", outputs: {l: l}}]
+              outputs: {l: steps.s.files.l}
+          - {name: copy, needs: sub, run: "cat ${{ steps.sub.files.l }}/*/l > m", outputs: {m: m}}
+          - {name: read, needs: copy, run: "xargs cat < ${{ steps.copy.files.m }} >> $RUNS"}
+    """.replace("FOLDER", str(rig.folder))
+    for content in ("old", "newer"):
+        rig.write("data", content)
+        assert ran(rig, text) == [content]
+    assert ran(rig, text) == []
+
+
 def test_items_and_results_cannot_hide_an_input_behind_an_edited_path(rig):
     rig.write("data", "1")
     stem = "params.data.substring(0, size(params.data) - 1)"
@@ -311,10 +332,9 @@ def test_the_check_needs_the_permission_for_process(bare_rig):
     inner = "{params: {data: {type: external}}, steps: [{name: s}]}"
     caller = bare_rig.write_plan(f"steps: [{{name: sub, params: {{data: /data}}, plan: {inner}}}]")
     with closing(Client(bare_rig.nodes[0].url, token=token)) as client:
-        with pytest.raises(HiveError, match=r"hive\.inputs.*process"):
-            client.submit_plan_file(plan)
-        steps = bare_rig.wait(client.submit_plan_file(caller).plan_id)
-    assert "the type 'process' is outside the scope" in steps["sub"]["reason_text"]
+        for path in (plan, caller):
+            with pytest.raises(HiveError, match=r"hive\.inputs.*process"):
+                client.submit_plan_file(path)
 
 
 def test_a_path_as_text_gets_a_warning(rig):
