@@ -82,7 +82,9 @@ input_change find_change(const external_input& input, result<input_state> state,
   if (state && is_stamped(state->metadata)) return input_change::none;
   if (state && std::ranges::any_of(state->before_additions, is_stamped)) return input_change::possible;
   if (state && input.is_by_content) state = read_states({input}, stop).front();
-  if (stop.stop_requested() || (!state && state.failure().code == errc::unavailable)) return input_change::possible;
+  // A signed URL may have expired while the command ran.
+  const bool is_out_of_reach = !state && (is_url(input.location) || state.failure().code == errc::unavailable);
+  if (stop.stop_requested() || is_out_of_reach) return input_change::possible;
   return state && has_same_data(input, *state) ? input_change::none : input_change::certain;
 }
 
@@ -144,7 +146,7 @@ task_outcome take_fingerprints(task_context& task) {
 
 task_outcome with_checked_inputs(task_context& task, task_outcome outcome) {
   auto* const output = std::get_if<task_output>(&outcome.value());
-  if (output == nullptr || task.spec().checked_inputs().empty() || !task.spec().has_cache()) return outcome;
+  if (output == nullptr || task.spec().checked_inputs().empty()) return outcome;
   std::vector<external_input> inputs = read_input_list(task.spec().checked_inputs());
   std::erase_if(inputs, [](const external_input& one) { return one.stamp == no_fingerprint; });
   std::vector<external_input> by_metadata = inputs;
@@ -154,7 +156,7 @@ task_outcome with_checked_inputs(task_context& task, task_outcome outcome) {
     const input_change change = find_change(inputs[i], std::move(states[i]), task.cancel_token());
     if (change == input_change::none) continue;
     // Without the process's result, whose exit code 0 would let an exit rule complete the step.
-    if (change == input_change::certain) {
+    if (change == input_change::certain && task.spec().has_cache()) {
       return task_failure{
           "the input " + inputs[i].location +
               " has changed since the plan began; use hivectl plan rerun --failed. If a step writes there, let it "
@@ -163,7 +165,8 @@ task_outcome with_checked_inputs(task_context& task, task_outcome outcome) {
           {},
           {}};
     }
-    log_input_note(task, inputs[i].location + " has gained files or cannot be reached, so this result is not cached");
+    log_input_note(task,
+                   inputs[i].location + " has changed or cannot be reached, so the cache will not reuse this work");
     auto report = nlohmann::json::parse(output->payload);
     report[changed_input_member] = inputs[i].location;
     output->payload = report.dump();

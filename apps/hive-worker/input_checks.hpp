@@ -9,8 +9,8 @@ namespace hive::apps {
 /// the list has for it.
 task_outcome take_fingerprints(task_context& task);
 
-/// Fails a cached command if one of its inputs has changed. If that is uncertain, marks its result, so that the node
-/// does not store it.
+/// Fails a cached command if one of its inputs has changed. If that is uncertain, marks its result, so that the cache
+/// reuses neither it nor the steps after it. An uncached command is only marked: its job may be to move the input.
 task_outcome with_checked_inputs(task_context& task, task_outcome outcome);
 
 /// Says in the log of a guarded, cached command if it names an existing file that its key does not cover.

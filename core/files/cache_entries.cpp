@@ -75,7 +75,8 @@ bool may_free(const context& on, const std::vector<std::string>& rows, std::uint
   return false;
 }
 
-/// The external input that the worker has found changed after the command, if any.
+}  // namespace
+
 std::string reported_changed_input(const context& on, task_id id, const v1::TaskStatus& status) {
   const auto plan = views::read_plan_status(on.tables, status.plan_id());
   const auto left = plan && plan->has_fingerprints() ? load_result(on, id) : std::nullopt;
@@ -87,8 +88,6 @@ std::string reported_changed_input(const context& on, task_id id, const v1::Task
   return std::string{
       cut_text(expr::to_text(report->member(changed_input_member)), on.state.limits.reason_text_bytes_max)};
 }
-
-}  // namespace
 
 std::string cached_step_name(const context& on, task_id id, const v1::TaskStatus& status, const v1::PlanStep& step) {
   if (!views::is_item(status)) return step.name();

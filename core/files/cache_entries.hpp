@@ -24,6 +24,9 @@ void expire_cache_entry(context& on, std::string_view cache_key);
 /// Drops the oldest entries that alone keep files, until the store has at most `bytes_max`. False: it still has more.
 bool evict_cache_until(context& on, std::uint64_t bytes_max);
 
+/// The external input that the worker has found changed after the command, if any.
+std::string reported_changed_input(const context& on, task_id id, const v1::TaskStatus& status);
+
 /// Stores the entry of a step that a worker has completed, and gives up its key.
 void note_cached_step_ended(context& on, task_id id, v1::TaskStatus& status);
 

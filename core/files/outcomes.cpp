@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/expr/json.hpp"
+#include "core/files/cache_entries.hpp"
 #include "core/files/cache_key.hpp"
 #include "core/files/lineage.hpp"
 #include "core/records/lineage_digest.hpp"
@@ -67,6 +68,7 @@ void add_members(const context& on, std::uint64_t array_or_plan, lineage_digest&
 bool is_key_unreliable(const context& on, task_id id, const v1::TaskStatus& status) {
   if (status.has_cache()) return !is_key_reliable(status.cache());
   if (status.reused_task_id() != 0 && !status.is_array()) return true;  // from a plan without a lineage
+  if (!reported_changed_input(on, id, status).empty()) return true;
   return !is_item(status) && status.attempt() != 0 && have_needs_changed(on.tables, id, status);
 }
 

@@ -115,7 +115,7 @@ void shift_needs(v1::PlanStep& step, int distance) {
 }
 
 void require_input_support(v1::TaskSpec& task) {
-  if (task.type() != "process" || (!task.has_cache() && task.input_files().empty())) return;
+  if (task.type() != "process") return;
   auto& names = *task.mutable_worker_features();
   if (std::find(names.begin(), names.end(), worker_feature::external_inputs) != names.end()) return;
   names.Add(std::string{worker_feature::external_inputs});

@@ -30,7 +30,7 @@ result<void> add_fingerprint_step(const v1::PlanDocuments& documents, const core
 /// Adds `distance` to the indices of the step's needs.
 void shift_needs(v1::PlanStep& step, int distance);
 
-/// Sends a command with a cache or with input files only to workers that can check and link external inputs.
+/// Sends a command only to workers that can check and link external inputs.
 void require_input_support(v1::TaskSpec& task);
 
 }  // namespace hive::core

@@ -217,6 +217,17 @@ def test_a_command_fails_if_its_input_changed_and_is_not_cached_if_a_folder_grew
     assert rig.totals()["cache_entries"] == 1
 
 
+def test_no_hit_follows_an_uncached_command_whose_input_changed(rig):
+    steps = """
+      - {name: list, run: "cat FOLDER/more >> ${{ params.data }}; echo ${{ params.data }} > l", outputs: {l: l}}
+      - {name: read, needs: list, run: "xargs cat < ${{ steps.list.files.l }} >> $RUNS", cache: true}
+    """.replace("FOLDER", str(rig.folder))
+    for more, expected in [("2", ["12"]), ("", ["1"]), ("", [])]:
+        os.utime(rig.write("data", "1"), (1, 1))
+        rig.write("more", more)
+        assert ran(rig, ONE + steps) == expected
+
+
 def test_a_file_covers_its_sidecars_but_not_those_of_other_inputs(rig):
     rig.write("sheet.csv", f"id,reads\nA,{rig.write('r.1', '')}\nB,{rig.write('r.2', '')}\n")
     for name, expected in [("other", "AB"), ("r.2.fai", "B"), ("r.dict", "AB"), ("r.dict", ""), ("r.2", "B")]:

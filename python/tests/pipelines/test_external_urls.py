@@ -101,6 +101,16 @@ def test_a_url_with_only_a_weak_etag_is_cached_only_by_its_content(rig, site):
 
 
 @pytest.mark.long
+def test_a_url_that_expires_during_a_command_does_not_fail_it(rig, site):
+    wait = f"touch {rig.folder}/begun; until test -e {rig.folder}/expired; do sleep 0.05; done; echo read"
+    plan = rig.submit(PLAN.replace("echo read", wait), "-p", f"url={site.url}/a")
+    eventually((rig.folder / "begun").exists, "the command has begun")
+    site.pages["/a"] = (403, b"", {})
+    rig.write("expired", "")
+    assert (rig.wait(plan)["read"]["state"], rig.totals().get("cache_entries", 0)) == ("completed", 0)
+
+
+@pytest.mark.long
 def test_s3_uses_the_workers_keys_and_the_objects_version(bare_rig):
     rig = bare_rig
     with Bucket() as bucket:
