@@ -100,7 +100,7 @@ std::optional<task_outcome> staged_inputs::claim_paths(const std::function<void(
   input_list::contents own{
       task_.attempt().value, known ? known->status().created_unix_ms() : 0, input_list::mount_of(folder_), {}, {}, {}};
   for (const v1::FileInput& input : task_.spec().input_files()) {
-    if (input.keeps_name()) continue;
+    if (input.keeps_name() || !input.external().empty()) continue;
     own.add(input.path(), input.has_file() ? input.file().tree() : std::string{input_list::no_tree});
   }
   std::string waits_for;
@@ -140,7 +140,7 @@ staged_inputs::claim_result staged_inputs::try_claim(input_list::contents own) {
   std::optional<task_failure> conflict;
   std::map<std::string, input_list::entry> shared;
   for (const v1::FileInput& input : task_.spec().input_files()) {
-    if (input.keeps_name()) continue;
+    if (input.keeps_name() || !input.external().empty()) continue;
     if (earlier.attempt != 0)
       executor::remove_folder(download_folder(folder_ / input.path(), task_.id(), earlier.attempt).string());
     const input_list::entry& entry = own.entries.at(input_list::key_of(input.path()));
@@ -206,7 +206,7 @@ void staged_inputs::check_if_running(other_list& other) const {
 
 std::string staged_inputs::find_obstacle(const std::vector<other_list>& others, input_list::contents& own) const {
   for (const v1::FileInput& input : task_.spec().input_files()) {
-    if (input.keeps_name()) continue;
+    if (input.keeps_name() || !input.external().empty()) continue;
     const std::string key = input_list::key_of(input.path());
     input_list::entry& wanted = own.entries.at(key);
     const std::int64_t modified_ns = modified_ns_of(folder_ / input.path());

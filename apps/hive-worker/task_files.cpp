@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "apps/executor/run_folder.hpp"
+#include "base/external_inputs.hpp"
 
 namespace hive::apps {
 namespace {
@@ -119,7 +120,7 @@ result<void> task_files::note_input_paths(const v1::FileInput& input) {
 
 std::optional<task_outcome> task_files::link_external_inputs() {
   for (const v1::FileInput& input : task_.spec().input_files()) {
-    if (input.external().empty()) continue;
+    if (input.external().empty() || is_url(input.external())) continue;
     const std::string name = "input '" + input.path() + "': ";
     if (!is_own_folder_)
       return task_failure{

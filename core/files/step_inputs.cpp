@@ -23,6 +23,12 @@ result<void> set_input(const context& on, const v1::TaskSpec& spec, const expr::
     if (!known.covers(value.as_string()))
       return invalid_field(field,
                            in_quotes(value.as_string()) + " is only text; declare it, or its folder, as `external`");
+    // The same step would get a file for a path, and a scan of its folder would silently miss the URL.
+    if (is_url(value.as_string())) {
+      return invalid_field(field, in_quotes(value.as_string()) +
+                                      " is a URL, so it cannot appear as a file; write its parameter or column in the "
+                                      "command, as in curl -fLO ${{ item.reads }}");
+    }
     input.set_external(value.as_string());
     return check_external_link(spec, input.external(), field);
   }

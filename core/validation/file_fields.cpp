@@ -9,6 +9,7 @@
 #include "base/file_tree.hpp"
 #include "base/glob_pattern.hpp"
 #include "base/nearest_name.hpp"
+#include "base/text.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -141,10 +142,12 @@ result<void> normalize_file_fields(v1::TaskSpec& spec, const field_path& path) {
 result<void> check_external_link(const v1::TaskSpec& task, const std::string& location, const std::string& field) {
   if (const std::string fault = location_fault(location); !fault.empty())
     return invalid_field(field, "the external input " + in_quotes(location) + " " + fault);
-  if (is_url(location)) {
-    return invalid_field(field, in_quotes(location) +
-                                    " is a URL, so it cannot appear as a file; write its parameter or column in the "
-                                    "command, as in curl -fLO ${{ item.reads }}");
+  if (is_url(location) &&
+      without_quoting(task.payload()).find(without_quoting(trim(location, "/"))) == std::string::npos) {
+    return invalid_field(
+        field,
+        in_quotes(location) +
+            " is a URL, which hive does not download; also write it in the command or in `env`, as in curl -fLO URL");
   }
   if (task.type() == "process") return {};
   return invalid_field(field,

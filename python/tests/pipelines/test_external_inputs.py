@@ -371,7 +371,7 @@ def test_mistakes_are_named(rig):
         READ.replace("default: data", "default: " + "/a" * 65): "at most 4096 bytes and 64 slashes",
         READ.replace("external,", "string, fingerprint: content,"): "applies only to the type `external`",
         READ.replace("external,", "external, secret: true,"): "strings that are not secret",
-        ONE + "- {name: s, run: ls, files: [{external: 'http://127.0.0.1/a'}]}": "is a URL, so it cannot appear",
+        ONE + "- {name: s, run: ls, files: [{external: 'http://127.0.0.1/a'}]}": "also write it in the command",
         ONE + "- {name: s, type: f, files: {a: {external: data}}}": "only a command gets links",
         ONE + "- {name: s, run: ls, files: {a: {external: '${{ 1 }}'}}}": "cannot contain an expression",
         ONE + "- {name: s, run: ls, files: {a: '${{ params.data }}.fai'}}": "is only text",

@@ -86,6 +86,27 @@ def test_a_server_that_refuses_head(rig, site):
     assert "status 404" in failure(rig, f"{site.url}/b")
 
 
+def test_files_declares_a_url_that_the_command_names(rig, site):
+    url = f"{site.url}/a"
+    rig.write("shared/a", "")
+    text = f"""
+        edition: 2027
+        defaults: {{cache: true}}
+        steps:
+          - {{name: own, files: [{{external: "{url}"}}], run: "echo own $(ls) >> $RUNS; echo {url}"}}
+          - name: shared
+            cwd: {rig.folder}/shared
+            files: {{a: {{external: "{url}"}}}}
+            env: {{URL: "{url}"}}
+            run: echo shared $(ls) >> $RUNS
+    """
+    for etag, expected in [('"1"', ["own", "shared a"]), ('"1"', []), ('"2"', ["own", "shared a"])]:
+        site.pages["/a"] = (200, b"1", {"ETag": etag})
+        assert ran(rig, text) == expected
+    _, steps = rig.run(PLAN.replace("cache: true", "files: ['${{ params.url }}']"), "-p", f"url={url}")
+    assert "is a URL, so it cannot appear as a file" in steps["read"]["reason_text"]
+
+
 def test_a_url_with_only_a_weak_etag_is_cached_only_by_its_content(rig, site):
     url = f"{site.url}/a"
     site.pages["/a"] = (200, b"1", {"ETag": 'W/"1"'})
