@@ -10,12 +10,13 @@ namespace {
 
 /// The node's messages name its settings, which a worker does not have.
 result<s3_access> open_worker_s3() {
-  auto access = open_s3_access({}, /*needs_keys=*/false);
+  auto access = open_s3_access({}, /*is_file_store=*/false);
   if (access || !access.failure().field.starts_with("files.")) return access;
   const bool is_for_tokens = access.failure().field == "files.s3_sts_endpoint";
   return error{errc::invalid_argument,
                is_for_tokens ? "set AWS_ENDPOINT_URL_STS on the worker, to the URL of the token service"
-                             : "set AWS_ENDPOINT_URL_S3 on the worker, such as https://s3.eu-west-1.amazonaws.com",
+                             : "on the worker, set AWS_REGION to the bucket's region, such as eu-west-1, or "
+                               "AWS_ENDPOINT_URL_S3 for a server outside AWS",
                {}};
 }
 

@@ -19,7 +19,7 @@ result<std::shared_ptr<piece_store>> open_bucket(const config::node_config& sett
   constexpr const char* plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._/";
   if (!path_fault(path).empty() || path.find_first_not_of(plain) != std::string::npos)
     return bad_store("must be s3://BUCKET/PREFIX, with letters, digits, '-', '.' and '_' only");
-  auto access = open_s3_access(settings, /*needs_keys=*/true);
+  auto access = open_s3_access(settings, /*is_file_store=*/true);
   if (!access) return access.failure();
   const std::string bucket = path.substr(0, path.find('/'));
   return make_s3_store({access->endpoint + "/" + bucket, (path + "/").substr(bucket.size() + 1), access->region},

@@ -48,10 +48,12 @@ class aws_variables {
     return setting;
   }
 
-  /// Has no default, so that keys and tokens go only to an address that the operator has named.
-  [[nodiscard]] result<std::string> choose_url(chosen_value url, const char* name, const std::string& use) const {
+  /// `standard` is the default, or empty if there is none.
+  [[nodiscard]] result<std::string> choose_url(chosen_value url, const char* name, const std::string& standard,
+                                               const std::string& use) const {
     const bool has_variables = to_lower(get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")) != "true";
     if (has_variables) url = choose(std::move(url), {name, "AWS_ENDPOINT_URL"});
+    if (url.text.empty()) url.text = standard;
     if (url.text.empty()) return bad_setting(url.name, "must be set for " + use);
     if (!url.text.starts_with("http://") && !url.text.starts_with("https://"))
       return bad_setting(url.name, "must begin with http:// or https://");
@@ -76,7 +78,8 @@ result<std::unique_ptr<s3_credentials>> open_key_variables(const aws_variables& 
 
 /// Our own settings come first. Among the variables, keys come before web identity, as in the AWS SDKs.
 result<std::unique_ptr<s3_credentials>> open_credentials(const config::node_config& settings,
-                                                         const aws_variables& variables, bool needs_keys) {
+                                                         const aws_variables& variables, bool needs_keys,
+                                                         const std::string& standard_sts) {
   const auto& files = settings.files;
   const bool has_identity_settings =
       !files.s3_web_identity_token_file.empty() || !files.s3_role_arn.empty() || !files.s3_sts_endpoint.empty();
@@ -96,7 +99,7 @@ result<std::unique_ptr<s3_credentials>> open_credentials(const config::node_conf
                        "must be set for an s3:// store, or else AWS_ACCESS_KEY_ID or files.s3_web_identity_token_file");
   }
   const auto url = variables.choose_url({files.s3_sts_endpoint, "files.s3_sts_endpoint"}, "AWS_ENDPOINT_URL_STS",
-                                        "web identity, such as https://sts.eu-west-1.amazonaws.com");
+                                        standard_sts, "web identity, such as https://sts.eu-west-1.amazonaws.com");
   if (!url) return url.failure();
   const std::string session = variables.get("AWS_ROLE_SESSION_NAME");
   return make_web_identity_credentials({*url, token_file.text,
@@ -106,18 +109,28 @@ result<std::unique_ptr<s3_credentials>> open_credentials(const config::node_conf
 
 }  // namespace
 
-result<s3_access> open_s3_access(const config::node_config& settings, bool needs_keys) {
+std::string aws_endpoint(const std::string& service, const std::string& region) {
+  const bool is_name = region.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos;
+  if (!is_name || split(region, '-').size() < 3) return {};
+  return "https://" + service + '.' + region + (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+}
+
+result<s3_access> open_s3_access(const config::node_config& settings, bool is_file_store) {
   const auto& files = settings.files;
   const aws_variables variables{settings};
+  const std::string region = variables.choose({files.s3_region, {}}, {"AWS_REGION", "AWS_DEFAULT_REGION"}).text;
+  // A store's keys and data go only to an address that the operator has named.
+  const std::string standard = is_file_store ? "" : aws_endpoint("s3", region);
   const auto endpoint =
-      variables.choose_url({files.s3_endpoint, "files.s3_endpoint"}, "AWS_ENDPOINT_URL_S3", "an s3:// store");
+      variables.choose_url({files.s3_endpoint, "files.s3_endpoint"}, "AWS_ENDPOINT_URL_S3", standard, "an s3:// store");
   if (!endpoint) return endpoint.failure();
-  auto credentials = open_credentials(settings, variables, needs_keys);
+  // A token that is meant for another server must not go to AWS.
+  const std::string standard_sts = *endpoint == standard ? aws_endpoint("sts", region) : "";
+  auto credentials = open_credentials(settings, variables, /*needs_keys=*/is_file_store, standard_sts);
   if (!credentials) return credentials.failure();
   const chosen_value ca_file = variables.choose({files.s3_ca_file, "files.s3_ca_file"}, {"AWS_CA_BUNDLE"});
   auto trusted = outgoing::read_trusted_certificates(ca_file.text, ca_file.name);
   if (!trusted) return trusted.failure();
-  const std::string region = variables.choose({files.s3_region, {}}, {"AWS_REGION", "AWS_DEFAULT_REGION"}).text;
   return s3_access{without_last_slashes(*endpoint),
                    region.empty() ? default_s3_region : region,
                    {*std::move(trusted), files.s3_proxy},

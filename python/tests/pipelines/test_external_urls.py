@@ -118,7 +118,6 @@ def test_a_url_with_only_a_weak_etag_is_cached_only_by_its_content(rig, site):
     for content, is_new in [(b"1", True), (b"1", False), (b"2", True)]:
         site.pages["/a"] = (200, content + bytes(200_000), {})
         assert runs(rig, url, by_content) == is_new
-    assert "set AWS_ENDPOINT_URL_S3 on the worker" in failure(rig, "s3://hive/a")
 
 
 @pytest.mark.long
