@@ -189,9 +189,12 @@ void add_item_texts(const table_reader& tables, task_id id, const v1::TaskStatus
   const bool reads_item = filled.type() != "process" || reads_variable(filled, cache_variable::item) ||
                           mentions_name(filled.payload(), "hive_item");
   const expr::value item = item_reader{tables, status.array_id(), row}.at(index);
-  // The columns that a command takes through templates are in its payload and files.
-  const bool is_withheld = is_confined(status, filled) && item.is_map() && !reads_item;
-  if (!is_withheld) to.item = item_for_key(item, head.lineage(), /*keeps_prefix=*/reads_item);
+  // The columns that a command takes through templates are in its payload and files. If it takes none, only HIVE_ITEM
+  // can tell the items apart.
+  const bool may_withhold = is_confined(status, filled) && item.is_map() && !reads_item;
+  const bool is_withheld =
+      may_withhold && inserts_item(views::read_shared_spec(tables, status.array_id()).value_or(filled));
+  if (!is_withheld) to.item = item_for_key(item, head.lineage(), /*keeps_prefix=*/reads_item || may_withhold);
   to.external = work_behind_file(tables, row, head, item);
   if (reads_variable(filled, cache_variable::item_index)) to.item_index = std::to_string(index);
   if (reads_variable(filled, cache_variable::item_count)) to.item_count = std::to_string(row.count());

@@ -74,6 +74,18 @@ std::set<std::string> referenced_steps(const v1::TaskSpec& spec, const v1::PlanS
   return names;
 }
 
+bool inserts_item(const v1::TaskSpec& shared) {
+  const auto is_of_item = [](const std::vector<std::string>& path) {
+    return path[0] == "item" || (path.size() > 2 && path[0] == "steps" && path[2] == "item");
+  };
+  for (const v1::FileInput& input : shared.input_files()) {
+    const auto source = expr::text_template::parse(input.source());
+    if (source && std::ranges::any_of(source->references(), is_of_item)) return true;
+  }
+  const auto references = expr::check_json_template(shared.payload());
+  return references && std::ranges::any_of(*references, is_of_item);
+}
+
 std::vector<unreferenced_need> unreferenced_needs(const table_reader& tables, std::uint64_t task) {
   const auto spec = views::read_spec(tables, task);
   const auto step = spec ? views::read_step(tables, spec->plan_id(), spec->step_index()) : std::nullopt;

@@ -21,6 +21,10 @@ std::string input_name_at(std::string_view text);
 /// The names of those steps. The templates of `spec` may have been filled in.
 std::set<std::string> referenced_steps(const v1::TaskSpec& spec, const v1::PlanStep& step);
 
+/// Whether a template in the payload or files of an array's shared spec reads the item, or the earlier item that it
+/// continues.
+bool inserts_item(const v1::TaskSpec& shared);
+
 struct unreferenced_need {
   std::uint64_t task = 0;
   std::string name;

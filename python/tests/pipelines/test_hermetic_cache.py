@@ -34,6 +34,8 @@ def test_a_variable_is_unset_unless_it_counts(rig: Rig) -> None:
 
     assert run_steps(
         rig,
+        show("column", "${{ item.id }}"),
+        show("earlier", "${{ steps.column.item.output }}", foreach=None, items_of="column"),
         show("inputs", "$HIVE_INPUTS_DIR"),
         show("listed", cache={"vary": ["HIVE_ITEM_COUNT", "HIVE_STEP"]}),
         show("named", "$HIVE_ITEM $HIVE_ITEM_INDEX"),
@@ -41,13 +43,22 @@ def test_a_variable_is_unset_unless_it_counts(rig: Rig) -> None:
         show("plain", foreach=[1]),
         show("uncached", cache=False),
     ) == [
-        "inputs HIVE_INPUTS_DIR HIVE_INPUTS_INDEX",
-        "listed HIVE_ITEM_COUNT HIVE_STEP",
+        "column",
+        "earlier",
+        "inputs HIVE_INPUTS_DIR HIVE_INPUTS_INDEX HIVE_ITEM",
+        "listed HIVE_ITEM HIVE_ITEM_COUNT HIVE_STEP",
         "named HIVE_ITEM HIVE_ITEM_INDEX",
-        "none",
+        "none HIVE_ITEM",
         "plain HIVE_ITEM",
         "uncached HIVE_INPUTS_DIR HIVE_INPUTS_INDEX HIVE_ITEM HIVE_ITEM_COUNT HIVE_ITEM_INDEX HIVE_STEP",
     ]
+
+
+def test_a_command_that_takes_nothing_from_its_row_gets_and_covers_all_of_it(rig: Rig) -> None:
+    script = rig.write("row.sh", 'echo "$HIVE_ITEM" >> $RUNS')
+    each = {"name": "each", "title": "row ${{ item.id }}", "run": f"sh {script}", "cache": True}
+    assert run_steps(rig, {**each, "foreach": [{"id": 1}, {"id": 2}]}) == ['{"id":1}', '{"id":2}']
+    assert run_steps(rig, {**each, "foreach": [{"id": 3}, {"id": 1}]}) == ['{"id":3}']
 
 
 def test_a_script_that_reads_the_fire_time_fails_and_explain_says_why(rig: Rig) -> None:
