@@ -85,6 +85,14 @@ result<void> check_edited_paths(const context& on, const plan_record& plan, cons
                {}};
 }
 
+/// Whether the items, or an axis of a matrix, are an external input instead of a list.
+bool lists_external_input(const known_inputs& known, const v1::FanOut& filled) {
+  const auto is_input = [&known](const std::string& json) {
+    return json.starts_with('"') && !known.find_in(json).empty();
+  };
+  return is_input(filled.items()) || std::ranges::any_of(filled.axes(), is_input, &v1::FanOut::Axis::values);
+}
+
 /// The worker that ran the step, or the earlier step whose result it reuses. 0: none did, or that step has been purged.
 std::uint64_t find_worker_of_step(const context& on, task_id step) {
   constexpr int reruns_max = 64;
@@ -397,6 +405,13 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
     const auto checked = check_edited_paths(on_, plan_, scope_.take_edited(), items->list);
     if (!checked) return in_field(checked.failure(), "foreach");
     return items;
+  }
+  if (lists_external_input({on_.tables, plan_.status}, made)) {
+    return error{errc::invalid_argument,
+                 "cannot list an external input, because only workers open it; name its files in a sheet's `external` "
+                 "column, or add a step `list` that runs `find -L FOLDER -type f | sort`, and use "
+                 "${{ steps.list.output.split('\\n') }}",
+                 "foreach"};
   }
   const std::string& field = items.failure().field;
   const bool is_whole = field.empty() || field == "items";

@@ -143,6 +143,23 @@ def test_a_manifest_covers_inputs_that_only_sub_plans_declare(rig):
     assert ran(rig, text) == []
 
 
+def test_foreach_over_an_external_folder_says_how_to_list_it(rig):
+    for name in "ab":
+        rig.write(f"data/{name}", name + "\n")
+    steps = """
+      - {name: list, run: "find -L ${{ params.data }} -type f | sort"}
+      - name: each
+        needs: list
+        foreach: ITEMS
+        run: cat ${{ item }} >> $RUNS
+        cache: true
+    """
+    advice = "${{ steps.list.output.split('\\n') }}"
+    for items in ("${{ params.data }}", "{file: '${{ params.data }}'}"):
+        assert advice in rig.run(ONE + steps.replace("ITEMS", items))[1]["each"]["reason_text"]
+    assert ran(rig, ONE + steps.replace("ITEMS", advice)) == ["a", "b"]
+
+
 def test_items_and_results_cannot_hide_an_input_behind_an_edited_path(rig):
     rig.write("data", "1")
     stem = "params.data.substring(0, size(params.data) - 1)"
