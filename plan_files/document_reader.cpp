@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <functional>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "core/expr/strict_shell.hpp"
@@ -13,6 +14,7 @@
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/text_rules.hpp"
+#include "plan_files/default_cache.hpp"
 #include "plan_files/default_limits.hpp"
 #include "plan_files/file_text.hpp"
 #include "plan_files/included_files.hpp"
@@ -73,6 +75,7 @@ class plan_reader {
     if (plan_.size() == 0) refuse(map_reader{root, keys(), extension}.require("steps"), "must not be empty");
     graph_fault fault;
     if (!check_graph(plan_, fault)) refuse_graph(fault);
+    uncache_side_effects(std::move(cached_by_default_), plan_);
     check_rules();
     check_default_interpreter();
     warn_of_lax_sub_plan();
@@ -249,6 +252,8 @@ class plan_reader {
     has_shell_code_ =
         has_shell_code_ || (step.task().type() == process_type && expr::has_shell_code(step.task().payload()));
     has_rules_ = has_rules_ || core::has_rules(step) || step.task().type().empty() || step.task().has_fan_out();
+    if (defaults_.has_edition && step.task().has_cache() && !map_reader{where, step_keys()}.find("cache"))
+      cached_by_default_.insert(step.name());
     plan_.add(step);
   }
 
@@ -361,6 +366,7 @@ class plan_reader {
   std::optional<field> passed_params_;  // of the step that contains this plan
   std::vector<std::size_t> calls_;      // the steps that run a file, or a plan in place
   std::uint64_t in_place_bytes_ = 0;
+  std::set<std::string> cached_by_default_;  // only under the edition
   packed_plan plan_;
   step_defaults defaults_;
   bool has_defaults_ = false;

@@ -104,17 +104,18 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
         params: {ref: {type: external, default: db/ref.fa}}
         defaults: {cache: true}
         steps:
-          - {name: prefix, run: "cat ${{ params.ref.replace('.fa', '') }}.f? >> $RUNS"}
+          - {name: prefix, cache: true, run: "cat ${{ params.ref.replace('.fa', '') }}.f? >> $RUNS"}
           - name: inner
             params: {stem: "${{ params.ref.split('.fa')[0] }}"}
-            plan: {steps: [{name: s, run: "cat ${{ params.stem }}.?a >> $RUNS"}]}
-          - {name: link, files: ["${{ params.ref }}"], run: "test -L ref.fa; cat ref.fa >> $RUNS"}
-          - {name: folder, files: {in/d: {external: db}}, run: "cat in/d/ref.fa >> $RUNS"}
+            plan: {steps: [{name: s, run: "cat ${{ params.stem }}.?a >> $RUNS", cache: true}]}
+          - {name: link, cache: true, files: ["${{ params.ref }}"], run: "test -L ref.fa; cat ref.fa >> $RUNS"}
+          - {name: folder, cache: true, files: {in/d: {external: db}}, run: "cat in/d/ref.fa >> $RUNS"}
           - {name: list, run: "echo ${{ params.ref }} > l", outputs: {l: l}}
           - {name: copy, needs: list, run: "cp ${{ steps.list.files.l }} m", outputs: {m: m}}
-          - {name: read, needs: copy, run: "xargs cat < ${{ steps.copy.files.m }} >> $RUNS"}
+          - {name: read, needs: copy, cache: true, run: "xargs cat < ${{ steps.copy.files.m }} >> $RUNS"}
           - {name: split, foreach: [a], name_by: "${{ item }}", run: "echo ${{ params.ref }} > p", outputs: {parts: p}}
           - {name: each, needs: split, foreach: "${{ steps.split.files.parts }}", run: "cat $(<${{ item }}) >> $RUNS"}
+        result: steps.each.results
     """
     for content in ("old", "newer"):
         rig.write("db/ref.fa", content + "\n")
@@ -135,7 +136,7 @@ def test_a_manifest_covers_inputs_that_only_sub_plans_declare(rig):
               steps: [{name: s, run: "echo ${{ params.data }} > l", outputs: {l: l}}]
               outputs: {l: steps.s.files.l}
           - {name: copy, needs: sub, run: "cat ${{ steps.sub.files.l }}/*/l > m", outputs: {m: m}}
-          - {name: read, needs: copy, run: "xargs cat < ${{ steps.copy.files.m }} >> $RUNS"}
+          - {name: read, needs: copy, cache: true, run: "xargs cat < ${{ steps.copy.files.m }} >> $RUNS"}
     """.replace("FOLDER", str(rig.folder))
     for content in ("old", "newer"):
         rig.write("data", content)
@@ -187,7 +188,7 @@ def test_a_changed_lane_runs_only_its_sample_and_the_join(rig):
             plan:
               steps: [{name: s, run: "echo ${{ params.id }} >> $RUNS; ls ${{ params.lanes }} > l", outputs: {l: l}}]
               outputs: {l: steps.s.files.l}
-          - {name: join, needs: sample, run: "cat ${{ steps.sample.files.l }}/*/l | xargs cat >> $RUNS"}
+          - {name: join, needs: sample, cache: true, run: "cat ${{ steps.sample.files.l }}/*/l | xargs cat >> $RUNS"}
     """
     rows = [f"{name[0].upper()},{rig.write(name, name)}\n" for name in ("a1", "a2", "b1")]
     for order, expected in [(rows, ["A", "B", "a1a2b1"]), (rows[::-1], [])]:

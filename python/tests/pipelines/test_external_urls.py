@@ -91,10 +91,10 @@ def test_files_declares_a_url_that_the_command_names(rig, site):
     rig.write("shared/a", "")
     text = f"""
         edition: 2027
-        defaults: {{cache: true}}
         steps:
-          - {{name: own, files: [{{external: "{url}"}}], run: "echo own $(ls) >> $RUNS; echo {url}"}}
+          - {{name: own, cache: true, files: [{{external: "{url}"}}], run: "echo own $(ls) >> $RUNS; echo {url}"}}
           - name: shared
+            cache: true
             cwd: {rig.folder}/shared
             files: {{a: {{external: "{url}"}}}}
             env: {{URL: "{url}"}}

@@ -236,9 +236,27 @@ defaults: {env: {A: outer, B: outer}, queue: unserved}
         assert shared.runs() == [line]
 
 
+def test_the_default_cache_leaves_out_steps_that_work_only_by_side_effects(shared):
+    steps = """
+steps:
+  - {name: file, run: echo file | tee o >> $RUNS, outputs: {o: o}}
+  - {name: value, run: echo value >> $RUNS}
+  - {name: gate, run: echo gate >> $RUNS}
+  - {name: own, run: echo own >> $RUNS, cache: true}
+  - {name: load, needs: [value, gate], if: "steps.gate.output == ''", run: "echo load${{ steps.value.output }} >>$RUNS"}
+  - {name: report, needs: load, run: echo report | tee o >> $RUNS, outputs: {o: o}}
+defaults: {cache: true}
+"""
+    for head, repeated in [(EDITION, ["load", "report"]), (STRICT, [])]:
+        for expected in (["file", "gate", "load", "own", "report", "value"], repeated):
+            shared.run(head + steps)
+            assert shared.runs() == expected
+
+
 def test_cleanup_and_polling_do_not_inherit_the_cache(shared):
     def call(name, **head):
-        return {"name": name, "plan": {**head, "steps": [{"name": "a", "run": f'echo {name} >> "$RUNS"'}]}}
+        steps = [{"name": "a", "run": f'echo {name} >> "$RUNS"'}]
+        return {"name": name, "plan": {**head, "steps": steps, "result": "steps.a.output"}}
 
     steps = listed(
         cached=call("cached"),

@@ -33,6 +33,7 @@ steps:
           run: cat ${{ params.reads }} > ${{ params.id }}.bam
           outputs: {bam: "${{ params.id }}.bam"}
         - name: call
+          cache: true
           needs: align
           run: test ! -e "$RUNS-bad-"${{ params.id }} || exit 65; basename ${{ steps.align.files.bam }} >> $RUNS
       outputs: {bam: steps.align.files.bam, raw: "params.reads[0]"}

@@ -1,0 +1,45 @@
+#include "plan_files/default_cache.hpp"
+
+#include <utility>
+
+#include "core/scope/step_references.hpp"
+
+namespace hive::plan_files {
+namespace {
+
+void erase_read_by(const std::string& expression, std::set<std::string>& unread) {
+  v1::TaskSpec reader;
+  reader.add_input_files()->set_source("${{ " + expression + " }}");
+  for (const std::string& name : core::referenced_steps(reader, {})) unread.erase(name);
+}
+
+void erase_read_by(const v1::PlanStepSpec& step, std::set<std::string>& unread) {
+  v1::PlanStep rules;
+  rules.set_has_templates(step.has_templates());
+  for (const std::string& name : core::referenced_steps(step.task(), rules)) unread.erase(name);
+  erase_read_by(step.condition(), unread);
+}
+
+}  // namespace
+
+void uncache_side_effects(std::set<std::string> names, packed_plan& plan) {
+  erase_read_by(plan.head().result(), names);
+  for (const v1::Label& output : plan.head().outputs()) erase_read_by(output.value(), names);
+  for (std::size_t i = 0; i < plan.size() && !names.empty(); ++i) {
+    const v1::PlanStepSpec step = plan.step(i);
+    if (!step.task().outputs().empty()) names.erase(step.name());
+    erase_read_by(step, names);
+  }
+  if (names.empty()) return;
+  packed_plan changed{plan.head()};
+  changed.warnings() = plan.warnings();
+  if (plan.has_unchecked_shell_code()) changed.note_unchecked_shell_code();
+  for (std::size_t i = 0; i < plan.size(); ++i) {
+    v1::PlanStepSpec step = plan.step(i);
+    if (names.contains(step.name())) step.mutable_task()->clear_cache();
+    changed.add(step);
+  }
+  plan = std::move(changed);
+}
+
+}  // namespace hive::plan_files
