@@ -153,6 +153,7 @@ class plan_reader {
     if (const auto result = map.find("result")) head.set_result(read_expression(*result));
     if (const auto outputs = map.find_filled("outputs")) {
       for (const auto& [name, value] : read_entries(*outputs)) {
+        check_output_name(name, value);
         v1::Label& output = *head.add_outputs();
         output.set_key(name);
         output.set_value(read_expression(value));
@@ -164,6 +165,15 @@ class plan_reader {
       head.set_finally_timeout_ms(read_duration_ms(*timeout));
     }
     if (last && !late_defaults_ && !refused_) add_finally(*last);
+  }
+
+  void check_output_name(const std::string& name, const field& where) {
+    if (name.find("${{") == std::string::npos) return;
+    const std::string problem =
+        "expressions in the name of an output are not evaluated; use a fixed name, and give each run its own "
+        "--output-dir";
+    if (defaults_.has_edition) refuse(where, problem);
+    plan_.warnings().push_back("output " + core::in_quotes(name) + ": " + problem);
   }
 
   void read_flags(const map_reader& map, v1::PlanDocument& head) {

@@ -253,6 +253,14 @@ defaults: {cache: true}
             assert shared.runs() == expected
 
 
+def test_an_expression_in_the_name_of_an_output_is_reported(shared):
+    text = "steps: [{name: a, run: touch o, outputs: {o: o}}]\noutputs: {'day-${{ 1 }}': steps.a.files.o}"
+    for head in (EDITION, STRICT):
+        ended = shared.try_submit(head + text, "--wait")
+        assert "in the name of an output are not evaluated" in ended.stderr
+        assert (ended.returncode == 0) == (head == STRICT)
+
+
 def test_cleanup_and_polling_do_not_inherit_the_cache(shared):
     def call(name, **head):
         steps = [{"name": "a", "run": f'echo {name} >> "$RUNS"'}]
