@@ -69,13 +69,15 @@ void read_input_source(const field& source, const local_file_finder& find, v1::P
   check_so_far(source, *step.mutable_task());
 }
 
-/// The last name in the path of `{local: PATH}` or `{external: PATH}`.
+/// `{local: PATH}` keeps a path within the plan file's folder. Other paths, and `{external: PATH}`, give their last
+/// name.
 std::string read_own_name(const field& source) {
   if (is_external(source))
     return name_in_location(read_text(map_reader{source, {"external", "fingerprint"}}.require("external")));
   std::string path = read_text(map_reader{source, {"local"}}.require("local"));
   while (path.ends_with('/')) path.pop_back();
-  return expr::base_name(path);
+  while (path.starts_with("./")) path.erase(0, 2);
+  return path_fault(path).empty() ? path : expr::base_name(path);
 }
 
 void read_input_files(const field& where, const local_file_finder& find, v1::PlanStepSpec& step) {

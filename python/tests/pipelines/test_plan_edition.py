@@ -261,6 +261,13 @@ def test_an_expression_in_the_name_of_an_output_is_reported(shared):
         assert (ended.returncode == 0) == (head == STRICT)
 
 
+def test_a_listed_local_file_keeps_its_folders(shared):
+    shared.write("src/a", "a")
+    shared.write("src/b", "b")
+    shared.run(EDITION + "steps: [{name: a, files: [{local: src/a}, {local: ./src/b}], run: cat src/* >> $RUNS}]")
+    assert shared.runs() == ["ab"]
+
+
 def test_cleanup_and_polling_do_not_inherit_the_cache(shared):
     def call(name, **head):
         steps = [{"name": "a", "run": f'echo {name} >> "$RUNS"'}]
