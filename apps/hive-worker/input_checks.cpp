@@ -159,8 +159,9 @@ task_outcome with_checked_inputs(task_context& task, task_outcome outcome) {
     if (change == input_change::certain && task.spec().has_cache()) {
       return task_failure{
           "the input " + inputs[i].location +
-              " has changed since the plan began; use hivectl plan rerun --failed. If a step writes there, let it "
-              "write an output instead. If only the time or ETag varies, set `fingerprint: content`",
+              " has changed since the plan began; use hivectl plan rerun --failed. If the plan writes there, "
+              "set `cache: false` on the steps that use it. If only the time or ETag varies, set `fingerprint: "
+              "content`",
           false,
           {},
           {}};
@@ -191,7 +192,7 @@ void warn_of_undeclared_file(task_context& task) {
     };
     if (std::ranges::any_of(inputs, is_covered) || !is_data_file(path)) continue;
     return log_input_note(task, "warning: the cache does not notice changes to " + path +
-                                    "; if the step reads it, declare it as an external input");
+                                    "; if the step reads it, declare it as an external input, or set `cache: false`");
   }
 }
 

@@ -55,8 +55,8 @@ std::string text_of_cached_steps(const packed_plan& plan) {
   return text;
 }
 
-/// The first existing file in each text column, or under the empty name if the value has no columns. A relative path
-/// finds nothing in a step's own folder, so it cannot give a stale result.
+/// The first existing file or folder in each text column, or under the empty name if the value has no columns. A
+/// relative path finds nothing in a step's own folder, so it cannot give a stale result.
 std::map<std::string, std::string> find_paths_as_text(const v1::PlanParameter& parameter,
                                                       const plan_files::json& value) {
   std::map<std::string, std::string> found;
@@ -66,8 +66,9 @@ std::map<std::string, std::string> find_paths_as_text(const v1::PlanParameter& p
     const auto kind = column == parameter.columns().end() ? parameter.external() : column->external();
     const auto text = cell.get<std::string>();
     std::error_code unknown;
-    if (kind == v1::FINGERPRINT_UNSPECIFIED && text.starts_with('/') && std::filesystem::is_regular_file(text, unknown))
-      found[name] = text;
+    if (kind != v1::FINGERPRINT_UNSPECIFIED || !text.starts_with('/') || text == "/") return;
+    const auto status = std::filesystem::status(text, unknown);
+    if (std::filesystem::is_regular_file(status) || std::filesystem::is_directory(status)) found[name] = text;
   };
   for (const plan_files::json& record : value) {  // a single value is its own only element
     note({}, record);
@@ -111,8 +112,9 @@ void warn_of_paths_as_text(const packed_plan& plan) {
         continue;
       const std::string place = column.empty() ? "" : "column " + core::in_quotes(column) + " of ";
       std::cerr << "warning: " << one_line(place + "parameter " + core::in_quotes(parameter.name()))
-                << " gives a cached step the file " << one_line(path)
-                << " as text, so the cache does not notice changes to it; use the type `external`\n";
+                << " gives a cached step the path " << one_line(path)
+                << " as text, so the cache does not notice changes to it; use the type `external`, or if the plan "
+                   "writes there, set `cache: false` on the steps that use it\n";
     }
   }
 }

@@ -373,6 +373,8 @@ def test_a_path_as_text_gets_a_warning(rig):
     for text, count in [(as_text, 1), (SHEET, 0), (as_text.replace("edition: 2027", "strict: true"), 1)]:
         submitted = rig.try_submit(text, "-p", "samples=@sheet.csv")
         assert submitted.stderr.count("as text, so the cache does not notice") == count
+    warning = rig.try_submit(READ.replace("external", "string"), "-p", f"data={rig.folder}", "--wait").stderr
+    assert "if the plan writes there, set `cache: false`" in warning
     rig.write("data", "1")
     rig.write("data_2", "1")
     _, steps = rig.run(READ.replace("}}'", "}} ${{ params.data }}_2'"))
