@@ -38,7 +38,7 @@ def rerun(rig: Rig, plan: str, *arguments: str) -> str:
 
 
 def test_each_item_covers_only_the_inputs_that_it_gets(rig):
-    names = ["a.fq", "a.fq.gz", 'it\'s $a "b"\\n.fq', "größe 😀.fq"]
+    names = ["a.fq", "a.fq2", 'it\'s $a "b"\\n.fq', "größe 😀.fq"]
     for name in [*names, "spare"]:
         rig.write(name, "1")
     rows = "samples=" + json.dumps([{"id": str(i), "reads": name, "spare": "spare"} for i, name in enumerate(names)])

@@ -30,12 +30,13 @@ def test_a_variable_is_unset_unless_it_counts(rig: Rig) -> None:
 
     def show(name: str, arguments: str = "", **more: object) -> Step:
         run = f"sh {rig.folder}/show.sh {name} {arguments}"
-        return {"name": name, "run": run, "foreach": [{"id": 1}], "cache": True, **more}
+        items = {} if "items_of" in more else {"foreach": [{"id": 1}]}
+        return {"name": name, "run": run, "cache": True, **items, **more}
 
     assert run_steps(
         rig,
         show("column", "${{ item.id }}"),
-        show("earlier", "${{ steps.column.item.output }}", foreach=None, items_of="column"),
+        show("earlier", "${{ steps.column.item.output }}", items_of="column"),
         show("inputs", "$HIVE_INPUTS_DIR"),
         show("listed", cache={"vary": ["HIVE_ITEM_COUNT", "HIVE_STEP"]}),
         show("named", "$HIVE_ITEM $HIVE_ITEM_INDEX"),
