@@ -51,8 +51,13 @@ std::set<std::string> carried_file_parameters(const plan_draft& plan, const v1::
   const auto changed = read_arguments(request.arguments());
   const auto in_document = read_arguments(request.document().arguments());
   if (!all || !changed || !in_document) return names;
+  std::set<std::string> sheets;
+  for (const v1::PlanParameter& parameter : plan.begin.documents().head().parameters()) {
+    if (!parameter.columns().empty()) sheets.insert(parameter.name());
+  }
   for (const auto& [name, value] : *all) {
-    if (!changed->contains(name) && !in_document->contains(name) && contains_upload(value)) names.insert(name);
+    if (changed->contains(name) || in_document->contains(name)) continue;
+    if (contains_upload(value) || (value.is_list() && sheets.contains(name))) names.insert(name);
   }
   return names;
 }

@@ -272,6 +272,12 @@ def test_a_step_can_write_an_index_beside_an_input_or_its_link(rig):
     assert [path.name for path in (rig.folder / "got").iterdir()] == ["index"]
 
 
+def test_a_rerun_says_that_it_uses_the_earlier_sheet(rig):
+    rig.write("sheet.csv", f"id,reads\nA,{rig.write('a', '')}\n")
+    plan, _ = rig.run(SHEET, "-p", "samples=@sheet.csv")
+    assert 'for parameter "samples"; after an edit' in rig.try_ctl("plan", "rerun", plan, "--failed", "--wait").stderr
+
+
 def test_a_retry_refuses_changed_inputs_and_a_rerun_repeats_their_readers(rig):
     steps = """
       - {name: free, run: echo free >> $RUNS}
