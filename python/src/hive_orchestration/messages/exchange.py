@@ -119,10 +119,28 @@ def encode(value: Any) -> bytes:
         return _encoder.encode(value).encode()
     except (TypeError, ValueError, RecursionError) as failure:
         raise InvalidArgumentError(
-            f"cannot be serialized as JSON: {failure}",
+            f"cannot be serialized as JSON: {failure}{_place_of_unfit(value)}",
             field="payload",
             next_step="use only dict, list, str, int, float, bool and None",
         ) from None
+
+
+def _place_of_unfit(value: Any) -> str:
+    """Where the first value of a type that JSON lacks is, as a remark for a message. Empty if there is none."""
+    pending, seen = [("", value)], set()
+    while pending:
+        place, part = pending.pop()
+        if isinstance(part, (dict, list, tuple)):
+            if id(part) not in seen:
+                seen.add(id(part))
+                form, members = ("{}.{}", part.items()) if isinstance(part, dict) else ("{}[{}]", enumerate(part))
+                pending += reversed([(form.format(place, key), one) for key, one in members])
+            continue
+        try:
+            _encoder.encode(part)
+        except (TypeError, ValueError, RecursionError):
+            return f" (at {place.lstrip('.'):.200})" if place else ""
+    return ""
 
 
 def query_text(query: Mapping[str, QueryValue]) -> str:
