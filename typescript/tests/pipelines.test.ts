@@ -318,6 +318,20 @@ test("an app's plan runs a sub-plan for each group, with external inputs and lis
   expect(readFileSync(join(folder, "runs"), "utf8").trim().split("\n").sort()).toEqual(["refa1a2", "refb1", "refnew"]);
 });
 
+test("a cached handler is warned of a path, unless that is an external input", async () => {
+  startCommandWorker();
+  const [app, path] = [newApp(), join(temporaryFolder(), "data")];
+  writeFileSync(path, "first");
+  const read = app.task("read", (input: { path: string }) => readFileSync(input.path, "utf8"));
+  await app.start();
+  for (const external of ["metadata", undefined] as const) {
+    const plan = app.plan("read", { parameters: [{ name: "path", type: "string", external }], arguments: { path } });
+    const step = plan.call(read, { path: `\${{ params.path }}` }, { cache: true, hasTemplates: true });
+    expect(await (await plan.submit()).result({ step })).toBe("first");
+    expect(warnings.filter((text) => text.includes("gets a file's path as text"))).toHaveLength(external ? 0 : 1);
+  }
+});
+
 test("a command in a strict plan waits for its background processes", async () => {
   startCommandWorker();
   const plan = new PlanBuilder("late", { strict: true });

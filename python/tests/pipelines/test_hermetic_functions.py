@@ -8,16 +8,18 @@ import threading
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass
-from pathlib import Path
+from datetime import date
+from pathlib import Path, PurePath
 from types import ModuleType
 from typing import Any
 from unittest.mock import patch
 
 import pydantic
 import pytest
+from file_rig import Rig
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, Hive, InvalidArgumentError, PlanBuilder, TaskFailedError, task
+from hive_orchestration import Context, File, Hive, InvalidArgumentError, PlanBuilder, TaskFailedError, task
 
 PROGRAM = """
 import dataclasses, enum, functools, json, logging, os, typing
@@ -180,3 +182,45 @@ def test_a_function_gets_its_position_only_if_that_counts() -> None:
         for name in ("item_index", "item_count", "step_name"):
             with pytest.raises(TaskFailedError, match=f"ctx.{name} is not in the cache key"):
                 run(hidden, name)
+
+
+def test_a_path_must_be_an_input_that_the_key_covers(rig: Rig, caplog: pytest.LogCaptureFixture) -> None:
+    app, data = Hive("paths", edition=2027, url=rig.nodes[0].url), rig.folder / "data"
+    data.write_text("first")
+
+    @app.task(cache=True)
+    def read(path: Path) -> str:
+        return path.read_text()
+
+    @app.task(cache=True)
+    def others(texts: list[str], name: PurePath, file: File) -> int:
+        return len(texts)
+
+    @app.task
+    def fetch() -> list[str]:
+        return [str(data)]
+
+    with app:
+        plan = app.plan()
+        plan.call(read, data)
+        with pytest.raises(TaskFailedError, match=r"would not notice changes.*payload.path.*File"):
+            plan.submit().result(SECONDS)
+        for count in (0, 1):
+            plan = app.plan()
+            plan.call(others, plan.call(fetch) if count else ["\0", "/", "a" * 5000], data, File(data))
+            plan.submit().result(SECONDS)
+            assert caplog.text.count("gets a file's path as text") == count
+        parameter = {"name": "data", "type": "string", "external": "metadata"}
+        plan = app.plan(parameters=[parameter], arguments={"data": str(data)})
+        plan.call(read.with_options(has_templates=True), "${{ params.data }}")
+        assert plan.submit().result(SECONDS) == "first"
+        data.write_text("second")
+        assert plan.submit().result(SECONDS) == "second"
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_an_item_that_is_not_json_is_named() -> None:
+    plan = Hive("lab", edition=2027).plan()
+    plan.step("each", "work", items=[{}, {"day": date(2027, 1, 1)}])
+    with pytest.raises(InvalidArgumentError, match=re.escape("steps[0].task.fan_out.items[1].day")):
+        plan.submit()

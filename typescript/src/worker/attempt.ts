@@ -4,6 +4,7 @@ import type { Payload } from "../authoring/entity_state.js";
 import type { Handler } from "../authoring/task.js";
 import { hasCode, TaskStoppedError } from "../base/errors.js";
 import { copyOf, stringify } from "../base/json.js";
+import { warnOnce } from "../base/logger.js";
 import { inputsOf } from "../base/markers.js";
 import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import { encodeResult, type FileRef, roundTrip, type Schema, validate } from "../base/values.js";
@@ -31,6 +32,7 @@ import { type Failure, failureOf, TaskError } from "../reports/failures.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 import { callWithin } from "./around.js";
 import { completeAssignment, inputOf, isIncomplete, readJournal, sourceHashFor } from "./assignment.js";
+import { pathWarning } from "./path_inputs.js";
 import { describe, messageOf } from "./failure_log.js";
 import { Folder, withoutData } from "./folder.js";
 import type { Around, Services } from "./services.js";
@@ -340,6 +342,13 @@ export class Attempt implements Link {
     this.log(message);
   }
 
+  #warnOfPaths(input: unknown): void {
+    const warning = pathWarning([input, this.assignment.item], this.spec);
+    if (!warning) return;
+    this.log(warning);
+    warnOnce(this.services.connection.logger, warning);
+  }
+
   warnLate(message: string): void {
     if (this.policy.hasNode) this.services.connection.logger.warn(`${message} ${describe(this.context)}`);
   }
@@ -475,6 +484,7 @@ export class Attempt implements Link {
     let [stored, input]: unknown[] = [];
     try {
       stored = inputOf(this);
+      if (task.app && this.spec.cache) this.#warnOfPaths(stored);
       input = task.config.input ? await this.#parseInput(task.config.input, stored) : stored;
     } catch (error) {
       throw hasCode(error, "invalid_argument") ? new UnfitPayload(error.message) : error;

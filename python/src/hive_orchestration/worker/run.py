@@ -34,6 +34,7 @@ from ..reports.failures import as_message, failure_report, printable, sendable, 
 from . import sentry
 from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, enter_hooks, enter_hooks_async
+from .path_arguments import check_paths
 from .remote_failures import pack_failure
 
 if TYPE_CHECKING:
@@ -399,6 +400,10 @@ class Run(Context):
             self._activity = watch(self)
         inputs, is_workflow = self._results_of_needs(), function.durable.is_workflow
         arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
+        if function.durable.has_edition and self._assignment["spec"].get("cache") is not None:
+            if warning := check_paths({"ctx.item": self.item, **arguments}, self._assignment["spec"]):
+                self.log(f"hive: {warning}", "stderr")
+                function._source.warn_once(warning)
         return function.function(**arguments)
 
     def _lacks_inputs(self) -> bool:
