@@ -73,7 +73,7 @@ def test_a_list_that_is_a_whole_argument_gives_a_word_for_each_element(rig: Rig)
 def test_listed_files_keep_their_names(rig: Rig) -> None:
     cwd = rig.write("checkout/own", "").parent
     cases = [
-        ({"files": [{"local": "two/a.fq"}, template(R2), "${{ params.rows[1].r2 }}"], "run": "echo *"}, "a.fq b.fq"),
+        ({"files": [{"local": "two/a.fq"}, template(R2), "${{ params.rows[1].r2 }}"], "run": "echo *"}, "b.fq two"),
         ({"files": [{"local": "one/"}], "run": "cat one/*"}, "12"),
         ({"files": {"in": "${{ [params.rows[0].r2, params.rows[1].r1] }}"}, "run": "echo */*"}, "in/a.fq in/b.fq"),
         ({"files": "${{ params.odd }}", "run": "echo ${{ params.odd }}"}, f"./{ODD_NAME}"),
@@ -88,7 +88,7 @@ def test_files_that_cannot_be_placed_fail_the_step(bare_rig: Rig) -> None:
     for step, message in [
         ({"files": [template(R1)]}, "two files are named"),
         ({"files": {"in": template(R1)}}, "two files are named"),
-        ({"files": [{"local": "one/a.fq"}, "${{ params.rows[1].r1 }}"]}, "two files are named"),
+        ({"files": [{"local": ODD_NAME}, "${{ params.odd }}"]}, "two files are named"),
         ({"files": [template(R2)], "outputs": {"out": "b.fq"}}, "is also the path of the output"),
         ({"files": ["${{ params.rows }}"]}, "must be a file"),
         ({"files": [template(renamed % "null")]}, "a file has no name"),
