@@ -2301,7 +2301,7 @@ export interface components {
             };
             /** @description If the unique key returns an existing task, the idempotency key leads to that task from then on. A task keeps its newest 1,000 such keys. */
             keeps_merged_key?: boolean;
-            /** @description Internal. Only in the assignment of a cached command: the external inputs to check when it has ended. */
+            /** @description Internal. Only in an assignment: the external inputs that the task gets, with their fingerprints. */
             checked_inputs?: string;
         };
         /**
