@@ -1,5 +1,4 @@
 // The parts of an assignment that a handler starts from.
-import { type Logger, warnOnce } from "../base/logger.js";
 import { incompleteValues, withValues } from "../base/markers.js";
 import { WITH_CLOSURE } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
@@ -67,7 +66,11 @@ export async function readInputs(connection: Connection, taskId: string, attempt
 }
 
 /** The hash of the worker's own handler, if the node compares it with the step's. A handler declares no version. */
-export function sourceHashFor({ cache }: Api.TaskSpec, task: TaskRef, logger: Logger): string | undefined {
+export function sourceHashFor(
+  { cache }: Api.TaskSpec,
+  task: TaskRef,
+  warn: (message: string) => void,
+): string | undefined {
   if (!cache?.source_hash || cache.version) return undefined;
   if (!cache.source_hash.includes(WITH_CLOSURE)) return sourceHashOf(task);
   const notCached = `a result of ${task.type} is not cached`;
@@ -76,11 +79,11 @@ export function sourceHashFor({ cache }: Api.TaskSpec, task: TaskRef, logger: Lo
     if (hash && !cache.source_hash.includes(hash)) {
       const cause = "its code or a value that it names differs from the program that built the plan";
       const advice = "if it names state that changes, such as a client, set cache.version";
-      warnOnce(logger, `${notCached}, because ${cause}; ${advice}`);
+      warn(`${notCached}, because ${cause}; ${advice}`);
     }
     return hash;
   } catch (error) {
-    warnOnce(logger, `${notCached}: ${(error as Error).message}`);
+    warn(`${notCached}: ${(error as Error).message}`);
     return undefined;
   }
 }

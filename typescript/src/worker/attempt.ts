@@ -93,7 +93,7 @@ export class Attempt implements Link {
         name,
         services.outbox,
         () => this.stop("canceled"),
-        sourceHashFor(this.spec, task, services.connection.logger),
+        sourceHashFor(this.spec, task, (message) => this.#warnOnce(message)),
       );
   }
 
@@ -346,7 +346,11 @@ export class Attempt implements Link {
     const warning = pathWarning([input, this.assignment.item], this.spec);
     if (!warning) return;
     this.log(warning);
-    warnOnce(this.services.connection.logger, warning);
+    this.#warnOnce(warning);
+  }
+
+  #warnOnce(message: string): void {
+    if (this.policy.hasNode) warnOnce(this.services.connection.logger, message);
   }
 
   warnLate(message: string): void {
