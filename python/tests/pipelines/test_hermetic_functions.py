@@ -1,6 +1,8 @@
 """Under the edition, a cached function's closure and defaults count, and it cannot read what its key leaves out."""
 
+import enum
 import functools
+import os
 import re
 import sqlite3
 import sys
@@ -35,6 +37,8 @@ class Level(enum.Enum):
     HIGH = LIMIT
 class Model(pydantic.BaseModel):
     limit: int = LIMIT
+class Made(pydantic.BaseModel):
+    limit: int = pydantic.Field(default_factory=lambda: LIMIT)
 class Pair(typing.NamedTuple):
     limit: int = LIMIT
 @dataclasses.dataclass
@@ -43,6 +47,11 @@ class Filter:
     @property
     def limit(self): return LIMIT
 instance = Filter()
+@dataclasses.dataclass
+class Job:
+    filters: "list[Filter]"
+def takes(given: Filter): return given.limit
+def takes_field(given: typing.Optional["Job"], other: "Unknown", note: "any text"): return given.filters[0].limit
 def work(): return %s
 """
 
@@ -114,6 +123,27 @@ def policy_in_module(expression: str, limit: int, name: str = "__main__") -> Any
 )
 def test_the_global_values_that_a_function_names_count(code: str) -> None:
     assert policy_in_module(code, 2) == policy_in_module(code, 2, "imported") != policy_in_module(code, 3)
+
+
+@pytest.mark.parametrize("code", ["takes", "takes_field", "Made()"])
+def test_annotated_classes_and_default_factories_count(code: str) -> None:
+    assert policy_in_module(code, 2) == policy_in_module(code, 2, "imported") != policy_in_module(code, 3)
+
+
+def test_combined_flags_and_the_environment_do_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
+    flags = enum.Flag("Flags", "A B")
+    function = holding([flags, os.environ])
+    before = policy_of(function)
+    monkeypatch.setenv("COMBINED", str(flags.A | flags.B))
+    assert policy_of(function) == before
+
+
+def test_a_function_that_holds_an_existing_path_needs_a_version(tmp_path: Path) -> None:
+    for function in (holding(tmp_path), lambda path=tmp_path: path):
+        with pytest.raises(InvalidArgumentError, match=r"uses the path.*File.*version"):
+            policy_of(function)
+        assert policy_of(function, PlanBuilder("plan"))["source_hash"]
+    assert policy_of(holding(PurePath(tmp_path)))["source_hash"]
 
 
 def test_other_global_values_and_the_state_of_libraries_do_not_count() -> None:

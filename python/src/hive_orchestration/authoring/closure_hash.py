@@ -4,28 +4,34 @@ from __future__ import annotations
 
 import copyreg
 import dis
+import enum
 import functools
 import hashlib
 import inspect
 import logging
+import os
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType
-from typing import Any
+from typing import Any, get_args, get_origin
 
 _VALUES_MAX = 100_000
 _DEPTH_MAX = 64
 _PICKLE_PROTOCOL = 4
-_WITHOUT_DATA = (logging.Logger, type(threading.Lock()), type(threading.RLock()))
+_WITHOUT_DATA = (logging.Logger, type(os.environ), type(threading.Lock()), type(threading.RLock()))
 _STANDARD_LIBRARY = Path(inspect.__file__).parent
 _HIVE = Path(__file__).parent.parent
 
 
 class UnhashableError(Exception):
     """A value cannot be read, or the values exceed the limits. The message continues a sentence about the function."""
+
+    def __init__(self, message: str, advice: str = "create that value inside the function") -> None:
+        super().__init__(message)
+        self.advice = advice
 
 
 class ClosureHasher:
@@ -48,7 +54,7 @@ class ClosureHasher:
             try:
                 hashes.append(self._hash([name, value]))
             except UnhashableError as error:
-                raise UnhashableError(f"{error} (in {name})") from None
+                raise UnhashableError(f"{error} (in {name})", error.advice) from None
         return hashlib.sha256("".join(sorted(hashes)).encode()).hexdigest()
 
     def _hash(self, value: Any) -> str:
@@ -103,16 +109,40 @@ class ClosureHasher:
             return [variables["__name__"], code.co_name, *held]  # it may wrap the user's function
         if self._is_new((code, id(variables))):
             self._definitions += [(name, [code, one]) for name, one in self._globals_of(code, variables).items()]
-        return [code, vars(function), *held]
+        return [code, vars(function), *held, *self._annotated_classes(function, variables)]
 
     def _parts_of_class(self, kind: type) -> list[Any]:
         if self._is_library(kind.__module__):
             return [kind.__module__.partition(".")[0], kind.__qualname__]
         if "<locals>" in kind.__qualname__:  # its name does not identify it
-            return [kind.__qualname__, *_members_of(kind)]
+            return [kind.__qualname__, *self._definition_of(kind)]
         if self._is_new(id(kind)):
-            self._definitions.append((kind.__qualname__, _members_of(kind)))
+            self._definitions.append((kind.__qualname__, self._definition_of(kind)))
         return [kind.__qualname__]  # its module has another name where it is run as a script
+
+    def _definition_of(self, kind: type) -> list[Any]:
+        variables = getattr(sys.modules.get(kind.__module__), "__dict__", {})
+        return [*_members_of(kind), *self._annotated_classes(kind, variables)]
+
+    def _annotated_classes(self, owner: Any, variables: Mapping[str, Any]) -> list[type]:
+        """The user's classes in the annotations. Arguments arrive as these, even if the code never names them."""
+        pending: list[Any] = []
+        with suppress(NameError):  # a deferred annotation names a type that only the type checker imports
+            pending += getattr(owner, "__annotations__", {}).values()
+        visited: dict[int, Any] = {}
+        while pending:
+            hint = pending.pop()
+            if id(hint) in visited:
+                continue
+            visited[id(hint)] = hint
+            text = getattr(hint, "__forward_arg__", hint)
+            with suppress(SyntaxError, ValueError, NameError):  # it is no type that can be resolved
+                if isinstance(text, str):
+                    pending += self._globals_of(compile(text, "<annotation>", "eval"), variables).values()
+                else:
+                    pending += [get_origin(hint), *get_args(hint), getattr(hint, "__value__", None)]
+        classes = [one for one in visited.values() if isinstance(one, type) and not self._is_library(one.__module__)]
+        return sorted(classes, key=lambda one: one.__qualname__)
 
     def _globals_of(self, code: CodeType, variables: Mapping[str, Any]) -> dict[str, Any]:
         """The global values that the code names. ``settings.LIMIT`` names only that member of a module."""
@@ -176,8 +206,12 @@ def _members_of(kind: type) -> list[Any]:
     members: list[Any] = list(kind.__bases__)
     for name, member in list(vars(kind).items()):
         is_method = type(member) in (FunctionType, staticmethod, classmethod) and not name.startswith("__annotate")
-        if is_method or not name.startswith(("__", "_abc_")):
+        if is_method or not name.startswith(("__", "_abc_", "_value2member_map_")):
             members += [name, member]
+        elif type(member) is dict and name.endswith("_fields__"):  # the signature hides these defaults
+            members += [getattr(field, "default_factory", None) for field in member.values()]
+    if issubclass(kind, enum.Enum):
+        members += [one.value for one in kind.__members__.values()]
     with suppress(TypeError, ValueError):  # it has no signature
         members += [(one.name, one.default) for one in inspect.signature(kind).parameters.values()]
     return members
@@ -187,6 +221,8 @@ def _parts_of_object(value: Any) -> list[Any]:
     kind = type(value)
     if issubclass(kind, _WITHOUT_DATA):
         return []
+    if issubclass(kind, Path) and os.path.exists(value):
+        raise UnhashableError(f"uses the path {str(value)!r}, whose content does not count", "take a File argument")
     if kind is MethodType:
         return [value.__func__, value.__self__]
     if kind in (staticmethod, classmethod):

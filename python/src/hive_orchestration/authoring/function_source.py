@@ -101,7 +101,7 @@ class FunctionSource:
             raise InvalidArgumentError(
                 f"{task_type} {error}",
                 field="cache",
-                next_step='create that value inside the function, or pass cache={"version": ...}',
+                next_step=f'{error.advice}, or pass cache={{"version": ...}}',
             ) from None
 
     def _hash_with_closure(self) -> str:
