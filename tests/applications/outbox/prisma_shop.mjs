@@ -29,7 +29,10 @@ for (const task of [plain, validated]) {
   assert.equal((await (await outbox.find(db, key)).get()).spec.type, task.type);
 }
 
-const invalid = await transaction((trx) => outbox.submit(trx, plain, {}, { maxAttempts: 5000 }));
+// An app's task is refused before the commit. Any other row is set aside by the relay.
+const submitInvalid = (task) => transaction((trx) => outbox.submit(trx, task, {}, { maxAttempts: 5000 }));
+await assert.rejects(submitInvalid(plain), /max_attempts: must be at most 1000/);
+const invalid = await submitInvalid("other");
 await new outbox.Relay(url).drain();
 assert.equal((await outbox.listRefused(db))[0].key, invalid);
 assert.equal(await outbox.retry(db, invalid), 1);
