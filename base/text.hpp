@@ -74,6 +74,18 @@ std::string join(const Items& items, std::string_view separator = ", ", ToText t
   return text;
 }
 
+/// "a, b and 3 more": `to_text(item)` of the first `count_max` items, and the number of the others.
+template <class Items, class ToText = std::identity>
+std::string join_first(const Items& items, std::size_t count_max, ToText to_text = {}) {
+  std::string text;
+  std::size_t count = 0;
+  for (const auto& item : items) {
+    if (count == count_max) return text + " and " + std::to_string(items.size() - count) + " more";
+    text.append(count++ == 0 ? "" : ", ").append(to_text(item));
+  }
+  return text;
+}
+
 /// "1 task" or "2 tasks".
 inline std::string plural(std::uint64_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");

@@ -2,9 +2,11 @@
 
 #include <map>
 #include <span>
+#include <string_view>
 #include <utility>
 
 #include "base/file_tree.hpp"
+#include "base/text.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
@@ -17,17 +19,14 @@ namespace hive::core {
 namespace {
 
 std::string describe_links_in(const v1::TreeListing& listing, bool skips_hidden) {
-  constexpr int named_max = 10;
-  std::string names;
-  int count = 0;
+  constexpr std::size_t named_max = 10;
+  std::vector<std::string_view> links;
   for (const v1::TreeEntry& entry : listing.entries()) {
     if (skips_hidden && is_hidden_entry(entry)) continue;
-    if (entry.kind() == v1::TreeEntry::LINK && ++count <= named_max)
-      names += (count == 1 ? "" : ", ") + in_quotes(entry.path());
+    if (entry.kind() == v1::TreeEntry::LINK) links.emplace_back(entry.path());
   }
-  if (count == 0) return {};
-  if (count > named_max) names += " and " + std::to_string(count - named_max) + " more";
-  return (count == 1 ? "skips the link " : "skips the links ") + names +
+  if (links.empty()) return {};
+  return (links.size() == 1 ? "skips the link " : "skips the links ") + join_first(links, named_max, in_quotes) +
          "; upload the folder with --follow-links, or put files in place of its links";
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 #include <vector>
 
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "core/expr/json.hpp"
 
@@ -73,11 +74,8 @@ std::string warn_of_dropped_settings(const Message& before, const Message& after
   std::vector<std::string> names;
   list_dropped(before, after, {}, names);
   if (names.empty()) return {};
-  std::string text = "this change drops ";
-  for (std::size_t i = 0; i < std::min(names.size(), named_max); ++i)
-    text.append(i == 0 ? "" : ", ").append(cut_utf8(names[i], name_bytes_max));
-  if (names.size() > named_max) text += " and " + std::to_string(names.size() - named_max) + " more";
-  return text + "; repeat the settings that you want to keep";
+  const auto shortened = [](const std::string& name) { return cut_utf8(name, name_bytes_max); };
+  return "this change drops " + join_first(names, named_max, shortened) + "; repeat the settings that you want to keep";
 }
 
 std::string warn_of_schedule_update(const v1::ScheduleSpec& before, const v1::SetSchedule& update) {

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "base/text.hpp"
 #include "core/rerun/nested_work.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -12,14 +13,7 @@ namespace {
 
 constexpr std::size_t named_uploads_max = 20;
 
-std::string list_uploads(const std::set<std::string>& names) {
-  std::string text;
-  for (std::size_t count = 0; const std::string& name : names) {
-    if (count == named_uploads_max) return text + " and " + std::to_string(names.size() - count) + " more";
-    text += (count++ == 0 ? "" : ", ") + in_quotes(name);
-  }
-  return text;
-}
+std::string list_uploads(const std::set<std::string>& names) { return join_first(names, named_uploads_max, in_quotes); }
 
 /// Reused steps count too, because an edit of their files would have made them run.
 std::set<std::string> fixed_input_paths(const plan_draft& plan) {

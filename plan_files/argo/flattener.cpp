@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/validation/limits.hpp"
 #include "plan_files/argo/locks.hpp"
 #include "plan_files/default_limits.hpp"
@@ -338,12 +339,9 @@ void argo_flattener::tell_images() {
     if (std::find(names.begin(), names.end(), name) == names.end()) names.push_back(name);
   }
   if (names.empty()) return;
-  std::string list;
-  for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) list += (i == 0 ? "" : ", ") + names[i];
-  if (names.size() > shown_max) list += " and " + std::to_string(names.size() - shown_max) + " more";
-  findings_.add_notice(
-      images_.front(),
-      "images are ignored: commands run directly on the workers, which need the programs from " + list);
+  findings_.add_notice(images_.front(),
+                       "images are ignored: commands run directly on the workers, which need the programs from " +
+                           join_first(names, shown_max));
 }
 
 void argo_flattener::add(v1::PlanStepSpec spec, const entry& begin, const field& origin) {

@@ -182,10 +182,8 @@ class sheet_record_reader {
 
   void warn_of_lines(const std::vector<std::size_t>& lines, const char* message) {
     if (lines.empty()) return;
-    const std::span named{lines.data(), std::min(lines.size(), named_lines_max)};
     std::string text = lines.size() == 1 ? "line " : "lines ";
-    text += join(named, ", ", [](std::size_t line) { return std::to_string(line); });
-    if (named.size() < lines.size()) text += " and " + std::to_string(lines.size() - named.size()) + " more";
+    text += join_first(lines, named_lines_max, [](std::size_t line) { return std::to_string(line); });
     sheet_.warnings.push_back(text + ": " + message);
   }
 

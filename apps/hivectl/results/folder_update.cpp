@@ -174,13 +174,10 @@ class folder_update {
   }
 
   [[nodiscard]] error refusal(const std::set<std::string>& obstacles) const {
-    std::vector<std::string> names;
-    for (auto at = obstacles.begin(); at != obstacles.end() && names.size() < named_obstacles_max; ++at)
-      names.push_back(as_utf8((folder_.root() / *at).string()));
-    const std::size_t rest = obstacles.size() - names.size();
+    const auto full_path = [this](const std::string& path) { return as_utf8((folder_.root() / path).string()); };
     return {errc::already_exists,
-            "cannot replace or remove what you have created or changed: " + join(names) +
-                (rest == 0 ? "" : " and " + std::to_string(rest) + " more") + "; move " +
+            "cannot replace or remove what you have created or changed: " +
+                join_first(obstacles, named_obstacles_max, full_path) + "; move " +
                 (obstacles.size() == 1 ? "it" : "them") + " away first",
             "path"};
   }
