@@ -179,6 +179,17 @@ result<value> read_document(std::string_view text, budget& cost, bool is_stored)
 
 result<value> read_json(std::string_view text, budget& cost) { return read_document(text, cost, false); }
 
+value read_json_or_null(std::string_view text, budget& cost) {
+  auto parsed = read_json(text, cost);
+  return parsed ? *std::move(parsed) : value{};
+}
+
+value read_json_or_null(std::string_view text) {
+  budget cost;
+  cost.widen();
+  return read_json_or_null(text, cost);
+}
+
 result<value> read_stored_json(std::string_view text, budget& cost) { return read_document(text, cost, true); }
 
 std::string write_json(const value& what, whole_double form) {

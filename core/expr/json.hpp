@@ -19,6 +19,10 @@ constexpr std::size_t json_depth_max = 64;
 /// as live yet. From the second edition on, numbers may have any size, and keep their spelling.
 result<value> read_json(std::string_view text, budget& cost);
 
+/// Null where read_json() gives an error. The second form has a widened budget of its own.
+value read_json_or_null(std::string_view text, budget& cost);
+value read_json_or_null(std::string_view text);
+
 /// Also reads what write_json() has written as whole_double::stored.
 result<value> read_stored_json(std::string_view text, budget& cost);
 

@@ -81,12 +81,9 @@ std::string reported_changed_input(const context& on, task_id id, const v1::Task
   const auto plan = views::read_plan_status(on.tables, status.plan_id());
   const auto left = plan && plan->has_fingerprints() ? load_result(on, id) : std::nullopt;
   if (!left || left->content_type() != "application/vnd.hive.process-result+json") return {};
-  expr::budget cost;
-  cost.widen();
-  const auto report = expr::read_json(left->payload(), cost);
-  if (!report) return {};
+  const expr::value report = expr::read_json_or_null(left->payload());
   return std::string{
-      cut_text(expr::to_text(report->member(changed_input_member)), on.state.limits.reason_text_bytes_max)};
+      cut_text(expr::to_text(report.member(changed_input_member)), on.state.limits.reason_text_bytes_max)};
 }
 
 std::string cached_step_name(const context& on, task_id id, const v1::TaskStatus& status, const v1::PlanStep& step) {

@@ -9,8 +9,8 @@
 #include "base/text.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
+#include "core/plan_documents/plan_walk.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
-#include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/records/folder_items.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/validation/text_rules.hpp"
@@ -44,40 +44,23 @@ class known_parameters : public expr::scope {
   expr::value values_;
 };
 
-/// Walks a plan and its sub-plans within one budget. Whatever it misses is found when the step starts.
-// NOLINTBEGIN(misc-no-recursion): sub-plans and JSON have a bounded depth
+/// Looks for skipped links within one budget. Whatever it misses is found when the step starts.
+// NOLINTBEGIN(misc-no-recursion): JSON has a bounded depth
 class link_search {
  public:
-  link_search(const v1::PlanDocuments& documents, const listing_lookup& find) : documents_(documents), find_(find) {
-    cost_.widen();
-  }
+  link_search(const listing_lookup& find, expr::budget& cost) : find_(find), cost_(cost) {}
 
-  expr::value parse(const std::string& json) {
-    const auto parsed = expr::read_json(json, cost_);
-    return parsed ? *parsed : expr::value{};
-  }
-
-  template <class Steps>
-  result<void> visit(const v1::PlanDocument& head, const Steps& steps, const expr::value& arguments,
-                     const std::string& prefix, std::uint32_t depth) {
-    known_parameters names{arguments};
-    for (const v1::PlannedStep& one : steps) {
-      if (!cost_.spend(1)) break;
-      if (one.step().is_left_out() || is_passed_over(one.step(), names)) continue;
-      if (const std::string links = links_of(one.task().fan_out(), names, head.has_guarded_steps()); !links.empty()) {
-        std::string line = "step " + in_quotes(prefix + one.step().name()) + ": foreach " + links;
-        if (head.is_strict()) return strict_refusal(std::move(line), "arguments");
-        if (warnings_.size() < warnings_max) warnings_.push_back(std::move(line));
-      }
-      const auto number = static_cast<int>(one.step().sub_plan());
-      if (number == 0 || number > documents_.plans_size() || depth == sub_plan_depth_max) continue;
-      if (!cost_.spend(sub_plan_work)) break;
-      const v1::PreparedPlan& inner = documents_.plans(number - 1);
-      auto checked = visit(inner.head(), inner.steps(), fill(parse(one.task().payload()), names),
-                           prefix + one.step().name() + "/", depth + 1);
-      if (!checked) return checked;
+  result<inner_arguments> visit(const walked_step& step) {
+    known_parameters names{step.arguments};
+    if (is_passed_over(step.planned.step(), names)) return inner_arguments{};
+    const v1::TaskSpec& task = step.planned.task();
+    if (const std::string links = links_of(task.fan_out(), names, step.head.has_guarded_steps()); !links.empty()) {
+      std::string line = "step " + in_quotes(step.name) + ": foreach " + links;
+      if (step.head.is_strict()) return strict_refusal(std::move(line), "arguments");
+      if (warnings_.size() < warnings_max) warnings_.push_back(std::move(line));
     }
-    return {};
+    if (step.sub_plan == nullptr || !cost_.spend(sub_plan_work)) return inner_arguments{};
+    return inner_arguments{fill(expr::read_json_or_null(task.payload(), cost_), names)};
   }
 
   std::vector<std::string> take_warnings() { return std::move(warnings_); }
@@ -110,16 +93,15 @@ class link_search {
 
   std::string links_of(const v1::FanOut& fan_out, expr::scope& names, bool skips_hidden) {
     if (fan_out.items().empty() || fan_out.items().starts_with('[')) return {};
-    const expr::value tree = fill(parse(fan_out.items()), names).member("$file");
+    const expr::value tree = fill(expr::read_json_or_null(fan_out.items(), cost_), names).member("$file");
     if (!tree.is_string()) return {};
     const auto [known, is_new] = links_by_tree_.try_emplace({tree.as_string(), skips_hidden});
     if (is_new) known->second = describe_links_in(find_(tree.as_string()), skips_hidden);
     return known->second;
   }
 
-  const v1::PlanDocuments& documents_;
   const listing_lookup& find_;
-  expr::budget cost_;
+  expr::budget& cost_;
   std::map<std::pair<std::string, bool>, std::string> links_by_tree_;
   std::vector<std::string> warnings_;
 };
@@ -147,9 +129,11 @@ result<std::vector<std::string>> check_skipped_links(const v1::BeginPlan& begin,
                                                      const listing_lookup& find) {
   const v1::PlanDocument& head = begin.document();
   if (head.arguments().find("$file") == std::string::npos) return std::vector<std::string>{};
-  link_search search{begin.documents(), find};
-  if (auto checked = search.visit(head, steps, search.parse(head.arguments()), {}, 0); !checked)
-    return checked.failure();
+  expr::budget cost;
+  cost.widen();
+  link_search search{find, cost};
+  const auto walked = walk_plan(begin, steps, cost, [&search](const walked_step& step) { return search.visit(step); });
+  if (!walked) return walked.failure();
   return search.take_warnings();
 }
 

@@ -10,7 +10,7 @@
 #include "core/expr/json_template.hpp"
 #include "core/expr/strict_shell.hpp"
 #include "core/expr/text_template.hpp"
-#include "core/plan_validation/sub_plan_rules.hpp"
+#include "core/plan_documents/plan_walk.hpp"
 #include "core/records/folder_items.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -54,42 +54,27 @@ class trial_scope : public expr::scope {
   bool has_read_rows_ = false;
 };
 
-// NOLINTBEGIN(misc-no-recursion): sub-plans have a bounded depth
 class value_trial {
  public:
-  value_trial(const v1::PlanDocuments& documents, const listing_lookup& find) : documents_(documents), find_(find) {
-    cost_.widen();
-    cost_.work_left = work_max;
-  }
+  value_trial(const listing_lookup& find, expr::budget& cost) : find_(find), cost_(cost) {}
 
-  expr::value parse(const std::string& json) {
-    const auto parsed = expr::read_json(json, cost_);
-    return parsed ? *parsed : expr::value{};
-  }
-
-  template <class Steps>
-  void visit(const Steps& steps, const expr::value& arguments, const std::string& prefix, std::uint32_t depth) {
-    for (const v1::PlannedStep& one : steps) {
-      if (!cost_.spend(step_work) || !cost_.spend_bytes(one.task().payload().size())) return;
-      tried_step step{prefix + one.step().name(), arguments, {}};
-      if (one.step().is_left_out() || !may_run(step, one.step().condition())) continue;
-      step.item = try_items(step, one.task().fan_out());
-      const auto number = static_cast<int>(one.step().sub_plan());
-      if (number == 0 && !one.step().has_templates()) continue;
-      const std::string& payload = one.task().payload();
-      const expr::value filled =
-          try_json(step, payload, one.task().type() == "process" && expr::has_shell_code(payload));
-      if (number == 0 || number > documents_.plans_size() || depth == sub_plan_depth_max) continue;
-      const v1::PreparedPlan& inner = documents_.plans(number - 1);
-      if (!inner.head().has_guarded_steps()) visit(inner.steps(), filled, step.name + "/", depth + 1);
-    }
+  inner_arguments visit(const walked_step& walked) {
+    const v1::TaskSpec& task = walked.planned.task();
+    if (!cost_.spend(step_work) || !cost_.spend_bytes(task.payload().size())) return std::nullopt;
+    tried_step step{walked.name, walked.arguments, {}};
+    if (!may_run(step, walked.planned.step().condition())) return std::nullopt;
+    step.item = try_items(step, task.fan_out());
+    if (walked.sub_plan == nullptr && !walked.planned.step().has_templates()) return std::nullopt;
+    expr::value filled =
+        try_json(step, task.payload(), task.type() == "process" && expr::has_shell_code(task.payload()));
+    if (walked.sub_plan == nullptr || walked.sub_plan->head().has_guarded_steps()) return std::nullopt;
+    return filled;
   }
 
   std::vector<std::string> take_warnings() { return std::move(warnings_); }
 
  private:
   static constexpr std::size_t warnings_max = 10;
-  static constexpr std::uint64_t work_max = 1'000'000;
   static constexpr std::uint64_t step_work = 1'000;
 
   void warn(const tried_step& step, const std::string& problem) {
@@ -136,7 +121,7 @@ class value_trial {
       return try_template(step, text, has_shell_code && (place.key == "argv" || place.key == "script"));
     };
     const auto filled = expr::fill_json_template(json, fill, cost_);
-    return filled ? parse(*filled) : expr::value{};
+    return filled ? expr::read_json_or_null(*filled, cost_) : expr::value{};
   }
 
   /// Returns the first item, unless the items are written out: those may mix types on purpose.
@@ -156,20 +141,23 @@ class value_trial {
     return expr::map{{"$file", ""}};
   }
 
-  const v1::PlanDocuments& documents_;
   const listing_lookup& find_;
-  expr::budget cost_;
+  expr::budget& cost_;
   std::vector<std::string> warnings_;
 };
-// NOLINTEND(misc-no-recursion)
 
 }  // namespace
 
 std::vector<std::string> find_value_warnings(const v1::BeginPlan& begin, const std::vector<v1::PlannedStep>& steps,
                                              const listing_lookup& find) {
   if (begin.document().has_guarded_steps()) return {};
-  value_trial trial{begin.documents(), find};
-  trial.visit(steps, trial.parse(begin.document().arguments()), {}, 0);
+  constexpr std::uint64_t work_max = 1'000'000;
+  expr::budget cost;
+  cost.widen();
+  cost.work_left = work_max;
+  value_trial trial{find, cost};
+  const auto visit = [&trial](const walked_step& step) -> result<inner_arguments> { return trial.visit(step); };
+  static_cast<void>(walk_plan(begin, steps, cost, visit));  // a trial has no errors
   return trial.take_warnings();
 }
 

@@ -12,14 +12,6 @@
 namespace hive::core {
 namespace {
 
-/// Null if the text is not JSON.
-expr::value read_any_size(const std::string& json) {
-  expr::budget cost;
-  cost.widen();
-  auto parsed = expr::read_json(json, cost);
-  return parsed ? *std::move(parsed) : expr::value{};
-}
-
 void add_inputs_in(const v1::PlanParameter& parameter, const expr::value& value, input_list& inputs) {
   const auto add = [&inputs](v1::Fingerprint kind, const expr::value& location) {
     if (kind != v1::FINGERPRINT_UNSPECIFIED && location.is_string())
@@ -51,10 +43,10 @@ void add_written_inputs(const v1::PlanDocuments& documents, const v1::PlannedSte
   const v1::PreparedPlan* const inner = document_run_by(documents, planned);
   if (inner == nullptr) return;
   if (has_external_parameters(inner->head())) {
-    const expr::value given = read_any_size(planned.task().payload());
+    const expr::value given = expr::read_json_or_null(planned.task().payload());
     for (const v1::PlanParameter& parameter : inner->head().parameters()) {
       if (!given.is_string() && given.member(parameter.name()).is_null())
-        add_inputs_in(parameter, read_any_size(parameter.default_value()), inputs);
+        add_inputs_in(parameter, expr::read_json_or_null(parameter.default_value()), inputs);
     }
   }
   if (!seen.insert(inner).second) return;
@@ -104,7 +96,7 @@ bool has_external_values(const v1::PlanParameter& parameter) {
 input_list inputs_in_arguments(const v1::PlanDocument& head, const std::string& arguments) {
   input_list inputs;
   if (!has_external_parameters(head)) return inputs;
-  const expr::value values = read_any_size(arguments);
+  const expr::value values = expr::read_json_or_null(arguments);
   for (const v1::PlanParameter& parameter : head.parameters())
     add_inputs_in(parameter, values.member(parameter.name()), inputs);
   return inputs;

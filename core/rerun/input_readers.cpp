@@ -31,10 +31,8 @@ std::vector<bool> find_input_readers(const table_reader& tables, const stored_pl
   if (known.empty()) return is_reader;
   const auto has_input = [&known](const std::string& text) { return !known.find_in(text).empty(); };
   std::set<std::string> parameters;
-  expr::budget cost;
-  cost.widen();
-  if (const auto values = expr::read_json(next.begin.document().arguments(), cost); values && values->is_map()) {
-    for (const auto& [name, value] : values->as_map()) {
+  if (const expr::value values = expr::read_json_or_null(next.begin.document().arguments()); values.is_map()) {
+    for (const auto& [name, value] : values.as_map()) {
       if (has_input(expr::write_json(value))) parameters.insert("params." + name);
     }
   }
