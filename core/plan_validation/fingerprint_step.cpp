@@ -7,6 +7,7 @@
 #include "base/worker_features.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
+#include "core/plan_validation/strict_rules.hpp"
 #include "core/validation/spec_rules.hpp"
 
 namespace hive::core {
@@ -106,12 +107,9 @@ void shift_needs(v1::PlanStep& step, int distance) {
   for (std::uint32_t& need : *step.mutable_needs()) need += static_cast<std::uint32_t>(distance);
 }
 
-void require_input_support(v1::TaskSpec& task) {
-  if (task.type() != "process") return;
-  auto& names = *task.mutable_worker_features();
-  if (std::find(names.begin(), names.end(), worker_feature::external_inputs) != names.end()) return;
-  names.Add(std::string{worker_feature::external_inputs});
-  std::sort(names.begin(), names.end());
+result<void> require_input_support(v1::TaskSpec& task) {
+  if (task.type() != "process") return {};
+  return require_feature(task, worker_feature::external_inputs, "a plan with external inputs");
 }
 
 result<void> add_fingerprint_step(const v1::PlanDocuments& documents, const core_limits& limits,
@@ -149,7 +147,7 @@ result<void> add_fingerprint_step(const v1::PlanDocuments& documents, const core
   if (auto normal = normalize_spec(task, limits, "hive.inputs."); !normal) return normal;
   for (v1::PlannedStep& planned : steps) {
     shift_needs(*planned.mutable_step(), 1);
-    require_input_support(*planned.mutable_task());
+    if (auto required = require_input_support(*planned.mutable_task()); !required) return required;
   }
   steps.insert(steps.begin(), std::move(made));
   return {};

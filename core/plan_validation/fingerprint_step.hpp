@@ -31,6 +31,6 @@ result<void> add_fingerprint_step(const v1::PlanDocuments& documents, const core
 void shift_needs(v1::PlanStep& step, int distance);
 
 /// Sends a command only to workers that can check and link external inputs.
-void require_input_support(v1::TaskSpec& task);
+result<void> require_input_support(v1::TaskSpec& task);
 
 }  // namespace hive::core

@@ -18,19 +18,6 @@
 namespace hive::core {
 namespace {
 
-/// Keeps the list sorted and within its limit, because the task is validated again later.
-result<void> require_feature(v1::TaskSpec& task, const std::string& name) {
-  auto& names = *task.mutable_worker_features();
-  if (std::find(names.begin(), names.end(), name) != names.end()) return {};
-  if (std::cmp_greater_equal(names.size(), task_features_max)) {
-    return invalid("task.worker_features", "at most " + std::to_string(task_features_max - 1) +
-                                               " entries, because a strict plan adds '" + name + "'");
-  }
-  task.add_worker_features(name);
-  std::sort(names.begin(), names.end());
-  return {};
-}
-
 result<void> set_shell_payload(v1::TaskSpec& task, std::string payload, const core_limits& limits) {
   if (payload.size() > limits.payload_bytes_max) {
     return invalid("task.payload", "has more than " + std::to_string(limits.payload_bytes_max) +
@@ -59,6 +46,18 @@ result<void> make_step_strict(v1::PlanStepSpec& step, const v1::PlanDocument& he
 
 }  // namespace
 
+result<void> require_feature(v1::TaskSpec& task, std::string_view name, const std::string& added_by) {
+  auto& names = *task.mutable_worker_features();
+  if (std::find(names.begin(), names.end(), name) != names.end()) return {};
+  if (std::cmp_greater_equal(names.size(), task_features_max)) {
+    return invalid("task.worker_features", "at most " + std::to_string(task_features_max - 1) + " entries, because " +
+                                               added_by + " adds '" + std::string{name} + "'");
+  }
+  task.add_worker_features(std::string{name});
+  std::sort(names.begin(), names.end());
+  return {};
+}
+
 result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits) {
   for (const auto& found : {find_outputs_in_cwd(task), find_memory_without_unit(task)}) {
     if (found) return strict_refusal(found->message, found->field);
@@ -67,12 +66,12 @@ result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits) {
   auto payload = expr::with_strict_shell(task.payload());
   if (!payload) return invalid("task.payload", payload.failure().message);
   if (auto set = set_shell_payload(task, *std::move(payload), limits); !set) return set;
-  return require_feature(task, std::string{worker_feature::background_wait});
+  return require_feature(task, worker_feature::background_wait, "a strict plan");
 }
 
 result<void> guard_task(v1::TaskSpec& task, bool is_filled, const core_limits& limits) {
   if (task.type() != "process") return {};
-  if (auto added = require_feature(task, std::string{worker_feature::guarded_steps}); !added) return added;
+  if (auto added = require_feature(task, worker_feature::guarded_steps, "the edition"); !added) return added;
   return is_filled ? set_shell_payload(task, expr::with_unset_check(task.payload()), limits) : result<void>{};
 }
 

@@ -1,11 +1,18 @@
 #pragma once
 
+#include <string>
+#include <string_view>
+
 #include "base/result.hpp"
 #include "core/plan_validation/plan_steps.hpp"
 #include "core/validation/limits.hpp"
 
 // What `strict: true` and an edition do to a plan's steps (docs/use/strict-plans.md).
 namespace hive::core {
+
+/// Adds a worker feature. Keeps the list sorted and within its limit, because the task is validated again later. The
+/// error for a full list names `added_by`.
+result<void> require_feature(v1::TaskSpec& task, std::string_view name, const std::string& added_by);
 
 /// Checks the steps of a strict document that is otherwise valid, and makes their tasks strict. Sub-plans are left
 /// alone, because each has its own setting.

@@ -184,7 +184,9 @@ result<bool> append_next_part(context& on, const plan_record& outer, const plan_
   if (!part) return part.failure();
   if (plan.status.has_fingerprints()) {
     if (auto inserted = insert_fingerprint_step(on, outer, plan, *part); !inserted) return inserted.failure();
-    for (v1::PlannedStep& planned : *part->mutable_steps()) require_input_support(*planned.mutable_task());
+    for (v1::PlannedStep& planned : *part->mutable_steps()) {
+      if (auto required = require_input_support(*planned.mutable_task()); !required) return required.failure();
+    }
   }
   v1::AppendSteps append;
   append.set_plan_id(plan.id.value);
