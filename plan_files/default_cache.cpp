@@ -8,9 +8,7 @@ namespace hive::plan_files {
 namespace {
 
 void erase_read_by(const std::string& expression, std::set<std::string>& unread) {
-  v1::TaskSpec reader;
-  reader.add_input_files()->set_source("${{ " + expression + " }}");
-  for (const std::string& name : core::referenced_steps(reader, {})) unread.erase(name);
+  for (const std::string& name : core::steps_read_by(expression)) unread.erase(name);
 }
 
 void erase_read_by(const v1::PlanStepSpec& step, std::set<std::string>& unread) {

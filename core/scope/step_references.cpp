@@ -5,6 +5,7 @@
 
 #include "base/cache_variables.hpp"
 #include "base/markers.hpp"
+#include "core/expr/expression.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/records/record_reader.hpp"
@@ -71,6 +72,12 @@ std::set<std::string> referenced_steps(const v1::TaskSpec& spec, const v1::PlanS
   add_json_references(spec.fan_out().include(), names);
   add_json_references(spec.fan_out().exclude(), names);
   for (const auto& axis : spec.fan_out().axes()) add_json_references(axis.values(), names);
+  return names;
+}
+
+std::set<std::string> steps_read_by(const std::string& expression) {
+  std::set<std::string> names;
+  if (const auto parsed = expr::expression::parse(expression)) add_referenced(parsed->references(), names);
   return names;
 }
 

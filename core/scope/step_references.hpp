@@ -21,6 +21,9 @@ std::string input_name_at(std::string_view text);
 /// The names of those steps. The templates of `spec` may have been filled in.
 std::set<std::string> referenced_steps(const v1::TaskSpec& spec, const v1::PlanStep& step);
 
+/// The steps whose files or values an expression reads. Empty if the text is no expression.
+std::set<std::string> steps_read_by(const std::string& expression);
+
 /// Whether a template in the payload or files of an array's shared spec reads the item, or the earlier item that it
 /// continues.
 bool inserts_item(const v1::TaskSpec& shared);
