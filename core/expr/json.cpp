@@ -1,11 +1,13 @@
 #include "core/expr/json.hpp"
 
 #include <utility>
+#include <vector>
 
 #include "base/edition.hpp"
 #include "base/json_scanner.hpp"
 #include "base/utf8.hpp"
 #include "base/wording.hpp"
+#include "core/expr/key_order.hpp"
 #include "core/expr/notation/json_scanner.hpp"
 #include "core/expr/notation/number_text.hpp"
 #include "core/expr/spelling.hpp"
@@ -89,15 +91,17 @@ class json_reader {
   result<value> object(std::size_t depth) {
     scanner_.take('{');
     map members;
+    std::vector<std::string> key_order;
     if (scanner_.take('}')) return value{std::move(members)};
     do {
-      if (const auto added = member(members, depth); !added) return added.failure();
+      if (const auto added = member(members, key_order, depth); !added) return added.failure();
     } while (scanner_.take(','));
     if (!scanner_.take('}')) return scanner_.refuse(reworded("expected ',' or '}'", "',' or '}' must stand here"));
-    return value{std::move(members)};
+    if (members.contains("$file")) key_order.clear();  // a file has one form, whoever has written it
+    return value{std::move(members), std::move(key_order)};
   }
 
-  result<void> member(map& members, std::size_t depth) {
+  result<void> member(map& members, std::vector<std::string>& key_order, std::size_t depth) {
     if (scanner_.peek() != '"')
       return scanner_.refuse(reworded("expected a key in double quotes", "a key must stand here"));
     const std::size_t begin = scanner_.offset();
@@ -109,6 +113,7 @@ class json_reader {
     auto what = any(depth + 1);
     if (!what) return what.failure();
     bytes_ += key->size();
+    if (keeps_key_order_) key_order.push_back(*key);
     members.emplace(std::move(*key), std::move(*what));
     return {};
   }
@@ -117,6 +122,7 @@ class json_reader {
   const budget& cost_;
   bool is_stored_;
   bool keeps_spelling_ = has_second_edition();
+  bool keeps_key_order_ = key_order_scope::is_active();
   std::uint64_t bytes_ = 0;
 };
 
@@ -135,6 +141,24 @@ void write_number(std::string& out, const value& what, whole_double form) {
   // In the second edition, the added point would be read as part of the spelling.
   if (!is_stored || (spelling.empty() && !(needs_point && has_second_edition()))) return;
   append_json_string(spelling.empty() ? std::string_view{text} : spelling, out += '~');
+}
+
+void write(std::string& out, const value& what, whole_double form);
+
+void write_map(std::string& out, const value& what, whole_double form) {
+  char before = '{';
+  const auto write_member = [&](const std::string& key, const value& member) {
+    out += std::exchange(before, ',');
+    append_json_string(key, out);
+    out += ':';
+    write(out, member, form);
+  };
+  if (what.key_order().empty() || form == whole_double::by_value) {
+    for (const auto& [key, member] : what.as_map()) write_member(key, member);
+  } else {
+    for (const std::string& key : what.key_order()) write_member(key, what.as_map().at(key));
+  }
+  out += what.as_map().empty() ? "{}" : "}";
 }
 
 void write(std::string& out, const value& what, whole_double form) {
@@ -158,14 +182,7 @@ void write(std::string& out, const value& what, whole_double form) {
     }
     out += what.as_list().empty() ? "[]" : "]";
   } else {
-    char before = '{';
-    for (const auto& [key, member] : what.as_map()) {
-      out += std::exchange(before, ',');
-      append_json_string(key, out);
-      out += ':';
-      write(out, member, form);
-    }
-    out += what.as_map().empty() ? "{}" : "}";
+    write_map(out, what, form);
   }
 }
 

@@ -31,10 +31,10 @@ enum class whole_double : std::uint8_t {
   plain,       // 2, for people and programs
   with_point,  // 2.0, which read_json() takes for a double again
   stored,      // as with_point, with `~"TEXT"` after each spelled value; only for read_stored_json()
-  by_value,    // as plain, but without spellings, so that equal numbers give equal text
+  by_value,    // as plain, but without spellings and with sorted keys, so that equal values give equal text
 };
 
-/// Without spaces, maps in the order of their keys' bytes, doubles as ECMAScript's Number::toString writes them.
+/// Without spaces, maps in their value::key_order(), doubles as ECMAScript's Number::toString writes them.
 /// A spelled number keeps its spelling if JSON allows it.
 std::string write_json(const value& what, whole_double form = whole_double::plain);
 

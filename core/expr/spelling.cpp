@@ -79,7 +79,7 @@ value spellings::applied_to(const value& what) const {
   if (!what.is_map()) return what;
   map members;
   for (const auto& [key, member] : what.as_map()) members.emplace(key, applied_to(member));
-  return value{std::move(members)};
+  return value{std::move(members), what.key_order()};
 }
 
 }  // namespace hive::expr

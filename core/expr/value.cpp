@@ -39,9 +39,11 @@ value::value(list what) {
   what_ = std::make_shared<const counted<list>>(counted<list>{std::move(what), bytes});
 }
 
-value::value(map what) {
+value::value(map what) : value(std::move(what), {}) {}
+
+value::value(map what, std::vector<std::string> key_order) {
   const std::uint64_t bytes = bytes_of(what);
-  what_ = std::make_shared<const counted<map>>(counted<map>{std::move(what), bytes});
+  what_ = std::make_shared<const counted<object>>(counted<object>{{std::move(what), std::move(key_order)}, bytes});
 }
 
 value value::spelled(const value& number, std::string text, bool is_too_large) {
@@ -70,6 +72,10 @@ bool value::is_too_large() const {
   return with_text != nullptr && (*with_text)->what.is_too_large;
 }
 
+const std::vector<std::string>& value::key_order() const {
+  return (*std::get_if<held<object>>(&what_))->what.key_order;
+}
+
 value value::member(std::string_view name) const {
   if (!is_map()) return {};
   const auto found = as_map().find(std::string{name});
@@ -79,7 +85,7 @@ value value::member(std::string_view name) const {
 std::uint64_t value::bytes() const {
   if (const auto* text = std::get_if<held<std::string>>(&what_)) return (*text)->bytes;
   if (const auto* elements = std::get_if<held<list>>(&what_)) return (*elements)->bytes;
-  if (const auto* members = std::get_if<held<map>>(&what_)) return (*members)->bytes;
+  if (const auto* members = std::get_if<held<object>>(&what_)) return (*members)->bytes;
   return bytes_of_one + spelling().size();
 }
 

@@ -29,6 +29,8 @@ class value {
   value(const char* what) : value(std::string{what}) {}       // NOLINT(google-explicit-constructor)
   value(list what);                                           // NOLINT(google-explicit-constructor)
   value(map what);                                            // NOLINT(google-explicit-constructor)
+  /// A map that is written in `key_order`, which is empty or has each key once. The order affects nothing else.
+  value(map what, std::vector<std::string> key_order);
 
   /// An integer or double that is written as `text`: 3.10, +49, 007. It calculates and compares by its value.
   /// `is_too_large`: a double only approximates it, because it is an integer beyond 64 bits or exceeds every double.
@@ -45,7 +47,7 @@ class value {
   [[nodiscard]] bool is_double() const { return number<double>() != nullptr; }
   [[nodiscard]] bool is_string() const { return std::holds_alternative<held<std::string>>(what_); }
   [[nodiscard]] bool is_list() const { return std::holds_alternative<held<list>>(what_); }
-  [[nodiscard]] bool is_map() const { return std::holds_alternative<held<map>>(what_); }
+  [[nodiscard]] bool is_map() const { return std::holds_alternative<held<object>>(what_); }
 
   /// Each only if the value is one.
   [[nodiscard]] bool as_bool() const { return *std::get_if<bool>(&what_); }
@@ -53,12 +55,15 @@ class value {
   [[nodiscard]] double as_double() const { return *number<double>(); }
   [[nodiscard]] const std::string& as_string() const { return (*std::get_if<held<std::string>>(&what_))->what; }
   [[nodiscard]] const list& as_list() const { return (*std::get_if<held<list>>(&what_))->what; }
-  [[nodiscard]] const map& as_map() const { return (*std::get_if<held<map>>(&what_))->what; }
+  [[nodiscard]] const map& as_map() const { return (*std::get_if<held<object>>(&what_))->what.members; }
   [[nodiscard]] const std::string& why_unreadable() const { return (*std::get_if<held<reason>>(&what_))->what.text; }
 
   /// The text of spelled() or verbatim(); otherwise empty.
   [[nodiscard]] std::string_view spelling() const;
   [[nodiscard]] bool is_too_large() const;
+
+  /// Only for a map. Empty if its keys are written in the order of their bytes.
+  [[nodiscard]] const std::vector<std::string>& key_order() const;
 
   /// Null if it is no map, or has none of this name.
   [[nodiscard]] value member(std::string_view name) const;
@@ -87,6 +92,11 @@ class value {
     bool is_too_large = false;
   };
 
+  struct object {
+    map members;
+    std::vector<std::string> key_order;
+  };
+
   struct reason {
     std::string text;
   };
@@ -97,7 +107,7 @@ class value {
     return with_text != nullptr ? std::get_if<T>(&(*with_text)->what.number) : std::get_if<T>(&what_);
   }
 
-  std::variant<std::monostate, bool, std::int64_t, double, held<std::string>, held<list>, held<map>, held<written>,
+  std::variant<std::monostate, bool, std::int64_t, double, held<std::string>, held<list>, held<object>, held<written>,
                held<reason>>
       what_;
 };

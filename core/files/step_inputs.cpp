@@ -154,7 +154,7 @@ result<expr::value> command_scope::replace_files(const expr::value& what) {
     if (!replaced) return replaced;
     members[name] = *std::move(replaced);
   }
-  return expr::value{std::move(members)};
+  return expr::value{std::move(members), what.key_order()};
 }
 
 /// The folder is named by the content. Files of one name thus never meet, and a path is the same in every run.

@@ -36,7 +36,8 @@ cell_key key_of_cell(const expr::value& cell) {
   if (cell.is_int()) made.number = static_cast<double>(cell.as_int());
   if (cell.is_double()) made.number = cell.as_double();
   made.text = cell.is_string() ? cell.as_string() : expr::file_name_of(cell);
-  made.json = expr::write_json(cell, expr::whole_double::stored);
+  const bool may_have_keys = cell.is_map() || cell.is_list();
+  made.json = expr::write_json(cell, may_have_keys ? expr::whole_double::by_value : expr::whole_double::stored);
   return made;
 }
 

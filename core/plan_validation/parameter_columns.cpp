@@ -3,6 +3,7 @@
 #include <set>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/argument_limits.hpp"
 #include "base/external_inputs.hpp"
@@ -90,12 +91,14 @@ expr::list complete_records(const v1::PlanParameter& parameter, const expr::list
   completed.reserve(records.size());
   for (const expr::value& record : records) {
     expr::map fields = record.as_map();
+    std::vector<std::string> key_order = record.key_order();
     for (const v1::ParameterColumn& column : parameter.columns()) {
+      if (!key_order.empty() && !fields.contains(column.name())) key_order.push_back(column.name());
       expr::value& value = fields[column.name()];
       if (column.type() == v1::ParameterColumn::TYPE_NUMBER && value.is_int())
         value = expr::value::spelled(static_cast<double>(value.as_int()), std::to_string(value.as_int()) + ".0");
     }
-    completed.emplace_back(std::move(fields));
+    completed.emplace_back(std::move(fields), std::move(key_order));
   }
   return completed;
 }

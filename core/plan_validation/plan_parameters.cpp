@@ -12,6 +12,7 @@
 #include "base/nearest_name.hpp"
 #include "core/expr/counts.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/key_order.hpp"
 #include "core/expr/regex/regex.hpp"
 #include "core/expr/spelling.hpp"
 #include "core/plan_validation/parameter_columns.hpp"
@@ -312,6 +313,7 @@ result<void> check_parameters(const v1::PlanDocument& document, const core_limit
 
 result<plan_arguments> resolve_arguments(const v1::PlanDocument& document, const core_limits& limits) {
   if (auto checked = check_spellings(document); !checked) return checked.failure();
+  const expr::key_order_scope key_order{document.has_guarded_steps()};
   plan_arguments resolved{{}, document.number_spellings()};
   expr::budget cost = value_budget();
   const auto given = read_given(document, cost);

@@ -5,6 +5,7 @@
 #include "base/argument_limits.hpp"
 #include "base/plan_flags.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/key_order.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/plan_validator.hpp"
@@ -126,9 +127,11 @@ result<stored_plan> read_stored_plan(const table_reader& tables, plan_id id) {
 
 result<void> carry_arguments(const stored_plan& earlier, const v1::RerunPlanRequest& request,
                              v1::PlanDocument& document, const core_limits& limits) {
-  const auto old_defaults =
-      resolve_arguments(without_required_parameters(earlier.draft.begin.documents().head()), limits);
+  v1::PlanDocument old_head = without_required_parameters(earlier.draft.begin.documents().head());
+  copy_plan_flags(earlier.spec, old_head);
+  const auto old_defaults = resolve_arguments(old_head, limits);
   if (!old_defaults) return old_defaults.failure();
+  const expr::key_order_scope key_order{document.has_guarded_steps()};
   const auto defaults = read_arguments(old_defaults->json);
   const auto old_values = read_arguments(earlier.spec.arguments());
   const auto in_document = read_arguments(document.arguments());
@@ -167,6 +170,7 @@ result<plan_draft> draft_again(const stored_plan& earlier, const v1::RerunPlanRe
   plan_draft draft = earlier.draft;
   list_sub_plan_calls(draft.steps, *draft.begin.mutable_documents());
   v1::PlanDocument declared;
+  copy_plan_flags(earlier.spec, declared);
   *declared.mutable_parameters() = draft.begin.documents().head().parameters();
   if (auto carried = carry_arguments(earlier, request, declared, limits); !carried) return carried.failure();
   auto resolved = resolve_arguments(declared, limits);

@@ -7,6 +7,7 @@
 
 #include "base/edition.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/key_order.hpp"
 #include "core/plan_validation/item_lists.hpp"
 
 namespace hive::core {
@@ -23,6 +24,7 @@ result<expr::value> parse_value_row(std::string json) {
   expr::budget unbounded;  // it was bounded when it was written
   unbounded.work_left = ~std::uint64_t{0};
   const edition_scope unspelled{edition::first};  // a row marks each spelling itself
+  const expr::key_order_scope as_stored{true};
   auto values = expr::read_stored_json(json, unbounded);
   if (!values || json.size() > remembered_row_bytes_max) return values;
   if (remembered.size() == remembered_rows_max) remembered.pop_back();

@@ -5,6 +5,7 @@
 
 #include "base/edition.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/key_order.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/scope/step_output.hpp"
 
@@ -59,6 +60,7 @@ std::uint32_t item_records::append_lines(std::uint32_t first, std::size_t bytes_
   const auto head = views::read_status(tables_, row_.task_id());
   const auto plan = head ? views::read_plan(tables_, head->plan_id()) : std::nullopt;
   const edition_scope of_plan{plan ? plan->expression_edition() : edition_number()};
+  const expr::key_order_scope key_order{plan && plan->has_guarded_steps()};
   std::uint32_t index = first;
   for (; index < count() && lines.size() < bytes_max; ++index) {
     const auto made = record(index, cost);

@@ -7,6 +7,7 @@
 
 #include "base/edition.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/key_order.hpp"
 #include "core/expr/spelling.hpp"
 #include "core/records/argument_rows.hpp"
 
@@ -46,6 +47,7 @@ result<expr::value> parse_large_argument(const table_reader& tables, std::uint64
   thread_local argument_memo memo;
   const v1::LargeArgument& argument = spec.large_arguments(index);
   std::string content = argument.digest() + std::to_string(edition_number());
+  if (expr::key_order_scope::is_active()) content += " ordered";
   expr::spellings spellings;
   for (const v1::Label& spelling : spec.number_spellings()) {
     if (spelling.key() == argument.name() && spellings.add(spelling.value())) content += " " + spelling.value();

@@ -10,6 +10,7 @@
 #include "base/edition.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "core/expr/key_order.hpp"
 #include "core/expr/scope.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/tables/table.hpp"
@@ -35,7 +36,8 @@ class plan_scope : public expr::scope {
         plan_(plan),
         now_unix_ms_(now_unix_ms),
         signatures_(signatures),
-        edition_(plan.spec.expression_edition()) {}
+        edition_(plan.spec.expression_edition()),
+        key_order_(plan.spec.has_guarded_steps()) {}
 
   /// Names of a step that has run from here on: output, json, exit_code, attempt and round are those of its last
   /// attempt; in the next round `last` has the first three. `own` outlives this.
@@ -78,6 +80,7 @@ class plan_scope : public expr::scope {
   std::int64_t now_unix_ms_;
   const signature_table* signatures_;
   edition_scope edition_;
+  expr::key_order_scope key_order_;
   const v1::TaskStatus* own_ = nullptr;
   task_id own_id_;
   std::string edited_;

@@ -8,6 +8,7 @@
 #include "core/admission/kept_units.hpp"
 #include "core/admission/plan_units.hpp"
 #include "core/expr/json.hpp"
+#include "core/expr/key_order.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_validation/fingerprint_step.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
@@ -57,6 +58,7 @@ result<v1::PreparedPlan> require_document(const context& on, const plan_record& 
 result<void> fill_arguments(context& on, const std::string& payload, v1::PlanDocument& head) {
   expr::budget cost;
   if (are_large_arguments(payload.size())) cost.widen();
+  const expr::key_order_scope key_order{head.has_guarded_steps()};
   const auto given = expr::read_json(payload.empty() ? "{}" : payload, cost);
   on.work_done += cost.work_done;
   if (!given || !given->is_map())
