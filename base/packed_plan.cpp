@@ -37,6 +37,13 @@ void packed_plan::add(const v1::PlanStepSpec& step) {
   bytes_ += bytes;
 }
 
+void packed_plan::replace(std::size_t i, const v1::PlanStepSpec& step) {
+  add(step);
+  bytes_ -= steps_[i].size();
+  steps_[i] = steps_.back();
+  steps_.pop_back();
+}
+
 v1::PlanStepSpec packed_plan::step(std::size_t i) const {
   v1::PlanStepSpec made;
   read_step(i, made);

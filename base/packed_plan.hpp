@@ -31,6 +31,8 @@ class packed_plan {
   void note_unchecked_shell_code() { has_unchecked_shell_code_ = true; }
 
   void add(const v1::PlanStepSpec& step);
+  /// The earlier form of step i stays in memory.
+  void replace(std::size_t i, const v1::PlanStepSpec& step);
   [[nodiscard]] std::size_t size() const { return steps_.size(); }
   /// As they go into a message, without the bytes around each.
   [[nodiscard]] std::size_t step_bytes(std::size_t i) const { return steps_[i].size(); }

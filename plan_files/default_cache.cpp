@@ -1,7 +1,5 @@
 #include "plan_files/default_cache.hpp"
 
-#include <utility>
-
 #include "core/scope/step_references.hpp"
 
 namespace hive::plan_files {
@@ -28,16 +26,12 @@ void uncache_side_effects(std::set<std::string> names, packed_plan& plan) {
     if (!step.task().outputs().empty()) names.erase(step.name());
     erase_read_by(step, names);
   }
-  if (names.empty()) return;
-  packed_plan changed{plan.head()};
-  changed.warnings() = plan.warnings();
-  if (plan.has_unchecked_shell_code()) changed.note_unchecked_shell_code();
-  for (std::size_t i = 0; i < plan.size(); ++i) {
+  for (std::size_t i = 0; i < plan.size() && !names.empty(); ++i) {
+    if (names.erase(std::string{plan.name(i)}) == 0) continue;
     v1::PlanStepSpec step = plan.step(i);
-    if (names.contains(step.name())) step.mutable_task()->clear_cache();
-    changed.add(step);
+    step.mutable_task()->clear_cache();
+    plan.replace(i, step);
   }
-  plan = std::move(changed);
 }
 
 }  // namespace hive::plan_files
