@@ -6,6 +6,8 @@ from typing import Any
 import pytest
 from file_rig import Rig
 
+from hive_orchestration import Context, Worker
+
 Step = dict[str, Any]
 OUT = {"out": "out"}
 
@@ -137,6 +139,20 @@ def test_a_column_counts_only_where_it_can_be_read(rig: Rig) -> None:
     assert run({"id": "b"}, {"id": "a"}) == ["records"]
     assert run({"id": "b"}, {"id": "a", "note": "new"}) == ["records", "row"]
     assert run({"id": "c"}, {"id": "b"}, {"id": "a"}) == ["column", "inner", "join", "records", "row"]
+
+
+def test_the_whole_row_counts_for_a_function(bare_rig: Rig) -> None:
+    worker, notes = Worker(url=bare_rig.nodes[0].url), []
+
+    @worker.task
+    def read(ctx: Context, name: str) -> None:
+        notes.append(f"{name} {ctx.item['note']}")
+
+    each = {"name": "each", "type": "read", "payload": {"name": "${{ item.id }}"}, "cache": True}
+    with worker:
+        for note in ("old", "old", "new"):
+            run_steps(bare_rig, {**each, "foreach": [{"id": "a", "note": note}]})
+    assert notes == ["a old", "a new"]
 
 
 def test_the_queue_counts_and_no_key_equals_a_released_one(rig: Rig) -> None:

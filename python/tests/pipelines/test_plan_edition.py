@@ -42,7 +42,7 @@ def failures(rig, text, *arguments):
 
 def refusal(rig, text):
     ended = rig.try_submit(text, "--dry-run")
-    return ended.stderr if ended.returncode else ""
+    return f"exit status {ended.returncode}: {ended.stderr}" if ended.returncode else ""
 
 
 def post(rig, route, body):
@@ -69,6 +69,27 @@ def test_a_file_cannot_name_another_edition_or_turn_strict_off(shared):
 def test_a_flag_needs_the_one_before_it(shared, missing):
     document = {**FLAGS, missing: False, "steps": [{"name": "a"}]}
     assert f"needs {missing}" in post(shared, "plans", {"document": document})["detail"]
+
+
+@pytest.mark.parametrize(
+    ("head", "count", "cause"),
+    [
+        ({"is_strict": True}, 16, "a strict plan adds 'background_wait'"),
+        (FLAGS, 15, "the edition adds 'guarded_steps'"),
+        (
+            {"parameters": [{"name": "data", "type": "string", "external": "metadata"}]},
+            16,
+            "a plan with external inputs adds 'external_inputs'",
+        ),
+    ],
+)
+def test_a_command_must_leave_room_for_the_features_that_its_plan_adds(shared, head, count, cause):
+    def submit(features):
+        task = {"type": "process", "payload": {"argv": ["true"]}, "worker_features": [f"f{i}" for i in range(features)]}
+        return post(shared, "plans", {"document": {**head, "steps": [{"name": "a", "task": task}]}})
+
+    assert f"at most 15 entries, because {cause}" in submit(count)["detail"]
+    shared.ctl("plan", "cancel", submit(count - 1)["plan_id"])
 
 
 def test_an_unset_variable_is_an_error_in_all_shell_code(shared):

@@ -160,6 +160,12 @@ def test_sheets_are_read_as_other_programs_write_them(shared, writer, plan):
     assert warning in notices if warning else "warning" not in notices
 
 
+def test_a_warning_names_only_the_first_short_rows(shared):
+    found, notices = records_and_notices(shared, "id,x\n" + "A\n" * 12, IDS)
+    assert found == [{"id": "A", "x": ""}] * 12
+    assert "lines 2, 3, 4, 5, 6, 7, 8, 9, 10, 11 and 2 more: fewer cells" in notices
+
+
 def test_rows_that_may_have_shifted_are_refused(shared):
     for sheet, message in {
         "id,x\nA 1\n": "line 2: has 1 cell",

@@ -1,6 +1,7 @@
 """A sub-plan for each sample: groups of rows, the names of files, and samples that fail."""
 
 import json
+import os
 from pathlib import Path
 from typing import Any
 
@@ -113,6 +114,37 @@ def test_the_other_samples_finish_before_the_plan_fails(rig: Rig, policy: str, r
     assert rig.runs() == ["w.bam", "y.bam"]
     assert (rig.folder / "results/all").read_text() == "wxyz"
     assert results(rig)[:2] == ["all", "bam/w/w.bam"]
+
+
+def test_no_sample_waits_for_a_slower_one(rig: Rig) -> None:
+    text = SAMPLES.replace("max_parallel: 1", "").replace(
+        "run: cat ${{ params.reads }}", "run: test ${{ params.id }} != w || cat $RUNS-gate; cat ${{ params.reads }}"
+    )
+    write_samples(rig, bad="")
+    gate, runs = rig.folder / "runs-gate", rig.write("runs", "")
+    os.mkfifo(gate)
+    plan = rig.submit(text, "-p", "rows=@sheet.csv")
+    eventually(lambda: len(runs.read_text().split()) == 3, "three samples have reached their last step")
+    assert rig.runs() == ["x.bam", "y.bam", "z.bam"]
+    gate.write_text("")
+    assert (rig.wait(plan)["join"]["state"], rig.runs()) == ("completed", ["w.bam"])
+
+
+def test_only_the_first_failed_samples_are_named(bare_rig: Rig) -> None:
+    text = """
+        edition: 2027
+        steps:
+          - name: sample
+            array: 10-30
+            name_by: s${{ item }}
+            max_failures: ALLOWED
+            plan: {steps: [{name: a, end_plan: failed}]}
+    """
+    failed = bare_rig.try_submit(text.replace("max_failures: ALLOWED", ""), "--wait")
+    assert f"21 failed ({', '.join(f's{n}' for n in range(10, 20))}, ...)" in failed.stdout
+    tolerated = bare_rig.try_submit(text.replace("ALLOWED", "21"), "--wait")
+    assert (tolerated.returncode, tolerated.stderr.count("a result is missing")) == (0, 20)
+    assert "21 items failed in all" in tolerated.stderr
 
 
 def test_a_sample_that_times_out_stops_no_other(rig: Rig) -> None:

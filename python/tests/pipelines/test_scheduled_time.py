@@ -1,5 +1,7 @@
 """Sub-plans and reruns get the name and the time of their schedule, but are not its runs."""
 
+import json
+
 import pytest
 
 from hive_orchestration import Context, Worker, workflow
@@ -95,3 +97,10 @@ def test_a_backfill_prints_its_times_and_warns_of_dates_that_are_not_local(bare_
     assert ended.stderr == f"{ended.stdout.strip()} runs for 2024-07-13T00:00:00+08:00\n"
     ended = rig.try_ctl("schedule", "backfill", "utc", *dates)
     assert ended.stderr == f"{ended.stdout.strip()} runs for 2024-07-13T00:00:00Z\n"
+
+
+def test_a_backfill_warns_of_a_date_that_is_the_day_before_in_the_schedules_zone(bare_rig):
+    bare_rig.ctl("schedule", "create", "west", "--cron", "@daily", "--time-zone", "America/New_York", "--", "true")
+    ended = bare_rig.try_ctl("-o", "json", "schedule", "backfill", "west", "--from", "2024-07-13", "--to", "2024-07-14")
+    assert len(json.loads(ended.stdout)["task_ids"]) == 1
+    assert "--from 2024-07-13 is in UTC, which is 2024-07-12T20:00:00-04:00" in ended.stderr
