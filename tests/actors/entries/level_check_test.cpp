@@ -33,7 +33,7 @@ TEST_CASE("below rules level 20 a worker registers without the modules of its ty
   CHECK(command.register_worker().spec().type_modules().empty());
 }
 
-TEST_CASE("below rules level 22 a retention by outcome and the newer bulk filters are refused by name") {
+TEST_CASE("below rules level 22 the newer fields of tasks, bulk filters and plans are refused by name") {
   const auto [text, field] = GENERATE(table<std::string, std::string>({
       {"create_task { spec { retention { failed_ms: 1000 } } }", "retention"},
       {"set_queue { queue { retention { failed_ms: 1000 } } }", "retention"},
@@ -44,6 +44,12 @@ TEST_CASE("below rules level 22 a retention by outcome and the newer bulk filter
       {"start_bulk_change { change { filter { ran_on_version: 'v1' } } }", "ran_on_version"},
       {"start_bulk_change { change { filter { min_failures: 1 } } }", "min_failures"},
       {"start_bulk_change { change { filter { with_retried: true } } }", "with_retried"},
+      {"create_plan { begin { document { has_guarded_steps: true } } }", "has_guarded_steps"},
+      {"create_plan { begin { documents { plans { head { has_hermetic_cache: true } } } } }", "has_hermetic_cache"},
+      {"begin_plan { documents { head { parameters { external: FINGERPRINT_METADATA } } } }", "external"},
+      {"append_steps { steps { task { input_files { external: '/data' } } } }", "external"},
+      {"append_steps { steps { task { input_files { keeps_name: true } } } }", "keeps_name"},
+      {"create_task { spec { fan_out { group_by: 'id' } } }", "group_by"},
   }));
   v1::Command command;
   REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &command));
