@@ -36,6 +36,7 @@ v1::TaskStatus new_item(context& on, std::uint64_t array, const v1::TaskStatus& 
   status.set_has_rules(has_rules);
   status.set_has_limits(head.has_limits());
   if (head.has_lineage()) status.mutable_lineage()->set_is_hermetic(head.lineage().is_hermetic());
+  if (head.lineage().has_inputs()) status.mutable_lineage()->mutable_inputs();
   status.set_created_unix_ms(on.now);
   status.set_queued_unix_ms(head.started_unix_ms());
   status.set_created_seq(on.state.meta.next_event);

@@ -78,8 +78,7 @@ bool may_free(const context& on, const std::vector<std::string>& rows, std::uint
 }  // namespace
 
 std::string reported_changed_input(const context& on, task_id id, const v1::TaskStatus& status) {
-  const auto plan = views::read_plan_status(on.tables, status.plan_id());
-  const auto left = plan && plan->has_fingerprints() ? load_result(on, id) : std::nullopt;
+  const auto left = status.lineage().has_inputs() ? load_result(on, id) : std::nullopt;
   if (!left || left->content_type() != "application/vnd.hive.process-result+json") return {};
   const expr::value report = expr::read_json_or_null(left->payload());
   return std::string{

@@ -15,10 +15,9 @@
 #include "core/records/limit_table.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
+#include "core/scope/carried_inputs.hpp"
 #include "core/scope/earlier_items.hpp"
 #include "core/scope/fingerprints.hpp"
-#include "core/scope/item_lister.hpp"
-#include "core/scope/item_names.hpp"
 #include "core/scope/needed_runs.hpp"
 #include "core/scope/step_references.hpp"
 #include "core/state/plan_record.hpp"
@@ -158,28 +157,6 @@ void add_needs_texts(std::string_view name, std::string_view digest, key_texts& 
   if (!files_half(digest).empty()) to.files.append(name).append(files_half(digest));
 }
 
-/// For an item that is a file of an earlier step: the work of that step, or of its item that has made the file. The
-/// file may only name an external input, and so stay the same when that input changes.
-std::string work_behind_file(const table_reader& tables, const v1::Array& row, const v1::TaskStatus& head,
-                             const expr::value& item) {
-  if (known_inputs{tables, head.plan_id()}.empty() || trees_named_in(expr::write_json(item)).empty()) return {};
-  const auto spec = views::read_spec_without_payload(tables, row.task_id());
-  const auto lister = spec ? find_item_lister(spec->fan_out()) : std::nullopt;
-  if (!lister || lister->field != "files") return {};
-  const auto index = tables.get(table::plan_step_name, step_name_key(plan_id{head.plan_id()}, lister->step));
-  auto maker =
-      index ? views::read_status(tables, row.task_id() - head.step_index() + read_u32(*index, 0)) : std::nullopt;
-  if (const std::uint64_t array = maker ? maker->array_id() : 0; array != 0) {
-    const v1::Array source = read_array(tables, array);
-    const std::string path = expr::to_text(item.member("path"));
-    const std::string label = path.substr(0, path.find('/'));
-    const auto at = source.has_names() ? name_reader{tables, array}.find(label, source.count())
-                                       : parse_number<std::uint32_t>(label);
-    if (at && *at < source.next()) maker = views::read_status(tables, array + *at);
-  }
-  return maker ? work_done_by(maker->lineage()) : std::string{};
-}
-
 void add_item_texts(const table_reader& tables, task_id id, const v1::TaskStatus& status, const v1::TaskSpec& filled,
                     key_texts& to) {
   const v1::Array row = read_array(tables, status.array_id());
@@ -195,7 +172,6 @@ void add_item_texts(const table_reader& tables, task_id id, const v1::TaskStatus
   const bool is_withheld =
       may_withhold && inserts_item(views::read_shared_spec(tables, status.array_id()).value_or(filled));
   if (!is_withheld) to.item = item_for_key(item, head.lineage(), /*keeps_prefix=*/reads_item || may_withhold);
-  to.external = work_behind_file(tables, row, head, item);
   if (reads_variable(filled, cache_variable::item_index)) to.item_index = std::to_string(index);
   if (reads_variable(filled, cache_variable::item_count)) to.item_count = std::to_string(row.count());
   if (!gets_inputs(status, filled)) return;
@@ -301,8 +277,12 @@ v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::T
   } else if (!is_item(status)) {
     add_needs_texts("needs", status.lineage().needs(), texts);
   }
-  const input_list external = inputs_of_task(tables, filled, texts.item);
-  texts.external += fingerprint_text(external, id.value);
+  input_list external;
+  if (status.lineage().has_inputs()) {
+    external = inputs_of_task(tables, filled, texts.item);
+    texts.external = combine_inputs(
+        {fingerprint_text(external, id.value), received_inputs(tables, id, status, gets_inputs(status, filled))});
+  }
   if (is_confined(status, filled)) texts.needed_runs = needed_runs_of(tables, id, status);
   v1::CacheStatus made = hash_key_texts(texts);
   if (is_confined(status, filled)) withhold_variables(status, filled, texts, made);

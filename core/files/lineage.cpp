@@ -12,7 +12,7 @@
 #include "core/files/cache_key.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
-#include "core/scope/fingerprints.hpp"
+#include "core/scope/carried_inputs.hpp"
 #include "core/scope/item_lister.hpp"
 #include "core/scope/needed_runs.hpp"
 #include "core/scope/step_references.hpp"
@@ -58,10 +58,6 @@ bool reads_whole_need(const table_reader& tables, const v1::TaskSpec& spec, cons
 std::set<std::string> needs_left_out(const table_reader& tables, const v1::TaskSpec& array, const v1::PlanStep& step) {
   std::set<std::string> names{array.fan_out().items_of().begin(), array.fan_out().items_of().end()};
   const auto lister = find_item_lister(array.fan_out());
-  // A listed file may only name an external input, and so stay the same when that input changes. The key of
-  // an item covers the maker of its file, but the keys in a sub-plan do not.
-  if (lister && lister->field == "files" && step.sub_plan() != 0 && !known_inputs{tables, array.plan_id()}.empty())
-    return names;
   if (lister && !reads_whole_need(tables, array, step, lister->step)) names.insert(lister->step);
   return names;
 }
@@ -183,6 +179,12 @@ void record_needs(context& on, const plan_record& plan, v1::TaskStatus& status) 
   if (made.is_hermetic() && (step.is_cached() || step.sub_plan() != 0)) {
     on.work_done += work_a_need * static_cast<std::uint64_t>(step.needs_size());
     note_needed_runs(on.tables, plan.spec, step_task(plan, status.step_index()), made);
+  }
+  if (plan.status.has_fingerprints()) {
+    on.work_done += work_a_need * static_cast<std::uint64_t>(step.needs_size());
+    const v1::TaskSpec spec = require_spec(on, step_task(plan, status.step_index()));
+    *made.mutable_inputs() = status.lineage().inputs();
+    note_received_inputs(on.tables, spec, step, needs_left_out(on.tables, spec, step), *made.mutable_inputs());
   }
   made.set_work(status.lineage().work());
   made.set_run(status.lineage().run());

@@ -10,7 +10,7 @@
 #include "core/files/lineage.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
-#include "core/scope/fingerprints.hpp"
+#include "core/scope/carried_inputs.hpp"
 #include "core/scope/item_names.hpp"
 #include "core/scope/needed_runs.hpp"
 #include "core/state/plan_record.hpp"
@@ -44,7 +44,7 @@ bool add_result(context& on, task_id id, lineage_digest& digest) {
   return has_output;
 }
 
-/// A range of a share's bytes, and so of a sum's. Only hermetic tasks have more than the first.
+/// A range of a share's bytes, and so of a sum's. Only hermetic tasks have a work and a run.
 struct share_section {
   std::size_t offset;
   std::size_t bytes;
@@ -52,6 +52,8 @@ struct share_section {
 constexpr share_section outcome_section{0, 2 * digest_half_bytes};
 constexpr share_section work_section{2 * digest_half_bytes, digest_half_bytes};
 constexpr share_section run_section{3 * digest_half_bytes, digest_half_bytes};
+constexpr share_section carried_section{4 * digest_half_bytes, digest_half_bytes};
+constexpr share_section carried_in_items_section{5 * digest_half_bytes, digest_half_bytes};
 
 /// Empty if no member has that section.
 std::string sum_of_members(const context& on, std::uint64_t array_or_plan, share_section section) {
@@ -99,17 +101,27 @@ bool declares_outputs(const context& on, task_id id, const v1::TaskStatus& statu
   return spec && !spec->outputs().empty();
 }
 
-/// An output may only name an external input, as a list of paths does. It then stays the same when that input changes,
-/// so it cannot stand for the task's work.
-bool may_name_external_inputs(const context& on, const v1::TaskStatus& status) {
-  return !known_inputs{on.tables, status.plan_id()}.empty();
+/// If it is unknown which data a task has read, no other task carries the same.
+void carry_unknown_inputs(task_id id, v1::TaskStatus& status) {
+  status.mutable_lineage()->mutable_inputs()->set_carried(combine_inputs({to_string(id)}));
+}
+
+void compute_carried_inputs(const context& on, task_id id, v1::TaskStatus& status) {
+  if (is_key_unreliable(on, id, status)) return carry_unknown_inputs(id, status);
+  const v1::PlanStep step = require_plan_step(on, plan_id{status.plan_id()}, status.step_index());
+  const v1::InputLineage own = inputs_passed_on(on.tables, id, status, step);
+  const std::uint64_t owner = status.is_array() ? status.array_id() : status.sub_plan().plan_id();
+  v1::InputLineage& all = *status.mutable_lineage()->mutable_inputs();
+  all.set_carried(combine_inputs({own.carried(), sum_of_members(on, owner, carried_section)}));
+  all.set_carried_in_items(
+      combine_inputs({own.carried_in_items(), sum_of_members(on, owner, carried_in_items_section)}));
 }
 
 void compute_outcome(context& on, task_id id, v1::TaskStatus& status) {
   lineage_digest digest;
   digest.add_value(std::to_string(status.state()));
-  const bool has_outputs =
-      (add_result(on, id, digest) || declares_outputs(on, id, status)) && !may_name_external_inputs(on, status);
+  digest.add_digest("external inputs", status.lineage().inputs().carried());
+  const bool has_outputs = add_result(on, id, digest) || declares_outputs(on, id, status);
   if (status.is_array() && status.array_id() != 0) {
     digest.add_value(std::to_string(read_array(on.tables, status.array_id()).count()));
     add_members(on, status.array_id(), digest);
@@ -142,18 +154,28 @@ void compute_work_and_run(const context& on, task_id id, v1::TaskStatus& status)
   status.mutable_lineage()->set_work(work.finish());
 }
 
-/// Appends the task's work and run to its share. A named item adds the same wherever it stands in its array.
-void add_hermetic_sections(const context& on, task_id id, const v1::TaskStatus& status, std::string& share) {
+/// Appends what the task has besides its outcome to its share. A named item adds the same wherever it stands in its
+/// array.
+void add_further_sections(const context& on, task_id id, const v1::TaskStatus& status, std::string& share) {
+  const v1::Lineage& lineage = status.lineage();
+  if (!lineage.is_hermetic() && !lineage.has_inputs()) return;
   std::string place = std::to_string(status.step_index());
   if (is_item(status) && status.reason() != v1::REASON_INTERNAL_ERROR)
     place = item_label(on.tables, status.array_id(), static_cast<std::uint32_t>(id.value - status.array_id()));
-  share.resize(work_section.offset);
-  for (const std::string& value : {work_done_by(status.lineage()), recorded_run(id, status)}) {
+  const auto add = [&](share_section section, const std::string& value) {
+    if (value.empty()) return;
     lineage_digest digest;
     digest.add_value(place);
     digest.add_value(value);
+    share.resize(section.offset);
     share += digest.finish();
+  };
+  if (lineage.is_hermetic()) {
+    add(work_section, work_done_by(lineage));
+    add(run_section, recorded_run(id, status));
   }
+  add(carried_section, lineage.inputs().carried());
+  add(carried_in_items_section, lineage.inputs().carried_in_items());
 }
 
 /// The outcome at its place. A later step also gets each item's value and name.
@@ -166,8 +188,6 @@ std::string share_of(const context& on, task_id id, const v1::TaskStatus& status
   const v1::TaskStatus head = require_step(on, task_id{row.task_id()});
   const expr::value item = item_reader{on.tables, status.array_id(), row}.at(index);
   digest.add_value(item_for_key(item, head.lineage(), /*keeps_prefix=*/true));
-  if (const known_inputs known{on.tables, status.plan_id()}; !known.empty())
-    digest.add_value(fingerprint_text(known.find_in(expr::write_json(item)), id.value));
   if (row.has_names()) digest.add_value(read_item_name(on.tables, status.array_id(), index));
   return digest.finish();
 }
@@ -202,13 +222,15 @@ void record_outcome(context& on, task_id id, v1::TaskStatus& status) {
     lineage_digest unknown;
     unknown.add_value(to_string(id));
     status.mutable_lineage()->set_outcome(unknown.finish());
+    if (status.lineage().has_inputs()) carry_unknown_inputs(id, status);
   } else if (!is_copied) {
+    if (status.lineage().has_inputs()) compute_carried_inputs(on, id, status);
     compute_outcome(on, id, status);
     if (status.lineage().is_hermetic()) compute_work_and_run(on, id, status);
   }
   if (!is_item(status) && !status.lineage().is_in_sub_plan()) return;
   std::string share = share_of(on, id, status);
-  if (status.lineage().is_hermetic()) add_hermetic_sections(on, id, status, share);
+  add_further_sections(on, id, status, share);
   set_share(on, status, std::move(share));
 }
 
@@ -220,8 +242,13 @@ void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::Tas
   }
   status.mutable_lineage()->set_outcome(source.lineage().outcome());
   status.mutable_lineage()->set_has_outputs(source.lineage().has_outputs());
+  const auto plan = views::read_plan_status(on.tables, status.plan_id());
+  const bool has_inputs = plan && plan->has_fingerprints();
+  const bool are_inputs_new = has_inputs && !source.lineage().has_inputs();
+  if (has_inputs) *status.mutable_lineage()->mutable_inputs() = source.lineage().inputs();
+  if (are_inputs_new) carry_unknown_inputs(id, status);
   if (!is_item(status)) return;  // a step ends later, when its plan runs
-  if (source.lineage().share().empty() || source.lineage().is_hermetic() != is_hermetic)
+  if (source.lineage().share().empty() || source.lineage().is_hermetic() != is_hermetic || are_inputs_new)
     return record_outcome(on, id, status);
   set_share(on, status, source.lineage().share());
 }

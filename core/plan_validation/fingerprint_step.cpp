@@ -8,6 +8,7 @@
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/strict_rules.hpp"
+#include "core/plan_validation/template_references.hpp"
 #include "core/validation/spec_rules.hpp"
 
 namespace hive::core {
@@ -55,9 +56,10 @@ void add_written_inputs(const v1::PlanDocuments& documents, const v1::PlannedSte
 }
 
 bool names_external_parameter(const v1::PlanDocument& head, const v1::PlannedStep& planned) {
-  const std::string text = planned.task().SerializeAsString();
-  return std::ranges::any_of(head.parameters(), [&](const v1::PlanParameter& one) {
-    return has_external_values(one) && text.find("params." + one.name()) != std::string::npos;
+  return std::ranges::any_of(template_references(planned.task()), [&head](const std::vector<std::string>& path) {
+    return path[0] == "params" && std::ranges::any_of(head.parameters(), [&path](const v1::PlanParameter& one) {
+             return has_external_values(one) && (path.size() == 1 || path[1] == one.name());
+           });
   });
 }
 

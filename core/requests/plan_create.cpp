@@ -29,6 +29,7 @@
 #include "core/requests/plan_part.hpp"
 #include "core/requests/replaced_plans.hpp"
 #include "core/requests/unique_claims.hpp"
+#include "core/scope/carried_inputs.hpp"
 #include "core/scope/needed_runs.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/within_scope.hpp"
@@ -134,6 +135,8 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
     if (const auto earlier = views::read_plan(on.tables, command.rerun_of_plan_id()))
       plan.spec.set_outer_runs(runs_above(on.tables, *earlier));
   }
+  if (command.rerun_of_plan_id() != 0 && !inputs_above(on.tables, command.rerun_of_plan_id()).empty())
+    plan.status.mutable_fingerprints()->set_has_unchecked_inputs(true);
   if (auto taken = take_scope(on, command, plan.spec); !taken) return taken.failure();
   plan.spec.set_idempotency_key(command.idempotency_key());
   plan.spec.set_content_hash(command.content_hash());

@@ -7,8 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include <google/protobuf/descriptor.h>
-
 #include "base/item_only.hpp"
 #include "base/plan_flags.hpp"
 #include "core/expr/expression.hpp"
@@ -17,6 +15,7 @@
 #include "core/expr/process_template.hpp"
 #include "core/expr/spelling.hpp"
 #include "core/expr/text_template.hpp"
+#include "core/plan_validation/template_references.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -38,23 +37,7 @@ class named_values {
     if (!expr::may_have_templates(json)) return;
     if (const auto references = expr::check_json_template(json)) add(*references);
   }
-  /// Searches all fields, so that none that can hold a template is missed. Fields of bytes hold JSON.
-  void add_fields(const google::protobuf::Message& message) {  // NOLINT(misc-no-recursion): no step contains a step
-    using google::protobuf::FieldDescriptor;
-    const auto& read = *message.GetReflection();
-    std::vector<const FieldDescriptor*> fields;
-    read.ListFields(message, &fields);
-    for (const FieldDescriptor* field : fields) {
-      const bool is_list = field->is_repeated();
-      for (int i = 0; i < (is_list ? read.FieldSize(message, field) : 1); ++i) {
-        if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE)
-          add_fields(is_list ? read.GetRepeatedMessage(message, field, i) : read.GetMessage(message, field));
-        if (field->cpp_type() != FieldDescriptor::CPPTYPE_STRING) continue;
-        const std::string text = is_list ? read.GetRepeatedString(message, field, i) : read.GetString(message, field);
-        field->type() == FieldDescriptor::TYPE_BYTES ? add_json(text) : add_text(text);
-      }
-    }
-  }
+  void add_fields(const google::protobuf::Message& message) { add(template_references(message)); }
 
   /// Describes the first of the `changed` values that is named and begins with `prefix`; empty if there is none.
   [[nodiscard]] std::string find_in(const std::set<std::string>& changed, std::string_view prefix = {}) const {

@@ -65,6 +65,20 @@ bool known_inputs::covers(std::string_view location) const {
   return std::ranges::any_of(find_in(location), [&](const external_input& one) { return one.contains(location); });
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a value is bounded
+std::string known_inputs::find_uncovered(const expr::value& value) const {
+  if (value.is_string())
+    return location_fault(value.as_string()).empty() && !covers(value.as_string()) ? value.as_string() : "";
+  expr::list parts = value.is_list() ? value.as_list() : expr::list{};
+  if (value.is_map()) {
+    for (const auto& member : value.as_map()) parts.push_back(member.second);
+  }
+  for (const expr::value& part : parts) {
+    if (std::string found = find_uncovered(part); !found.empty()) return found;
+  }
+  return {};
+}
+
 input_list known_inputs::find_in(std::string_view text) const {
   input_list found;
   for (const auto& list : lists_) list->find_in(text, found);

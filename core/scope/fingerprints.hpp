@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/external_inputs.hpp"
+#include "core/expr/value.hpp"
 #include "core/tables/table.hpp"
 #include "hive/v1/plan.pb.h"
 
@@ -27,6 +28,8 @@ class known_inputs {
   [[nodiscard]] bool has(const external_input& input) const;
   /// Whether the location is an input, or lies within one.
   [[nodiscard]] bool covers(std::string_view location) const;
+  /// The first absolute path or URL in the value that is not within an input; empty if there is none.
+  [[nodiscard]] std::string find_uncovered(const expr::value& value) const;
   /// The inputs that the text names, sorted.
   [[nodiscard]] input_list find_in(std::string_view text) const;
 

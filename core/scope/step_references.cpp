@@ -8,6 +8,7 @@
 #include "core/expr/expression.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/text_template.hpp"
+#include "core/plan_validation/template_references.hpp"
 #include "core/records/record_reader.hpp"
 
 namespace hive::core {
@@ -78,6 +79,15 @@ std::set<std::string> referenced_steps(const v1::TaskSpec& spec, const v1::PlanS
 std::set<std::string> steps_read_by(const std::string& expression) {
   std::set<std::string> names;
   if (const auto parsed = expr::expression::parse(expression)) add_referenced(parsed->references(), names);
+  return names;
+}
+
+std::set<std::string> steps_read_as_a_whole(v1::TaskSpec written) {
+  written.clear_title();
+  auto references = template_references(written);
+  std::erase_if(references, [](const std::vector<std::string>& path) { return path.size() > 2 && path[2] == "item"; });
+  std::set<std::string> names;
+  add_referenced(references, names);
   return names;
 }
 

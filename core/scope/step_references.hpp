@@ -24,6 +24,9 @@ std::set<std::string> referenced_steps(const v1::TaskSpec& spec, const v1::PlanS
 /// The steps whose files or values an expression reads. Empty if the text is no expression.
 std::set<std::string> steps_read_by(const std::string& expression);
 
+/// The steps whose files or values the templates of a task read, other than through `steps.NAME.item` or for its title.
+std::set<std::string> steps_read_as_a_whole(v1::TaskSpec written);
+
 /// Whether a template in the payload or files of an array's shared spec reads the item, or the earlier item that it
 /// continues.
 bool inserts_item(const v1::TaskSpec& shared);

@@ -56,28 +56,13 @@ result<void> set_priority(const std::string& text, v1::TaskSpec& spec) {
   return {};
 }
 
-/// The first absolute path or URL in the value that is not within an external input; empty if there is none.
-// NOLINTNEXTLINE(misc-no-recursion): the depth of a value is bounded
-std::string find_uncovered_location(const known_inputs& known, const expr::value& value) {
-  if (value.is_string())
-    return location_fault(value.as_string()).empty() && !known.covers(value.as_string()) ? value.as_string() : "";
-  expr::list parts = value.is_list() ? value.as_list() : expr::list{};
-  if (value.is_map()) {
-    for (const auto& member : value.as_map()) parts.push_back(member.second);
-  }
-  for (const expr::value& part : parts) {
-    if (std::string found = find_uncovered_location(known, part); !found.empty()) return found;
-  }
-  return {};
-}
-
 /// A payload records the inputs whose paths it has edited. Items and results cannot, so no key would cover those
 /// inputs.
 result<void> check_edited_paths(const context& on, const plan_record& plan, const std::string& edited,
                                 const expr::list& values) {
   if (edited.empty() || !plan.status.tracks_lineage()) return {};
   const known_inputs known{on.tables, plan.status};
-  const std::string path = known.find_in(edited).empty() ? "" : find_uncovered_location(known, values);
+  const std::string path = known.find_in(edited).empty() ? "" : known.find_uncovered(values);
   if (path.empty()) return {};
   return error{errc::invalid_argument,
                "edits the path of an external input, and the cache cannot tell which input " + in_quotes(path) +

@@ -55,7 +55,7 @@ v1::TaskAssignment describe(const context& on, task_id id, const v1::TaskStatus&
   if ((is_item(status) || !message.inputs().empty()) && may_have_markers(message.spec()))
     list_markers(written_payload(on, status, message.spec()), message);
   const bool is_command = message.spec().type() == "process";
-  if (status.has_lineage() && (is_command || status.has_cache())) {
+  if (status.lineage().has_inputs() && (is_command || status.has_cache())) {
     const bool gets_item = std::ranges::count(status.cache().withheld_variables(), cache_variable::item) == 0;
     const input_list inputs = inputs_of_task(on.tables, message.spec(), gets_item ? message.item() : "");
     message.mutable_spec()->set_checked_inputs(write_input_list(inputs));

@@ -33,6 +33,8 @@ class Step:
     reads_input: bool = False
     reads_by_template: bool = False
     priority: int = 0
+    comment: str = ""
+    lists_paths: bool = False  # it passes on the paths of external inputs, instead of their content
 
 
 @dataclass
@@ -255,6 +257,11 @@ class SheetPipeline(Pipeline):
         self.data = {}  # by item, once it has been edited
         if not self._lists():
             next(step for step in self.steps if step.kind == "folder").kind = "list"
+        for step in self._with_outputs():
+            step.lists_paths = is_external and self.random.choice([False, True])
+
+    def _with_outputs(self):
+        return [step for step in self.steps if step.kind in ("file", *ARRAYS)]
 
     def _lists(self):
         return [step for step in self.steps if step.kind == "list"]
@@ -276,17 +283,32 @@ class SheetPipeline(Pipeline):
 
     def _written(self, step, shared):
         written = super()._written(step, shared)
-        return {**written, "run": written["run"].replace(template("item"), template("item.id"))}
+        return {**written, "run": written["run"].replace(template("item"), template("item.id")) + step.comment}
 
     def _inputs(self, step, shared):
         files, lines = super()._inputs(step, shared)
-        return files, [*lines, "cat " + template("item.data")] if step.kind == "list" else lines
+        if step.kind == "list":
+            lines.append(("echo @" if step.lists_paths else "cat ") + template("item.data"))
+        if step.lists_paths and step.reads_input:
+            lines[lines.index("cat input")] = "echo @$(readlink input)"
+        earlier = [need for need in map(self.named, step.needs) if need in self._with_outputs()]
+        paths = [need.tag + ("/*/out" if need.kind in ARRAYS else "") for need in earlier]
+        for path in [*paths, "item"] if step.source else paths:
+            lines.append(f"sed -n /^@/p {path}" if step.lists_paths else f"sed -n s/^@//p {path} | xargs cat /dev/null")
+        return files, lines
 
     def may_run(self, edit, *, is_cached):
-        """Once any external input has changed, a rerun reuses no step that gets one."""
+        if is_cached and edit.name == "comment":  # its outputs stay the same
+            return {step.tag for step in edit.steps}
+        # Once any external input has changed, a rerun reuses no step that gets one.
         if self.is_external and not is_cached and edit.name in ("data", "input"):
             edit = Edit(edit.name, [step for step in self.steps if step.reads_input or step.kind == "list"])
         return super().may_run(edit, is_cached=is_cached)
+
+    def _edit_comment(self):
+        step = self.random.choice(self._with_outputs()[:-1])
+        step.comment = f" # {self.word()}"
+        return Edit("comment", [step])
 
     def _edit_data(self):
         item = self.random.choice(self.items["list"])

@@ -349,6 +349,7 @@ def test_the_check_runs_where_the_first_reader_does(bare_rig):
     rig = bare_rig
     rig.write("data", "1")
     text = READ.replace("cache: true", """cache: true, requires: [disk], queue: "${{ 'la' + 'b' }}" """)
+    text = text.replace("params.data", 'params["data"]').replace(ONE, ONE + "- {name: a, run: echo params.data}\n")
     plan = rig.submit(text)
     assert "Waiting for the step 'hive.inputs'" in rig.explain(plan, "read")
     assert "does not check the plan's external inputs" in rig.try_submit(text, "--dry-run").stderr
@@ -356,7 +357,7 @@ def test_the_check_runs_where_the_first_reader_does(bare_rig):
     assert (spec["queue"], spec["required_capabilities"]) == ("lab", ["disk"])
     rig.check_tables()
     rig.ctl("plan", "pause", plan)
-    rig.start_worker("--queue", "lab", "--capability", "disk")
+    rig.start_worker("--queue", "lab", "--queue", "default", "--capability", "disk")
     rig.ctl("plan", "resume", plan)
     eventually(lambda: rig.state(plan) == "completed", "the plan has completed")
 
@@ -388,7 +389,6 @@ def test_a_path_as_text_gets_a_warning(rig):
     assert f"does not notice changes to {rig.folder}/data_2;" in log.stdout + log.stderr
 
 
-@pytest.mark.long
 def test_mistakes_are_named(rig):
     rig.write("data", "1")
     for text, message in {

@@ -1,0 +1,177 @@
+#include "core/scope/carried_inputs.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+
+#include "base/cache_variables.hpp"
+#include "base/file_tree.hpp"
+#include "base/text.hpp"
+#include "core/expr/json.hpp"
+#include "core/records/argument_rows.hpp"
+#include "core/records/lineage_digest.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/scope/array_rows.hpp"
+#include "core/scope/earlier_items.hpp"
+#include "core/scope/fingerprints.hpp"
+#include "core/scope/item_lister.hpp"
+#include "core/scope/item_names.hpp"
+#include "core/scope/step_references.hpp"
+
+namespace hive::core {
+namespace {
+
+v1::InputLineage input_lineage_of(const table_reader& tables, std::uint64_t task) {
+  return views::read_status(tables, task).value_or(v1::TaskStatus{}).lineage().inputs();
+}
+
+/// 0 if the plan has no such step.
+std::uint64_t task_of_named_step(const table_reader& tables, std::uint64_t plan, std::uint64_t first_step,
+                                 const std::string& name) {
+  const auto index = tables.get(table::plan_step_name, key{}.u64(plan).bytes(name));
+  return index ? first_step + read_u32(*index, 0) : 0;
+}
+
+/// The item of the array `source` that has made `item`, which is at `index` of the array `row`.
+std::optional<std::uint32_t> find_making_item(const table_reader& tables, std::uint64_t source, bool lists_files,
+                                              const v1::Array& row, std::uint32_t index, const expr::value& item) {
+  const v1::Array made = read_array(tables, source);
+  std::optional<std::uint32_t> at;
+  if (lists_files) {
+    const std::string path = expr::to_text(item.member("path"));
+    const std::string label = path.substr(0, path.find('/'));
+    at = made.has_names() ? name_reader{tables, source}.find(label, made.count()) : parse_number<std::uint32_t>(label);
+  } else if (made.count() == row.count()) {  // an expression may have filtered or sorted the results
+    const expr::value earlier = item_reader{tables, source, made}.at(index);
+    if (expr::write_json(earlier) == expr::write_json(item.member("item"))) at = index;
+  }
+  return at && *at < made.next() ? at : std::nullopt;
+}
+
+/// An item shows which inputs it names, unless it holds a file or a path outside the inputs. Then it receives what its
+/// maker carries: the step that lists the items, or the item of that step which has made this one.
+std::string inputs_of_maker(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                            const v1::TaskStatus& head, const v1::Array& row) {
+  if (head.lineage().needs() == head.lineage().item_needs()) return {};  // no need is left out
+  const auto spec = views::read_spec_without_payload(tables, row.task_id());
+  const auto lister = spec ? find_item_lister(spec->fan_out()) : std::nullopt;
+  if (!lister) return {};
+  const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
+  const expr::value item = item_reader{tables, status.array_id(), row}.at(index);
+  const std::uint64_t inner = status.sub_plan().plan_id();  // may have declared the item's paths itself
+  const known_inputs known{tables, inner != 0 ? inner : status.plan_id()};
+  if (trees_named_in(expr::write_json(item)).empty() && known.find_uncovered(item).empty()) return {};
+  std::uint64_t maker = task_of_named_step(tables, head.plan_id(), row.task_id() - head.step_index(), lister->step);
+  if (const auto step = views::read_status(tables, maker); step && step->array_id() != 0) {
+    if (const auto at = find_making_item(tables, step->array_id(), lister->field == "files", row, index, item))
+      maker = step->array_id() + *at;
+  }
+  return input_lineage_of(tables, maker).carried();
+}
+
+/// The fingerprints of the inputs that a step or item has got. A sub-plan's arguments also have its defaults, and
+/// inputs that only the sub-plan knows.
+std::string own_fingerprints(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                             std::string_view item) {
+  auto spec = views::read_spec(tables, id.value);
+  if (!spec && views::is_item(status)) spec = views::read_shared_spec(tables, status.array_id());
+  std::string text = spec ? fingerprint_text(inputs_of_task(tables, *spec, item), id.value) : std::string{};
+  const std::uint64_t inner = status.sub_plan().plan_id();
+  if (const auto plan = views::read_plan(tables, inner))
+    text += fingerprint_text(known_inputs{tables, inner}.find_in(whole_arguments(tables, inner, *plan)), id.value);
+  return text;
+}
+
+}  // namespace
+
+std::string combine_inputs(const std::set<std::string>& parts) {
+  lineage_digest digest;
+  for (const std::string& part : parts) {
+    if (!part.empty()) digest.add_value(part);
+  }
+  return digest.finish();
+}
+
+std::string inputs_above(const table_reader& tables, std::uint64_t plan) {
+  const auto status = views::read_plan_status(tables, plan);
+  if (!status || !status->has_fingerprints()) return {};
+  if (status->fingerprints().has_unchecked_inputs()) return "plan " + std::to_string(plan);
+  const std::uint64_t id = views::read_plan(tables, plan).value_or(v1::PlanSpec{}).parent_step_id();
+  const auto caller = views::read_status(tables, id);
+  if (!caller) return {};
+  const v1::TaskSpec spec = views::read_spec_without_payload(tables, id).value_or(v1::TaskSpec{});
+  return combine_inputs({received_inputs(tables, task_id{id}, *caller, /*gets_results=*/false),
+                         fingerprint_text(read_input_list(spec.checked_inputs()), id)});
+}
+
+void note_received_inputs(const table_reader& tables, const v1::TaskSpec& spec, const v1::PlanStep& step,
+                          const std::set<std::string>& left_out, v1::InputLineage& to) {
+  const std::uint64_t plan = spec.plan_id();
+  const std::uint64_t first_step = views::read_plan(tables, plan).value_or(v1::PlanSpec{}).first_step_task_id();
+  const auto lister = find_item_lister(spec.fan_out());
+  v1::TaskSpec written = spec;
+  if (step.has_made_from()) written.set_payload(step.made_from().payload());
+  std::set<std::string> carried{inputs_above(tables, plan)};
+  std::set<std::string> in_items;
+  for (const std::uint32_t index : step.needs()) {
+    const std::string name = views::read_step(tables, plan, index).value_or(v1::PlanStep{}).name();
+    if (!left_out.contains(name)) {
+      const v1::InputLineage need = input_lineage_of(tables, first_step + index);
+      carried.insert(need.carried());
+      in_items.insert(need.carried_in_items());
+    } else if (lister && lister->step == name) {
+      written.mutable_fan_out()->clear_items();
+    }
+  }
+  for (const std::string& name : steps_read_as_a_whole(written))
+    carried.insert(input_lineage_of(tables, task_of_named_step(tables, plan, first_step, name)).carried());
+  to.set_received(combine_inputs(carried));
+  to.set_received_in_items(combine_inputs(in_items));
+}
+
+std::string received_inputs(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool gets_results) {
+  v1::InputLineage of_step = status.lineage().inputs();
+  std::set<std::string> parts;
+  if (views::is_item(status)) {
+    const v1::Array row = read_array(tables, status.array_id());
+    const v1::TaskStatus head = views::read_status(tables, row.task_id()).value_or(v1::TaskStatus{});
+    of_step = head.lineage().inputs();
+    parts.insert(inputs_of_maker(tables, id, status, head, row));
+    for (const std::string& name : row.items_of()) {
+      if (const auto earlier = read_earlier_task(tables, id, status, name))
+        parts.insert(earlier->status.lineage().inputs().carried());
+    }
+  }
+  parts.insert(of_step.received());
+  if (gets_results) parts.insert(of_step.received_in_items());
+  return combine_inputs(parts);
+}
+
+v1::InputLineage inputs_passed_on(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                                  const v1::PlanStep& step) {
+  const bool was_passed_over = status.state() == v1::TASK_STATE_SKIPPED && status.attempt() == 0;
+  const bool has_own_inputs = !was_passed_over && !status.is_array();
+  const auto gets = [&](std::string_view variable) {
+    return has_own_inputs && step.sub_plan() == 0 && !step.needs_no_worker() &&
+           std::ranges::count(status.cache().withheld_variables(), variable) == 0;
+  };
+  std::string item;
+  std::set<std::string> in_items;
+  if (views::is_item(status)) {
+    const v1::Array row = read_array(tables, status.array_id());
+    const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
+    item = expr::write_json(item_reader{tables, status.array_id(), row}.at(index));
+    in_items.insert(fingerprint_text(known_inputs{tables, status.plan_id()}.find_in(item), id.value));
+  } else if (status.is_array()) {  // its needs include those that have supplied the items
+    for (const std::uint32_t need : step.needs())
+      in_items.insert(input_lineage_of(tables, id.value - status.step_index() + need).carried());
+  }
+  std::set<std::string> carried{received_inputs(tables, id, status, gets(cache_variable::inputs_dir))};
+  if (has_own_inputs) carried.insert(own_fingerprints(tables, id, status, gets(cache_variable::item) ? item : ""));
+  v1::InputLineage made;
+  made.set_carried(combine_inputs(carried));
+  made.set_carried_in_items(combine_inputs(in_items));
+  return made;
+}
+
+}  // namespace hive::core
