@@ -365,6 +365,17 @@ def test_a_module_name_alone_does_not_let_a_worker_pause_a_schedule(client, logg
     assert not client.get_schedule("clean").is_paused
 
 
+def test_the_periodic_function_of_an_app_needs_a_worker_with_an_app_name(client):
+    app = Hive("bank", edition=2027)
+    periodic, other = app.task("audit", cron=OLD)(lambda: None), app.task("other")(lambda: None)
+    with pytest.raises(InvalidArgumentError, match=r'bank.audit is periodic.*Worker\(app="bank"\)'):
+        run_once(Worker(tasks=[periodic]))
+    run_once(Worker(tasks=[periodic], app="bank", grace=SECONDS))
+    run_once(Worker(tasks=[other, declare(cron=OLD)], grace=SECONDS))
+    run_once(Worker(tasks=[other], app="bank", grace=SECONDS))
+    assert {one.name: one.is_paused for one in client.list_schedules()} == {"bank.audit": True, "clean": False}
+
+
 def test_applications_do_not_replace_each_others_schedules(client, logged):
     shop, mail = declare(cron=OLD, queue="shop"), declare(cron=NEW, queue="mail")
     with Worker(tasks=[shop], grace=SECONDS) as first:

@@ -234,3 +234,23 @@ def test_a_schedule_is_paused_when_its_app_leaves_the_installed_ones(project, hi
     await_pause(True)
     project.append("settings.py", "INSTALLED_APPS.append('reminders')")
     await_pause(False)
+
+
+@pytest.mark.long
+def test_with_the_edition_a_periodic_function_needs_an_app_which_pauses_it_once_deleted(project, hive_server):
+    module = project.folder / "shop/tasks.py"
+    original = module.read_text()
+
+    def deploy(code, *, is_paused=False, cron="0 3 29 2 *"):
+        module.write_text(original + code.replace("CRON", repr(cron)))
+        expected, client = [("remind", [cron], is_paused)], hive_server.client
+        with project.worker():
+            wait_for(lambda: [(one.name, one.cron, one.is_paused) for one in client.list_schedules()] == expected)
+
+    deploy("import hive_orchestration\n@hive_orchestration.task(cron=CRON)\ndef remind(): ...", cron="0 4 29 2 *")
+    project.append("settings.py", "TASKS['default']['OPTIONS'] = {'edition': 2027}")
+    with project.worker() as refused:
+        assert refused.wait(SECONDS) == 2
+    assert "@app.task(..., prefix=False)" in project.log()
+    deploy(SMALL_APP + "@app.task(cron=CRON, prefix=False)\ndef remind(): ...")
+    deploy(SMALL_APP, is_paused=True)

@@ -14,6 +14,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from ...authoring.edition import EDITION
 from ...authoring.schedule_options import ScheduleOptions
 from ...authoring.tasks import TaskFunction
 from ...client.schedule_calls import schedule_spec, scheduled_task
@@ -109,6 +110,8 @@ def declarations_of(functions: Collection[Function], app: str, project: str = ""
     """Raises InvalidArgumentError, which names the function, for a schedule that could never be stored or run."""
     found: dict[str, Declaration] = {}
     has_edition = any(function.durable.has_edition for function in functions)
+    if not app:
+        _refuse_unnamed_schedules(functions)
     for function in functions:
         if function.schedule is None:
             continue
@@ -163,6 +166,23 @@ def workers_by_digest(workers: Iterable[WorkerInfo]) -> dict[str, str]:
         if key.startswith(_LABEL)
         for digest in value.split()
     }
+
+
+def _refuse_unnamed_schedules(functions: Collection[Function]) -> None:
+    """The edition pauses the schedule of a deleted function, and only an app's name tells whose schedule that is."""
+    # Django's settings choose the edition for a whole project. An app chooses it only for its own functions.
+    is_project_wide = any(one.durable.has_edition and one._app is None for one in functions)
+    for function in functions:
+        if function.schedule is None or not (function._app or is_project_wide):
+            continue
+        raise InvalidArgumentError(
+            f"{function.task_type} is periodic, so its worker needs an app's name to recognize the schedule",
+            field="app",
+            next_step=f'run the app itself, or write Worker(app="{function._app.name}")'
+            if function._app
+            else f'write app = Hive("NAME", edition={EDITION}), and replace @task(...) with'
+            " @app.task(..., prefix=False), which keeps the function's type and schedule",
+        )
 
 
 def _declaration_of(function: Function, options: ScheduleOptions, app: str) -> Declaration:
