@@ -1,4 +1,5 @@
-// The fields that an app sends with its tasks hold on a new leader.
+// The fields that an app sends with its tasks and plans hold on a new leader.
+import { once } from "node:events";
 import { expect } from "vitest";
 import { longTest } from "./run_length.js";
 import { launch, newApp, ownCluster, pathOf } from "./scene.js";
@@ -35,4 +36,28 @@ longTest("hashed keys, their lookup, a hook's labels and the retention outlast a
   expect(await first.result()).toBe(path.length);
   expect((await failing.get()).spec.retention).toMatchObject({ completed_ms: 1000, failed_ms: 30 * 86_400_000 });
   expect((await submit()).id).not.toBe(first.id);
+});
+
+longTest("a cached pipeline finishes on a new leader, and its results from both leaders are reused", async () => {
+  const { leader, url } = await ownCluster();
+  const start = (...args: string[]) => launch(url.join(), process.execPath, [pathOf("programs/scaling.js"), ...args]);
+  const resultOf = async ({ child, lines }: ReturnType<typeof start>) => {
+    expect(await once(child, "close")).toEqual([0, null]);
+    return lines;
+  };
+  const worker = start("10");
+  const first = resultOf(start("10", "1", "2", "3"));
+  await expect.poll(() => worker.lines).toEqual(["scale 1", "scale 2"]);
+
+  await leader.kill();
+  worker.child.stdin.write("continue\n");
+  expect(await first).toEqual(["60"]);
+  expect(await resultOf(start("10", "1", "2", "3"))).toEqual(["60"]);
+  expect(await resultOf(start("10", "4", "3", "2", "1"))).toEqual(["100"]);
+  await expect.poll(() => worker.lines).toEqual(["scale 1", "scale 2", "scale 3", "sum", "scale 4", "sum"]);
+
+  worker.child.kill("SIGTERM");
+  await once(worker.child, "close");
+  start("7");
+  expect(await resultOf(start("7", "1", "3"))).toEqual(["28"]);
 });
