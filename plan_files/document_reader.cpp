@@ -39,6 +39,12 @@ void check_edition(const field& where) {
     refuse(where, "must be 2027, not " + kind_of(where.node) + "; a later edition needs a newer release of hive");
 }
 
+bool has_unchecked_pipe(const v1::TaskSpec& task) {
+  const std::string& payload = task.payload();
+  return task.type() == process_type && payload.find('|') != std::string::npos &&
+         payload.find("pipefail") == std::string::npos && expr::outline_shell_code(payload).has_pipe;
+}
+
 /// The keys of a parameter whose fields have other names.
 const key_names parameter_field_names = {
     {".default_value", {"default"}}, {".allowed_values", {"enum"}}, {".minimum", {"min"}},    {".maximum", {"max"}},
@@ -67,6 +73,7 @@ class plan_reader {
       refused_.reset();
       calls_.clear();
       lax_sub_plan_.reset();
+      unchecked_pipe_.reset();
       in_place_bytes_ = 0;
       walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); });
       read_head(root);
@@ -79,6 +86,7 @@ class plan_reader {
     check_rules();
     check_default_interpreter();
     warn_of_lax_sub_plan();
+    warn_of_unchecked_pipe();
     for (const std::size_t index : calls_) check_call(index);
     if (has_shell_code_ && !states_strictness_) plan_.note_unchecked_shell_code();
     return std::move(plan_);
@@ -261,6 +269,7 @@ class plan_reader {
     if (step.has_sub_plan()) read_sub_plan(map_reader{where, step_keys()}, step);
     has_shell_code_ =
         has_shell_code_ || (step.task().type() == process_type && expr::has_shell_code(step.task().payload()));
+    if (!unchecked_pipe_ && has_unchecked_pipe(step.task())) unchecked_pipe_ = plan_.size();
     has_rules_ = has_rules_ || core::has_rules(step) || step.task().type().empty() || step.task().has_fan_out();
     if (defaults_.has_edition && step.task().has_cache() && !map_reader{where, step_keys()}.find("cache"))
       cached_by_default_.insert(step.name());
@@ -275,6 +284,17 @@ class plan_reader {
         "it";
     if (plan_.head().is_strict())
       refuse_field(core::strict_refusal(problem, "steps[" + std::to_string(index) + "].task.payload"));
+    warn_of_step(index, problem);
+  }
+
+  void warn_of_unchecked_pipe() {
+    if (!unchecked_pipe_ || states_strictness_) return;
+    warn_of_step(*unchecked_pipe_,
+                 "a command that fails before a '|' does not fail the step; add 'edition: 2027' to change that, or "
+                 "'strict: false' to keep it");
+  }
+
+  void warn_of_step(std::size_t index, const std::string& problem) {
     const std::string place =
         depth_ == 0 ? "" : "sub-plan " + (in_place_ ? in_place_->path : std::string{file_name_}) + ": ";
     plan_.warnings().push_back(place + "step " + std::string{plan_.name(index)} + ": " + problem);
@@ -388,6 +408,7 @@ class plan_reader {
   std::optional<std::string> lax_sub_plan_;         // the first step whose plan in place has unchecked shell code
   std::optional<error> refused_;                    // the first step that is
   std::optional<std::size_t> ignores_interpreter_;  // the first step with `run`, if the defaults have an interpreter
+  std::optional<std::size_t> unchecked_pipe_;       // the first step that has a pipe, but does not set pipefail
   std::size_t first_finally_ = SIZE_MAX;
 };
 // NOLINTEND(misc-no-recursion)

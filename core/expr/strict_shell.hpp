@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "base/result.hpp"
+#include "core/expr/shell/shell_outline.hpp"
 
 namespace hive::expr {
 
@@ -20,5 +21,8 @@ std::string with_unset_check(std::string_view payload);
 
 /// Whether the payload of a process has code for a shell.
 bool has_shell_code(std::string_view payload);
+
+/// The outline of that code, if there is any. A template counts as a variable of the shell.
+shell_outline outline_shell_code(std::string_view payload);
 
 }  // namespace hive::expr

@@ -1,11 +1,13 @@
 #include "core/plan_validation/result_warnings.hpp"
 
 #include <cstdint>
+#include <utility>
 
 #include "base/resources.hpp"
 #include "core/expr/process_words.hpp"
 #include "core/plan_validation/code_warnings.hpp"
 #include "core/plan_validation/expression_names.hpp"
+#include "core/plan_validation/sharing_warnings.hpp"
 
 namespace hive::core {
 namespace {
@@ -64,13 +66,19 @@ std::vector<std::string> find_result_warnings(const v1::PlanDocument& head, std:
     for (const std::string& line : find_result_warnings(document)) lines.push_back(prefix + line);
   };
   const expr::type_lookup types = types_of_names(head);
+  bool has_cache = false;
   for (std::size_t i = 0; i < step_count && lines.size() <= result_warnings_max; ++i) {
     const v1::PlanStepSpec& step = step_at(i);
-    for (const auto& found : {find_code_warning(step, head, types), find_outputs_in_cwd(step.task()),
-                              find_memory_without_unit(step.task()), find_unreachable_step(step)}) {
+    has_cache = has_cache || step.task().has_cache();
+    for (const auto& found :
+         {find_code_warning(step, head, types), find_outputs_in_cwd(step.task()), find_memory_without_unit(step.task()),
+          find_unreachable_step(step), find_shared_file(step, head)}) {
       if (found) lines.push_back("step " + step.name() + ": " + found->message);
     }
     if (step.sub_plan().has_document()) add_sub_plan(step.name(), step.sub_plan().document());
+  }
+  if (has_cache && !head.has_hermetic_cache()) {
+    for (std::string& line : find_unkeyed_needs(step_count, step_at)) lines.push_back(std::move(line));
   }
   for (const v1::NamedPlan& named : head.sub_plans()) add_sub_plan(named.name(), named.document());
   if (lines.size() > result_warnings_max) {

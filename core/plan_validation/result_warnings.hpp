@@ -21,7 +21,7 @@ std::optional<error> find_memory_without_unit(const v1::TaskSpec& task);
 /// A step with `when: failed` and no needs.
 std::optional<error> find_unreachable_step(const v1::PlanStepSpec& step);
 
-/// The lines for these and for code_warnings.hpp, in a document and the sub-plans that it contains. At most eleven.
+/// The lines for these, code_warnings.hpp and sharing_warnings.hpp, in a document and its sub-plans. At most eleven.
 std::vector<std::string> find_result_warnings(const v1::PlanDocument& head, std::size_t step_count,
                                               const step_source& step_at);
 std::vector<std::string> find_result_warnings(const v1::PlanDocument& document);

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <utility>
 
+#include "apps/hivectl/files/script_variables.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "plan_files/argo.hpp"
 #include "plan_files/plan_files.hpp"
@@ -45,6 +46,7 @@ result<plan_source> read_plan_source(const std::string& path, const source_optio
               : options.from == "wfformat" ? plan_files::read_wfformat_file(path, {options.time_scale})
                                            : plan_files::read_plan_file(path, files.finder());
   if (!plan) return plan.failure();
+  for (std::string& line : find_unkeyed_variables(*plan, files)) plan->warnings().push_back(std::move(line));
   return plan_source{*std::move(plan), std::move(locks)};
 }
 

@@ -96,7 +96,9 @@ void shell_scanner::commands(bool is_substitution) {
     } else {
       list.current.position = list.position();
       list.current.is_case_subject = list.is_in(opened::case_subject);
+      const std::size_t start = out_.size();
       word(list.current);
+      outline_word(list.current, std::string_view{out_}.substr(start));
       const std::string& text = list.current.word;
       if (is_one_of(peek(), "<>") && std::all_of(text.begin(), text.end(), is_digit)) list.current.is_in_word = false;
       end_word(list);
@@ -113,6 +115,7 @@ void shell_scanner::separator(command_list& list) {
   const bool ends_branch = take(";;&") || take(";;") || take(";&");
   if (ends_branch && list.is_in(opened::case_body)) list.open.back() = opened::pattern_start;
   const char letter = ends_branch || take("||") || take("&&") ? ';' : take();
+  if (letter == '|' && list.position() == operand::none) fill_.outline.has_pipe = true;
   if (letter == '|' && fill_.has_literal_values) take("&");
   if (letter != '\n' && sees("\\\n") && is_one_of(peek(2), ";&")) fill_.is_uncertain = true;
   const bool is_empty = list.current.words.empty() && !list.current.has_prefix;
@@ -161,6 +164,7 @@ void shell_scanner::redirection(command_list& list) {
   } else if (take("<&") || take(">&")) {
     in.redirected = target::descriptor;
   } else {
+    in.overwrites = peek() == '>' && in.redirected == target::none;
     if (!take(">|")) take();
     in.redirected = target::file;
   }
@@ -203,6 +207,15 @@ void shell_scanner::word(command& in) {
   }
   if (in.subscripts > 0) fill_.is_uncertain = true;  // bash reads on to the closing bracket
   restrictions_ = outer;
+}
+
+void shell_scanner::outline_word(const command& in, std::string_view written) {
+  shell_outline& outline = fill_.outline;
+  if (in.is_at_name() && is_among(in.word, {"cd", "pushd"})) outline.changes_folder = true;
+  if (in.redirected != target::file || !in.overwrites || in.position != operand::none) return;
+  const bool is_fixed = written.find_first_of("$`~") == std::string_view::npos;
+  if (is_fixed && !in.word.starts_with('/') && !outline.changes_folder && outline.overwritten_file.empty())
+    outline.overwritten_file = in.word;
 }
 
 void shell_scanner::end_word(command_list& list) {

@@ -11,6 +11,7 @@
 #include "core/expr/shell/command_words.hpp"
 #include "core/expr/shell/evaluated_words.hpp"
 #include "core/expr/shell/shell_context.hpp"
+#include "core/expr/shell/shell_outline.hpp"
 #include "core/expr/shell/shell_script.hpp"
 
 // Private to this folder: the scanner behind fill_shell_script().
@@ -33,6 +34,7 @@ struct shell_fill {
   std::size_t open_documents = 0;   // here-documents around the text that is being read
   bool strips_tabs = false;         // the innermost of them began with <<-
   std::optional<error> failure = {};
+  shell_outline outline = {};
 };
 
 /// Copies a script from left to right, as a shell would read it. At each hole it chooses the form of the value, and
@@ -62,6 +64,7 @@ class shell_scanner {
     bool has_prefix = false;     // assignments or redirections came before the name
     std::size_t subscripts = 0;  // open brackets of NAME[
     target redirected = target::none;
+    bool overwrites = false;            // the last redirection to a file was >, and not >> or <>
     std::optional<code_source> reader;  // of a here-document: known beforehand
     operand position = operand::none;   // of the current word
     std::string defaults;               // of ${NAME:-...} in the current word, after quote removal
@@ -132,6 +135,7 @@ class shell_scanner {
   void redirection(command_list& list);
   void process_substitution(const command& in);
   void word(command& in);
+  void outline_word(const command& in, std::string_view written);
   void end_word(command_list& list);
   static bool follow_keyword(command_list& list, std::string_view keyword);
   void end_command(command_list& list, bool is_piped);

@@ -222,4 +222,12 @@ result<std::string> fill_shell_script(std::string_view script, std::span<shell_v
   return filled;
 }
 
+shell_outline outline_shell_script(std::string_view script) {
+  if (script.find(shell_hole) != std::string_view::npos) return {};
+  budget cost;
+  shell_fill fill{{}, cost};
+  shell_scanner{script, fill}.script();
+  return fill.failure || fill.is_uncertain ? shell_outline{} : fill.outline;
+}
+
 }  // namespace hive::expr

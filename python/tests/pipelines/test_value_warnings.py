@@ -76,3 +76,70 @@ def test_a_sub_plan_that_does_not_inherit_strict(bare_rig: Rig) -> None:
     }
     assert warned_steps(bare_rig, STRICT, "do not inherit 'strict'", **steps) == ["lax"]
     assert warned_steps(bare_rig, "", "inherit", **steps) == []
+
+
+def test_a_pipe_that_hides_a_failure(bare_rig: Rig) -> None:
+    steps = {
+        "or": {"run": "false || echo 'a | b' ${{ true || false }} # c | d"},
+        "pattern": {"script": "case a in a|b) cat <<END\na | b\nEND\nesac"},
+        "checked": {"argv": ["bash", "-o", "pipefail", "-c", "false | true"]},
+        "python": {"argv": ["python3", "-c", "1 | 2"]},
+        "first": {"script": 'echo "$(cat missing | wc -l)"'},
+        "second": {"run": "false | true"},
+    }
+    assert warned_steps(bare_rig, "", "fails before a '|'", **steps) == ["first"]
+    for head in (STRICT, "strict: false", "edition: 2027"):
+        assert warned_steps(bare_rig, head, "fails before a '|'", **steps) == []
+
+
+def test_items_that_write_one_file_in_a_shared_folder(bare_rig: Rig) -> None:
+    write = {**EACH, "run": "echo ${{ item.id }} > tmp"}
+    steps = {
+        "plain": write,
+        "quoted": {**EACH, "script": 'date 2> /dev/null >| "a b"; cd /'},
+        "named": {**EACH, "run": "date > '${{ item.id }}.txt' 2> $HIVE_ITEM_INDEX"},
+        "others": {**EACH, "run": "cat < in >> log 2>&1; echo '> a'; [[ b > a ]]"},
+        "moved": {**EACH, "run": "cd $(mktemp -d); date > tmp"},
+        "cwd": {**write, "cwd": "/data/${{ item.id }}"},
+        "outputs": {**write, "outputs": {"tmp": "tmp"}},
+        "serial": {**write, "max_parallel": 1},
+        "single": {"run": "date > tmp"},
+    }
+    assert warned_steps(bare_rig, STRICT, "share the worker's folder", **steps) == ["plain", "quoted"]
+    assert warned_steps(bare_rig, "edition: 2027", "share the worker's folder", **steps) == []
+
+
+def test_a_cached_command_after_an_uncached_need(bare_rig: Rig) -> None:
+    cached = {"run": "true", "cache": True}
+    steps = {
+        "value": {**cached, "needs": "load", "run": "echo ${{ steps.load.output }}"},
+        "inputs": {**cached, "needs": "load", "run": "ls $HIVE_INPUTS_DIR"},
+        "uncached": {"needs": "load", "run": "true", "outputs": {"a": "a"}},
+        "stale": {**cached, "needs": "load"},
+        "load": {"run": "true"},
+        "empty": {},
+        "later": {**cached, "needs": ["value", "uncached", "empty"]},
+    }
+    assert warned_steps(bare_rig, STRICT, "after the uncached step load", **steps) == ["stale"]
+    assert warned_steps(bare_rig, "edition: 2027", "after the uncached step", **steps) == []
+
+
+def test_a_local_script_that_names_a_variable_outside_the_key(bare_rig: Rig) -> None:
+    bare_rig.write("bin/export.sh", "echo $HIVE_FIRE_TIME $HIVE_ITEM_INDEX $HIVE_STEPS")
+    bare_rig.write("bin/other.sh", "date")
+    script = {"files": {"run.sh": {"local": "bin/export.sh"}}, "run": "sh run.sh", "cache": True}
+    folder = {**script, "files": {"bin": {"local": "bin"}}}
+    steps = {
+        "file": script,
+        "folder": {**folder, "run": "sh bin/export.sh"},
+        "outer": {"plan": {"strict": True, "steps": [{"name": "inner", **script}]}},
+        "unused": {**folder, "run": "sh bin/other.sh"},
+        "listed": {**script, "cache": {"vary": ["HIVE_FIRE_TIME"]}},
+        "named": {**script, "run": "sh run.sh $HIVE_FIRE_TIME"},
+        "uncached": {**script, "cache": False},
+    }
+    for head in (STRICT, "edition: 2027"):
+        assert warned_steps(bare_rig, head, "names HIVE_FIRE_TIME", **steps) == ["file", "folder", "outer/inner"]
+    bare_rig.write("bin/export.sh", "ls $HIVE_INPUTS_DIR")
+    assert warned_steps(bare_rig, "edition: 2027", "names HIVE_INPUTS_DIR", file=script) == ["file"]
+    assert warned_steps(bare_rig, STRICT, "names HIVE_INPUTS_DIR", file=script) == []
