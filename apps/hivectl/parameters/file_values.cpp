@@ -168,6 +168,18 @@ result<void> warn_of_path_as_text(const v1::PlanParameter& parameter, const std:
   return {};
 }
 
+/// The check of the parameter's type would refuse a bare path too, but without saying what to write.
+result<void> check_not_a_bare_path(const v1::PlanParameter& parameter, const std::filesystem::path& folder,
+                                   const std::string& text) {
+  const auto type = core::type_of(parameter);
+  if (type != v1::PlanParameter::TYPE_OBJECT && type != v1::PlanParameter::TYPE_LIST) return {};
+  std::error_code unknown;
+  if (text.empty() || !exists(folder / text, unknown) || plan_files::read_exact_json(text)) return {};
+  return error{errc::invalid_argument,
+               "parameter " + in_quotes(parameter.name()) + ": to pass this file, write " + in_quotes("@" + text),
+               {}};
+}
+
 }  // namespace
 
 result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& parameter, const value_origin& origin,
@@ -183,7 +195,9 @@ result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& par
     return resolve_file_columns(parameter, origin.folder, index_of, with_names, files, value);
   }
   const std::string text = value.is_string() ? value.get<std::string>() : std::string{};
-  if (!text.starts_with('@') || parameter.is_secret()) return {};
+  if (parameter.is_secret()) return {};
+  if (!text.starts_with('@'))
+    return plan.head().has_guarded_steps() ? check_not_a_bare_path(parameter, origin.folder, text) : result<void>{};
   const std::filesystem::path path = text.size() == 1 ? "" : origin.folder / text.substr(1);
   if (core::type_of(parameter) == v1::PlanParameter::TYPE_UNSPECIFIED && is_used_as_file(plan, parameter.name()))
     parameter.set_type(v1::PlanParameter::TYPE_OBJECT);

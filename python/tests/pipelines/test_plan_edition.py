@@ -282,6 +282,14 @@ def test_an_expression_in_the_name_of_an_output_is_reported(shared):
         assert (ended.returncode == 0) == (head == STRICT)
 
 
+@pytest.mark.parametrize("kind", ["file", "list"])
+def test_a_path_without_its_at_sign_is_told_what_to_write(shared, kind):
+    shared.write("ids.csv", "id\nA\n")
+    text = f"{EDITION}params: {{ids: {{type: {kind}}}}}\n{listed(a={})}"
+    assert 'to pass this file, write "@ids.csv"' in shared.try_submit(text, "-p", "ids=ids.csv").stderr
+    assert not failures(shared, text, "-p", "ids=@ids.csv")
+
+
 def test_a_listed_local_file_keeps_its_folders(shared):
     shared.write("src/a", "a")
     shared.write("src/b", "b")
