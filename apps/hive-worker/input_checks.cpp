@@ -22,7 +22,6 @@
 #include "base/file_tree.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
-#include "base/worker_features.hpp"
 
 namespace hive::apps {
 namespace {
@@ -175,25 +174,24 @@ task_outcome with_checked_inputs(task_context& task, task_outcome outcome) {
   return outcome;
 }
 
-void warn_of_undeclared_file(task_context& task) {
+std::string warn_of_undeclared_file(const task_context& task) {
   constexpr int paths_max = 100;
-  const v1::TaskSpec& spec = task.spec();
-  if (!spec.has_cache() || std::ranges::count(spec.worker_features(), worker_feature::guarded_steps) == 0) return;
-  const std::vector<external_input> inputs = read_input_list(spec.checked_inputs());
+  const std::vector<external_input> inputs = read_input_list(task.spec().checked_inputs());
   const std::string text = without_quoting(task.payload());
   int paths = 0;
   for (const std::string_view word : split_words(text, " =:,;|&<>()[]{}")) {
     if (!word.starts_with('/') || word.starts_with("/dev/") || word.starts_with("/proc/")) continue;
-    if (++paths > paths_max) return;
+    if (++paths > paths_max) break;
     const std::string path{word};
     const auto is_covered = [&path](const external_input& one) {
       const std::string stem = sidecar_stem(one.location).string() + '.';
       return one.contains(path) || (path.starts_with(stem) && path.find('/', stem.size()) == std::string::npos);
     };
     if (std::ranges::any_of(inputs, is_covered) || !is_data_file(path)) continue;
-    return log_input_note(task, "warning: the cache does not notice changes to " + path +
-                                    "; if the step reads it, declare it as an external input, or set `cache: false`");
+    return "the cache does not notice changes to " + path +
+           "; if the step reads it, declare it as an external input, or set `cache: false`";
   }
+  return {};
 }
 
 }  // namespace hive::apps

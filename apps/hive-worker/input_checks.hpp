@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "client/worker.hpp"
 
 /// The worker's part in a plan with external inputs.
@@ -13,7 +15,7 @@ task_outcome take_fingerprints(task_context& task);
 /// reuses neither it nor the steps after it. An uncached command is only marked: its job may be to move the input.
 task_outcome with_checked_inputs(task_context& task, task_outcome outcome);
 
-/// Says in the log of a guarded, cached command if it names an existing file that its key does not cover.
-void warn_of_undeclared_file(task_context& task);
+/// Returns a warning if the command names an existing file that its cache key does not cover; otherwise an empty text.
+std::string warn_of_undeclared_file(const task_context& task);
 
 }  // namespace hive::apps

@@ -240,6 +240,15 @@ task_outcome execute(task_context& task, executor::workplace& place, const run_s
   return outcome;
 }
 
+task_outcome handle_process_task(task_context& task, executor::workplace& place, const run_settings& settings) {
+  if (task.spec().content_type() == input_list_type) return apps::take_fingerprints(task);
+  // Before the command runs, because a file that it creates is no input.
+  std::string warning = task.spec().has_cache() && is_guarded_step(task) ? apps::warn_of_undeclared_file(task) : "";
+  task_outcome outcome = apps::with_checked_inputs(task, execute(task, place, settings));
+  if (auto* const output = std::get_if<task_output>(&outcome.value())) output->cache_warning = std::move(warning);
+  return outcome;
+}
+
 /// A small disk must keep room for the tasks themselves.
 std::uint64_t piece_cache_bytes(const std::string& folder) {
   constexpr std::uint64_t bytes_max = 10ULL << 30U;
@@ -401,11 +410,7 @@ int run(const worker_arguments& arguments) {
                          &**connection,
                          &failed,
                          *gpus};
-  process_worker.on("process", [&](task_context& task) {
-    if (task.spec().content_type() == input_list_type) return apps::take_fingerprints(task);
-    apps::warn_of_undeclared_file(task);
-    return apps::with_checked_inputs(task, execute(task, **place, how));
-  });
+  process_worker.on("process", [&](task_context& task) { return handle_process_task(task, **place, how); });
   const std::jthread announcer{[&](const std::stop_token& stop) { announce_connection(**connection, who, stop); }};
   if (const auto ended = process_worker.run(); !ended) return fail(ended.failure());
   std::cerr << "hive-worker: stopped\n";

@@ -63,6 +63,7 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
     body.mutable_completed()->set_result(std::move(output->payload));
     body.mutable_completed()->set_content_type(as_utf8(std::move(output->content_type)));
     body.mutable_completed()->mutable_files()->Add(output->files.begin(), output->files.end());
+    body.mutable_completed()->set_cache_warning(as_utf8(std::move(output->cache_warning)));
     return body;
   }
   auto* returned = std::get_if<task_returned>(&value);

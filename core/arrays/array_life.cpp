@@ -3,6 +3,7 @@
 #include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/files/array_outputs.hpp"
+#include "core/files/cache_warnings.hpp"
 #include "core/plans/item_places.hpp"
 #include "core/plans/places.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -136,6 +137,7 @@ void on_item_ended(context& on, task_id id, const v1::TaskStatus& status) {
   count_ended(row, status.state());
   if (status.reason() == v1::REASON_CACHED && on.has(feature::cached_item_counts) && status.has_lineage())
     row.set_cached(row.cached() + 1);
+  collect_cache_warnings(on, id, status, *row.mutable_cache_warnings());
   if (status.state() == v1::TASK_STATE_FAILED && status.allows_failure())
     row.set_failures_allowed(row.failures_allowed() + 1);
   const bool is_bad = status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;

@@ -78,6 +78,7 @@ void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus&
                        " changed meanwhile.");
   if (cache.has_changed_needs())
     answer.add_details("The result is not stored in the cache, because a step that it needs was retried meanwhile.");
+  if (!cache.warning().empty()) answer.add_details("Warning: " + cache.warning() + ".");
   answer.add_details("Cache key: " + cache.key());
 }
 

@@ -112,6 +112,7 @@ void put_cache_entry(context& on, task_id id, const v1::TaskStatus& status) {
   entry.set_step_name(
       cached_step_name(on, id, status, require_plan_step(on, plan_id{status.plan_id()}, status.step_index())));
   entry.set_task_id(id.value);
+  entry.set_warning(status.cache().warning());
   entry.set_created_unix_ms(on.now);
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
   entry.set_expires_unix_ms(due_after(on.now, ttl_ms_of(spec.cache())));

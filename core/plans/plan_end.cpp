@@ -146,6 +146,7 @@ void settle(context& on, plan_record& plan) {
   }
   emit_plan(on, end.event, plan, reason_text_of(status));
   if (parent && !is_final(parent->state())) {
+    *parent->mutable_cache_warnings() = status.cache_warnings();
     end_task(on, plan.id, *parent, {end.parent, status.reason(), reason_text_of(status)});
   }
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/wording.hpp"
+#include "core/files/cache_warnings.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/fingerprint_rules.hpp"
 #include "core/plans/places.hpp"
@@ -114,6 +115,7 @@ void end_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatu
   if (status.reason() == v1::REASON_PLAN_PARALLEL) on.tables.erase(table::plan_waiting, step_key(plan.id, index));
   end_task(on, step_task(plan, index), status, how);
   count_final_step(on, plan, status, false);
+  collect_cache_warnings(on, step_task(plan, index), status, *plan.status.mutable_cache_warnings());
 }
 
 void note_need(const context& on, const plan_record& plan, v1::TaskStatus& status, const ended_step& need) {
@@ -156,6 +158,7 @@ void on_step_ended(context& on, task_id id, const v1::TaskStatus& status) {
   if (!plan) throw broken_invariant{"step " + hive::to_string(id) + " has no plan"};
   const ended_step ended = ended_from(status);
   count_final_step(on, *plan, status, false);
+  collect_cache_warnings(on, id, status, *plan->status.mutable_cache_warnings());
   note_path(*plan, ended);
   // An array may complete in a pause, with the end of an item that was set aside.
   if (!ended.is_completed || status.is_array()) on.tables.erase(table::plan_parked, step_key(plan->id, ended.index));

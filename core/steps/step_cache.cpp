@@ -50,6 +50,7 @@ void take_cached_result(context& on, task_id id, v1::TaskStatus& status, const v
   put_result(on, id, status, entry.result().payload(), entry.result().content_type());
   put_result_files(on, id, status, entry.result().files());
   status.mutable_cache()->set_source_task_id(entry.task_id());
+  status.mutable_cache()->set_warning(entry.warning());
   change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_cache_hits(totals.cache_hits() + 1); });
 }
 

@@ -177,7 +177,12 @@ std::string describe_path(const v1::Plan& plan) {
 
 }  // namespace
 
+void print_cache_warnings(const google::protobuf::RepeatedPtrField<v1::CacheWarning>& warnings) {
+  for (const v1::CacheWarning& warning : warnings) std::cerr << "warning: " << one_line(warning.message()) << "\n";
+}
+
 void print_plan(const output& out, const v1::Plan& plan) {
+  print_cache_warnings(plan.status().cache_warnings());
   if (!out.is_table()) {
     out.print(plan);
     return;

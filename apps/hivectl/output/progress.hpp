@@ -14,7 +14,10 @@ result<v1::Task> watch_task(client& connection, task_id id, std::int64_t limit_m
 /// false, a line for each step that waits for somebody's answer: without it the plan would seem to hang.
 result<v1::Plan> watch_plan(client& connection, plan_id id, std::int64_t limit_ms, bool is_shown);
 
-/// Its state, counts and critical path so far.
+/// Prints the cache warnings of a plan on stderr.
+void print_cache_warnings(const google::protobuf::RepeatedPtrField<v1::CacheWarning>& warnings);
+
+/// Its state, counts, cache warnings and critical path so far.
 void print_plan(const output& out, const v1::Plan& plan);
 
 /// "12/20 steps, 3 running, 1 failed".

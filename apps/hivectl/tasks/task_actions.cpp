@@ -53,6 +53,7 @@ std::string describe_reason(const v1::TaskStatus& status) {
 }
 
 void print_task(const session& context, const v1::Task& task) {
+  print_cache_warnings(task.status().cache_warnings());
   if (!context.out.is_table()) {
     context.out.print(task);
     return;

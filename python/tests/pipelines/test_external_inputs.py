@@ -228,6 +228,7 @@ def test_a_command_fails_if_its_input_changed_and_is_not_cached_if_a_folder_grew
     plan, steps = rig.run(READ.replace("ls ${{ params.data }}", "touch ${{ params.data }}/new"))
     assert steps["read"]["state"] == "completed"
     assert f"{rig.folder}/data changed meanwhile" in rig.explain(plan, "read")
+    assert f"while the plan ran: {rig.folder}/data\n" in rig.try_ctl("plan", "status", plan).stderr
     touch = READ.replace("ls ${{ params.data }}", "touch -d @TIME ${{ params.data }}/old")
     assert "has changed since the plan began" in rig.run(touch.replace("TIME", "1"))[1]["read"]["reason_text"]
     assert rig.totals().get("cache_entries", 0) == 0
@@ -384,9 +385,8 @@ def test_a_path_as_text_gets_a_warning(rig):
     assert "if the plan writes there, set `cache: false`" in warning
     rig.write("data", "1")
     rig.write("data_2", "1")
-    _, steps = rig.run(READ.replace("}}'", "}} ${{ params.data }}_2'"))
-    log = rig.try_ctl("task", "logs", steps["read"]["task_id"])
-    assert f"does not notice changes to {rig.folder}/data_2;" in log.stdout + log.stderr
+    ended = rig.try_submit(READ.replace("}}'", "}} ${{ params.data }}_2'"), "--wait")
+    assert f"does not notice changes to {rig.folder}/data_2;" in ended.stderr
 
 
 def test_mistakes_are_named(rig):

@@ -114,6 +114,7 @@ def test_a_url_with_only_a_weak_etag_is_cached_only_by_its_content(rig, site):
     plan, _ = rig.run(PLAN, "-p", f"url={url}")
     assert (rig.runs(), rig.totals().get("cache_entries", 0)) == (["read"], 0)
     assert f"no fingerprint from {url}" in rig.explain(plan, "read")
+    assert f"an input has no fingerprint: {url}\n" in rig.try_ctl("plan", "status", plan).stderr
     by_content = PLAN.replace("external", "external, fingerprint: content")
     for content, is_new in [(b"1", True), (b"1", False), (b"2", True)]:
         site.pages["/a"] = (200, content + bytes(200_000), {})

@@ -1,0 +1,79 @@
+#include "core/files/cache_warnings.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "core/records/record_reader.hpp"
+#include "core/state/plan_record.hpp"
+#include "core/validation/text_rules.hpp"
+
+namespace hive::core {
+namespace {
+
+constexpr int cache_warnings_max = 10;
+constexpr std::size_t cache_warning_bytes_max = 1'024;
+
+void add_new_warning(const v1::CacheWarning& warning, cache_warnings& collected) {
+  const auto is_same = [&warning](const v1::CacheWarning& one) {
+    return one.cause() == warning.cause() && one.step_name() == warning.step_name();
+  };
+  if (collected.size() < cache_warnings_max && std::none_of(collected.begin(), collected.end(), is_same))
+    *collected.Add() = warning;
+}
+
+void add_own_warnings(const context& on, task_id id, const v1::TaskStatus& status, cache_warnings& collected) {
+  const auto add = [&](v1::CacheWarning::Cause cause, const std::string& wording, std::string_view detail) {
+    v1::CacheWarning warning;
+    warning.set_cause(cause);
+    warning.set_step_name(require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).name());
+    const stored_text start =
+        hive_text(on, "step " + in_quotes(warning.step_name()) + " (" + to_string(id) + ")" + wording);
+    set_message(warning, start.followed_by(": ", user_text(cut_text(detail, cache_warning_bytes_max))));
+    add_new_warning(warning, collected);
+  };
+  const v1::CacheStatus& cache = status.cache();
+  if (!cache.warning().empty()) add(v1::CacheWarning::CAUSE_REPORTED, {}, cache.warning());
+  if (cache.has_other_source()) {
+    add(v1::CacheWarning::CAUSE_OTHER_CODE,
+        " was not cached, because its worker did not report the code that the plan was submitted with. The plan may "
+        "mix "
+        "results of old and new code, so submit it again after a deployment. For other causes, see hivectl task "
+        "explain " +
+            to_string(id),
+        {});
+  }
+  if (!cache.unverified_input().empty()) {
+    add(v1::CacheWarning::CAUSE_NO_FINGERPRINT, " was not cached, because an input has no fingerprint",
+        cache.unverified_input());
+  }
+  if (!cache.changed_input().empty()) {
+    add(v1::CacheWarning::CAUSE_CHANGED_INPUT,
+        " was not cached, because an input changed or became unreachable while the plan ran", cache.changed_input());
+  }
+}
+
+cache_warnings warnings_below(const context& on, const v1::TaskStatus& status) {
+  if (status.is_array()) {
+    const auto array = views::read_record<v1::Array>(on.tables, table::array, key{}.u64(status.array_id()));
+    return array ? array->cache_warnings() : cache_warnings{};
+  }
+  const auto plan =
+      status.has_sub_plan() ? views::read_plan_status(on.tables, status.sub_plan().plan_id()) : std::nullopt;
+  return plan ? plan->cache_warnings() : cache_warnings{};
+}
+
+}  // namespace
+
+void note_reported_warning(const context& on, v1::TaskStatus& status, std::string_view warning) {
+  if (status.has_cache() && on.has(feature::cache_warnings))
+    status.mutable_cache()->set_warning(std::string{cut_text(warning, cache_warning_bytes_max)});
+}
+
+void collect_cache_warnings(const context& on, task_id id, const v1::TaskStatus& status, cache_warnings& collected) {
+  // After an internal error, reading the task's rows may be what failed.
+  if (!on.has(feature::cache_warnings) || status.reason() == v1::REASON_INTERNAL_ERROR) return;
+  if (status.state() == v1::TASK_STATE_COMPLETED) add_own_warnings(on, id, status, collected);
+  for (const v1::CacheWarning& warning : warnings_below(on, status)) add_new_warning(warning, collected);
+}
+
+}  // namespace hive::core

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string_view>
+
+#include "core/state/machine_state.hpp"
+
+/// Cache warnings pass from an item to its array, from a step to its plan, and from a sub-plan to the step that runs
+/// it. Whoever waits for the outermost plan therefore finds them in one row.
+namespace hive::core {
+
+using cache_warnings = google::protobuf::RepeatedPtrField<v1::CacheWarning>;
+
+/// Keeps what the worker of a cached step has reported with its result. Does not store the status.
+void note_reported_warning(const context& on, v1::TaskStatus& status, std::string_view warning);
+
+/// Adds the warnings of a step or item that has ended, and of all work below it, to those of its plan or array.
+void collect_cache_warnings(const context& on, task_id id, const v1::TaskStatus& status, cache_warnings& collected);
+
+}  // namespace hive::core

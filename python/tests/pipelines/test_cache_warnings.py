@@ -1,0 +1,84 @@
+"""A plan tells whoever waits for it of the cache warnings of its steps, items and sub-plans."""
+
+import json
+from pathlib import Path
+
+from file_rig import Rig
+from waiting_for import SECONDS
+
+from hive_orchestration import PlanBuilder, Worker, task
+from hive_orchestration.testing import Server
+
+
+def plan_of(*steps: dict[str, object]) -> str:
+    return "edition: 2027\nsteps: " + json.dumps(steps)
+
+
+def causes(rig: Rig, plan: str) -> list[tuple[str, str]]:
+    """The steps and causes of the warnings, which the plan and its task must both have."""
+    warnings = rig.json("plan", "status", plan)["status"].get("cache_warnings", [])
+    assert rig.json("task", "get", plan)["status"].get("cache_warnings", []) == warnings
+    return sorted((one["step_name"], one["cause"]) for one in warnings)
+
+
+def test_each_step_warns_once_of_an_undeclared_file_and_so_do_its_hits(rig: Rig) -> None:
+    path = rig.write("data", "1")
+
+    def read(name: str, **more: object) -> dict[str, object]:
+        return {"name": name, "run": f"echo {name} >> $RUNS; cat {path}", "cache": True, **more}
+
+    text = plan_of(
+        read("one"),
+        read("each", foreach=[1, 2]),
+        {"name": "sub", "foreach": [1, 2], "plan": {"steps": [read("inner", foreach=[1])]}},
+        read("uncached", cache=False),
+    )
+    for runs in (["each", "each", "inner", "one", "uncached"], ["uncached"]):
+        ended = rig.try_submit(text, "--wait", "-o", "json")
+        plan = json.loads(ended.stdout)["id"]
+        assert (ended.returncode, rig.runs()) == (0, runs)
+        assert causes(rig, plan) == [("each", "reported"), ("inner", "reported"), ("one", "reported")]
+        warning = f"the cache does not notice changes to {path};"
+        assert ended.stderr.count(warning) == 3
+        assert f'warning: step "one" ({rig.steps(plan)["one"]["task_id"]}): {warning}' in ended.stderr
+    assert rig.try_ctl("task", "wait", plan).stderr.count(warning) == 3
+    assert warning in rig.explain(plan, "one")
+    rig.check_tables()
+
+
+def test_the_number_and_size_of_warnings_are_limited(rig: Rig) -> None:
+    path = rig.write("/".join(["d" * 200] * 6), "1")
+    plan, _ = rig.run(plan_of(*({"name": f"s{i}", "run": f"cat {path}", "cache": True} for i in range(11))))
+    warnings = rig.json("plan", "status", plan)["status"]["cache_warnings"]
+    assert [len(one["message"].partition("): ")[2]) for one in warnings] == [1024] * 10
+
+
+def test_a_failed_plan_has_the_warnings_of_its_completed_items_and_a_retry_keeps_them(rig: Rig) -> None:
+    run = f"test $HIVE_ITEM = 1 || test ! -e {rig.write('data', '')}"
+    each = {"name": "each", "foreach": [1, 2], "max_parallel": 1, "retry": {"max_attempts": 1}}
+    plan, _ = rig.run(plan_of({**each, "run": run, "cache": True}))
+    assert (rig.state(plan), causes(rig, plan)) == ("failed", [("each", "reported")])
+    (rig.folder / "data").unlink()
+    rig.ctl("plan", "retry", plan)
+    rig.wait(plan)
+    assert (rig.state(plan), causes(rig, plan)) == ("completed", [("each", "reported")])
+
+
+def test_an_array_warns_if_its_worker_has_other_code(hive_server: Server, tmp_path: Path) -> None:
+    @task("deployed", cache=True)
+    def old(number: int) -> int:
+        return number
+
+    @task("deployed", cache=True)
+    def new(number: int) -> int:
+        return -number
+
+    rig = Rig([hive_server], tmp_path)
+    for deployed, items, expected in [(old, [1], []), (new, [1, 2, 3], [("deployed", "other_code")])]:
+        plan = PlanBuilder("mixed")
+        plan.call(old.with_options(items=items))
+        with Worker(tasks=[deployed]):
+            created = plan.submit()
+            created.result(SECONDS)
+        assert causes(rig, created.plan_id) == expected
+    assert "may mix results of old and new code" in rig.try_ctl("plan", "status", created.plan_id).stderr
