@@ -1,9 +1,11 @@
 #include "core/explain/explain_files.hpp"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
+#include "base/text.hpp"
 #include "core/explain/worker_fit.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/scope/array_rows.hpp"
@@ -31,7 +33,53 @@ void explain_needed_runs(const table_reader& tables, task_id id, const v1::TaskS
                      "or cache what it needs.");
 }
 
-void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+using contents_by_path = std::map<std::string, std::string>;
+
+contents_by_path contents_of_inputs(const v1::TaskSpec& spec) {
+  contents_by_path contents;
+  for (const v1::FileInput& input : spec.input_files()) contents[input.path()] = input.file().tree() + input.external();
+  return contents;
+}
+
+/// Empty unless the tree is a stored folder with a listing of its own.
+contents_by_path contents_of_folder(const table_reader& tables, const std::string& tree) {
+  contents_by_path contents;
+  const v1::TreeListing listing = read_tree(tables, tree) ? require_listing(tables, tree) : v1::TreeListing{};
+  for (const v1::TreeEntry& entry : listing.entries()) {
+    if (!entry.path().empty()) contents[entry.path()] = entry.SerializeAsString();
+  }
+  return contents;
+}
+
+/// The paths that were added or changed, and then those that were removed.
+std::vector<std::string> differing_paths(contents_by_path before, const contents_by_path& now) {
+  std::vector<std::string> paths;
+  for (const auto& [path, content] : now) {
+    if (before[path] != content) paths.push_back(path);
+    before.erase(path);
+  }
+  for (const auto& removed : before) paths.push_back(removed.first);
+  return paths;
+}
+
+/// Names the input files that differ from those of an earlier task, unless that one has been purged.
+void explain_changed_files(const table_reader& tables, task_id id, task_id earlier, v1::ExplainTaskResponse& answer) {
+  constexpr std::size_t names_max = 5;
+  const auto earlier_spec = views::read_spec_without_payload(tables, earlier.value);
+  const auto spec = views::read_spec_without_payload(tables, id.value);
+  if (!earlier_spec || !spec) return;
+  contents_by_path before = contents_of_inputs(*earlier_spec);
+  contents_by_path now = contents_of_inputs(*spec);
+  const std::vector<std::string> inputs = differing_paths(before, now);
+  const auto describe = [&](const std::string& input) {
+    const contents_by_path was = contents_of_folder(tables, before[input]);
+    const contents_by_path is = contents_of_folder(tables, now[input]);
+    return was.empty() || is.empty() ? input : input + " (" + join_first(differing_paths(was, is), names_max) + ")";
+  };
+  if (!inputs.empty()) answer.add_details("These input files differ: " + join_first(inputs, names_max, describe) + ".");
+}
+
+void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool has_scope,
                    v1::ExplainTaskResponse& answer) {
   const v1::CacheStatus& cache = status.cache();
   if (status.reason() == v1::REASON_SAME_KEY_RUNNING) {
@@ -50,6 +98,8 @@ void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus&
   } else {
     answer.add_details("The cache missed. Compared with the last entry of this step, the key differs in: " +
                        views::join_with_and({cache.changed().begin(), cache.changed().end()}) + ".");
+    // The earlier task may lie outside the caller's scope.
+    if (!has_scope) explain_changed_files(tables, id, task_id{cache.compared_task_id()}, answer);
   }
   if (std::find(cache.changed().begin(), cache.changed().end(), needed_runs_part) != cache.changed().end())
     explain_needed_runs(tables, id, status, answer);
@@ -86,7 +136,8 @@ void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus&
 
 void explain_files(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool has_scope,
                    v1::ExplainTaskResponse& answer) {
-  if (status.has_cache() && status.reason() != v1::REASON_DEPENDENCIES) explain_cache(tables, id, status, answer);
+  if (status.has_cache() && status.reason() != v1::REASON_DEPENDENCIES)
+    explain_cache(tables, id, status, has_scope, answer);
   if (status.state() == v1::TASK_STATE_COMPLETED) return;
   const v1::TaskSpec spec = views::read_spec_without_payload(tables, id.value).value_or(v1::TaskSpec{});
   for (const v1::FileInput& input : spec.input_files()) {

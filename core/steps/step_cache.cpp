@@ -59,6 +59,7 @@ void note_changed_parts(const context& on, const std::string& name, v1::CacheSta
   const auto last = last_key ? read_cache_entry(on.tables, *last_key) : std::nullopt;
   if (!last) return;
   for (std::string& part : differing_parts(cache.key_parts(), last->key_parts())) cache.add_changed(std::move(part));
+  if (!cache.changed().empty() && on.has(feature::cache_warnings)) cache.set_compared_task_id(last->task_id());
 }
 
 }  // namespace

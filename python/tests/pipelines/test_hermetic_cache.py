@@ -1,10 +1,14 @@
 """Under the edition, a cached command gets only what its key covers."""
 
 import json
+from contextlib import closing
 from typing import Any
 
 import pytest
 from file_rig import Rig
+from waiting_for import eventually
+
+from hive_orchestration import Client
 
 from hive_orchestration import Context, Worker
 
@@ -195,3 +199,22 @@ def test_a_rerun_of_a_sub_plan_covers_the_runs_before_its_calling_step(rig: Rig)
         for _ in range(2):
             rig.ctl("plan", "rerun", steps["in"]["sub_plan_id"], "--failed", "--file", edited, "--wait")
         assert rig.runs() == ["edited", "read"]
+
+
+def test_explain_names_the_input_files_that_differ(rig: Rig) -> None:
+    for name in ("src/same.py", "src/old.py", "edited", "same"):
+        rig.write(name, "1")
+    text = plan_of(step("read", files=[{"local": name} for name in ("src", "edited", "same")]))
+    earlier, _ = rig.run(text)
+    (rig.folder / "src/old.py").unlink()
+    for name in ("src/__pycache__/same.pyc", "edited"):
+        rig.write(name, "2")
+    plan, steps = rig.run(text)
+    assert "These input files differ: edited, src (__pycache__/same.pyc, old.py)." in rig.explain(plan, "read")
+    token = rig.json("token", "create", "scoped", "--role", "submitter", "--type", "process")["secret"]
+    with closing(Client(rig.nodes[0].url, token=token)) as client:
+        scoped = str(client.explain_task(steps["read"]["task_id"]))
+    assert "the key differs in: files." in scoped
+    assert "old.py" not in scoped
+    rig.ctl("task", "purge", earlier)
+    eventually(lambda: "These input files" not in rig.explain(plan, "read"), "the earlier step is purged")
