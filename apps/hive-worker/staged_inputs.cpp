@@ -24,6 +24,9 @@ constexpr std::chrono::milliseconds claim_pause_min{2};
 constexpr std::chrono::milliseconds claim_pause_max{250};
 constexpr std::chrono::seconds lock_wait_max{30};
 
+/// An input with `keeps_name` has no path itself, and a step with `cwd` gets no links to external inputs.
+bool needs_claim(const v1::FileInput& input) { return !input.keeps_name() && input.external().empty(); }
+
 bool is_path_taken(const std::filesystem::path& path) {
   std::error_code ignored;
   return std::filesystem::exists(std::filesystem::symlink_status(path, ignored));
@@ -100,7 +103,7 @@ std::optional<task_outcome> staged_inputs::claim_paths(const std::function<void(
   input_list::contents own{
       task_.attempt().value, known ? known->status().created_unix_ms() : 0, input_list::mount_of(folder_), {}, {}, {}};
   for (const v1::FileInput& input : task_.spec().input_files()) {
-    if (input.keeps_name() || !input.external().empty()) continue;
+    if (!needs_claim(input)) continue;
     own.add(input.path(), input.has_file() ? input.file().tree() : std::string{input_list::no_tree});
   }
   std::string waits_for;
@@ -140,7 +143,7 @@ staged_inputs::claim_result staged_inputs::try_claim(input_list::contents own) {
   std::optional<task_failure> conflict;
   std::map<std::string, input_list::entry> shared;
   for (const v1::FileInput& input : task_.spec().input_files()) {
-    if (input.keeps_name() || !input.external().empty()) continue;
+    if (!needs_claim(input)) continue;
     if (earlier.attempt != 0)
       executor::remove_folder(download_folder(folder_ / input.path(), task_.id(), earlier.attempt).string());
     const input_list::entry& entry = own.entries.at(input_list::key_of(input.path()));
@@ -206,7 +209,7 @@ void staged_inputs::check_if_running(other_list& other) const {
 
 std::string staged_inputs::find_obstacle(const std::vector<other_list>& others, input_list::contents& own) const {
   for (const v1::FileInput& input : task_.spec().input_files()) {
-    if (input.keeps_name() || !input.external().empty()) continue;
+    if (!needs_claim(input)) continue;
     const std::string key = input_list::key_of(input.path());
     input_list::entry& wanted = own.entries.at(key);
     const std::int64_t modified_ns = modified_ns_of(folder_ / input.path());
