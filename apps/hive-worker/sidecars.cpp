@@ -63,6 +63,8 @@ void add_sidecars_in(const std::filesystem::path& path, input_folder& folder, co
 }  // namespace
 
 std::filesystem::path sidecar_stem(std::filesystem::path file) {
+  // The shape of a name cannot replace this list: `scan.hdr.gz` belongs to `scan.img.gz`, but `data.2025.csv` does not
+  // belong to `data.2024.csv`.
   static const std::set<std::string> compressed{".bgz", ".bz2", ".gz", ".lz4", ".xz", ".zst"};
   if (compressed.contains(file.extension().string())) file.replace_extension();
   return file.replace_extension();

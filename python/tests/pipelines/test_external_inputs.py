@@ -254,6 +254,15 @@ def test_a_file_covers_its_sidecars_but_not_those_of_other_inputs(rig):
         assert ran(rig, SHEET, "-p", "samples=@sheet.csv") == list(expected)
 
 
+def test_other_lanes_and_years_are_no_sidecars_even_if_the_plan_does_not_name_them(rig):
+    inputs = {"lane": "s1.L001.fq.gz", "scan": "scan.img.gz", "year": "data.2024.csv"}
+    rig.write("sheet.csv", "id,reads\n" + "".join(f"{key},{rig.write(name, '')}\n" for key, name in inputs.items()))
+    assert ran(rig, SHEET, "-p", "samples=@sheet.csv") == list(inputs)
+    for name in ("s1.L002.fq.gz", "s1.bam", "scan.hdr.gz", "data.2025.csv", "data.csv"):
+        rig.write(name, "1")
+    assert ran(rig, SHEET, "-p", "samples=@sheet.csv") == ["scan"]
+
+
 def test_a_compressed_file_covers_its_sidecars_even_a_declared_index(rig):
     text = READ.replace("default: data}", "default: ref.fa.gz}, index: {type: external, default: ref.fa.gz.fai}")
     rig.write("ref.fa.gz.fai", "")
