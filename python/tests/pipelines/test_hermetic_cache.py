@@ -8,9 +8,7 @@ import pytest
 from file_rig import Rig
 from waiting_for import eventually
 
-from hive_orchestration import Client
-
-from hive_orchestration import Context, Worker
+from hive_orchestration import Client, Context, Worker
 
 Step = dict[str, Any]
 OUT = {"out": "out"}
@@ -209,12 +207,13 @@ def test_explain_names_the_input_files_that_differ(rig: Rig) -> None:
     (rig.folder / "src/old.py").unlink()
     for name in ("src/__pycache__/same.pyc", "edited"):
         rig.write(name, "2")
-    plan, steps = rig.run(text)
+    plan, _ = rig.run(text)
     assert "These input files differ: edited, src (__pycache__/same.pyc, old.py)." in rig.explain(plan, "read")
     token = rig.json("token", "create", "scoped", "--role", "submitter", "--type", "process")["secret"]
     with closing(Client(rig.nodes[0].url, token=token)) as client:
-        scoped = str(client.explain_task(steps["read"]["task_id"]))
+        created = client.submit_plan_file(rig.write_plan(plan_of(step("read"))))
+        scoped = str(client.explain_task(rig.wait(created.plan_id)["read"]["task_id"]))
     assert "the key differs in: files." in scoped
-    assert "old.py" not in scoped
+    assert "edited" not in scoped
     rig.ctl("task", "purge", earlier)
     eventually(lambda: "These input files" not in rig.explain(plan, "read"), "the earlier step is purged")
