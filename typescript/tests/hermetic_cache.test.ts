@@ -94,6 +94,19 @@ test("a result is stored only for the closure that made it", async () => {
   };
   expect([await run(2, 2), await run(2, 5), await run(3, 4), await run(3, 3)]).toEqual([20, 20, 40, 30]);
   expect(warnings.filter((text) => text.includes("a result of scale is not cached"))).toHaveLength(1);
+  expect(warnings.filter((text) => /^plan .*'scale'.*old and new code/.test(text))).toHaveLength(1);
+});
+
+test("a plan warns if an input schema has changed what a cached handler gets, also after a hit", async () => {
+  const pad = task("pad", { input: z.object({ width: z.number().default(2) }) }, ({ width }) => width);
+  await work([pad]);
+  const run = async (input: { width?: number }, cache: StepOptions["cache"] = true) => {
+    const plan = app.plan("pad");
+    plan.call(pad, input, { cache });
+    await (await client.submitPlan(plan)).result();
+    return warnings.filter((text) => text.includes("the input schema of pad")).length;
+  };
+  expect([await run({ width: 1 }), await run({}, { version: "1" }), await run({}), await run({})]).toEqual([0, 0, 1, 2]);
 });
 
 test("a handler gets its position only if that counts", async () => {

@@ -328,7 +328,7 @@ test("a cached handler is warned of a path, unless that is an external input", a
     const plan = app.plan("read", { parameters: [{ name: "path", type: "string", external }], arguments: { path } });
     const step = plan.call(read, { path: `\${{ params.path }}` }, { cache: true, hasTemplates: true });
     expect(await (await plan.submit()).result({ step })).toBe("first");
-    expect(warnings.filter((text) => text.includes("gets a file's path as text"))).toHaveLength(external ? 0 : 1);
+    expect(warnings.filter((text) => /^plan .*gets a file's path as text/.test(text))).toHaveLength(external ? 0 : 1);
   }
 });
 

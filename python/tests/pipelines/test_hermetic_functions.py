@@ -1,5 +1,6 @@
 """Under the edition, a cached function's closure and defaults count, and it cannot read what its key leaves out."""
 
+import asyncio
 import enum
 import functools
 import os
@@ -21,7 +22,7 @@ import pytest
 from file_rig import Rig
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, File, Hive, InvalidArgumentError, PlanBuilder, TaskFailedError, task
+from hive_orchestration import Context, File, Handle, Hive, InvalidArgumentError, PlanBuilder, TaskFailedError, task
 
 PROGRAM = """
 import dataclasses, enum, functools, json, logging, os, typing
@@ -187,6 +188,36 @@ def test_a_result_is_stored_only_for_the_closure_that_made_it(caplog: pytest.Log
     with app:
         assert [run(2, 2), run(2, 5), run(3, 4), run(3, 3)] == [20, 20, 40, 30]
     assert caplog.text.count("a result of scale is not cached") == 1
+    assert caplog.text.count("old and new code") == 1
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_each_wait_for_a_plan_warns_of_an_array_with_mixed_code(caplog: pytest.LogCaptureFixture) -> None:
+    def deploy(factor: int) -> tuple[Hive, Any]:
+        app = Hive("mixed", edition=2027)
+
+        @app.task(cache=True)
+        def scale(number: int) -> int:
+            return number * factor
+
+        return app, scale
+
+    def submit(*items: int) -> Any:
+        plan = old.plan(result="steps.scale.results.map(one, one.json)")
+        plan.call(function.with_options(items=items))
+        return plan.submit()
+
+    old, function = deploy(2)
+    with old:
+        assert submit(1).result(SECONDS) == [2]
+    with deploy(3)[0]:
+        mixed = submit(1, 10, 100)
+        assert mixed.result(SECONDS) == [2, 30, 300]
+    assert caplog.text.count("old and new code") == 1
+    old.client.get_execution_plan_status(mixed.plan_id)
+    old.client.get_execution_plan_status(mixed.plan_id, wait=SECONDS)
+    asyncio.run(Handle(mixed.plan_id, old.client).result_async(SECONDS))
+    assert caplog.text.count("old and new code") == 3
 
 
 @pytest.mark.usefixtures("hive_server")
@@ -222,7 +253,7 @@ def test_a_path_must_be_an_input_that_the_key_covers(rig: Rig, caplog: pytest.Lo
     def read(path: Path) -> str:
         return path.read_text()
 
-    @app.task(cache=True)
+    @task(cache=True)
     def others(texts: list[str], name: PurePath, file: File) -> int:
         return len(texts)
 
@@ -230,12 +261,13 @@ def test_a_path_must_be_an_input_that_the_key_covers(rig: Rig, caplog: pytest.Lo
     def fetch() -> list[str]:
         return [str(data)]
 
+    app.add(others)
     with app:
         plan = app.plan()
         plan.call(read, data)
         with pytest.raises(TaskFailedError, match=r"would not notice changes.*payload.path.*File"):
             plan.submit().result(SECONDS)
-        for count in (0, 1):
+        for count in (0, 1, 2):  # the last run is a hit
             plan = app.plan()
             plan.call(others, plan.call(fetch) if count else ["\0", "/", "a" * 5000], data, File(data))
             plan.submit().result(SECONDS)

@@ -124,6 +124,8 @@ export class Waiter {
       const request = { query: { wait: `${waitMs}ms` }, body, isRepeatable: true, isPoll: true, ...times, signal };
       const { items } = await this.connection.json<Api.TaskWaitResult>("POST", "/tasks/wait", request);
       for (const { task, task_id, status } of items) {
+        for (const { message } of task?.status.cache_warnings ?? [])
+          this.connection.logger.warn(`plan ${task?.id}: ${message}`);
         if (task) this.#settle(task.id, (listener) => listener.resolve(task));
         else this.#settle(task_id ?? "", (listener) => listener.reject(errorOf(status ?? {})));
       }

@@ -32,7 +32,7 @@ import { type Failure, failureOf, TaskError } from "../reports/failures.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 import { callWithin } from "./around.js";
 import { completeAssignment, inputOf, isIncomplete, readJournal, sourceHashFor } from "./assignment.js";
-import { pathWarning } from "./path_inputs.js";
+import { cacheWarning } from "./cache_warnings.js";
 import { describe, messageOf } from "./failure_log.js";
 import { Folder, withoutData } from "./folder.js";
 import type { Around, Services } from "./services.js";
@@ -42,6 +42,7 @@ const CANCEL_CHECK_MS = 250;
 const LEASE_CHECK_MS = 20;
 /** A handler that has made no journal call for so long is no longer followed, unless its type is known to make them. */
 const PROBE_MS = 1000;
+const NEWER_REPORTS_LEVEL = 22;
 const NO_PAYLOAD: Payload = { stored: undefined, parsed: undefined, schema: undefined };
 
 /** One attempt of a task at a worker. */
@@ -73,6 +74,7 @@ export class Attempt implements Link {
   protected thrown: { error: unknown } | undefined;
   /** Whether the inputs and input files are at hand. */
   protected isPrepared = false;
+  #cacheWarning: string | undefined;
   #hasFailedForGood = false;
   #hasStalled = false;
   #checksCancelAt = 0;
@@ -109,6 +111,11 @@ export class Attempt implements Link {
     this.#abort ??= new AbortController();
     if (this.#isInterrupted) this.interrupt();
     return this.#abort.signal;
+  }
+
+  /** An older node refuses a report with `ran_ms` or `cache_warning`. */
+  get takesNewerReports(): boolean {
+    return (this.assignment.journal_level ?? 0) >= NEWER_REPORTS_LEVEL;
   }
 
   get stepTry(): StepTry | undefined {
@@ -289,6 +296,7 @@ export class Attempt implements Link {
   /** Adds the files and the journal's note to the last report. */
   protected async settle(outcome: Body): Promise<Body> {
     let report = outcome;
+    if (report.completed && this.takesNewerReports) report.completed.cache_warning = this.#cacheWarning;
     if (report.completed?.files) report.completed.files = await withoutData(this.files, report.completed.files);
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
@@ -340,13 +348,6 @@ export class Attempt implements Link {
 
   warn(message: string): void {
     this.log(message);
-  }
-
-  #warnOfPaths(input: unknown): void {
-    const warning = pathWarning([input, this.assignment.item], this.spec);
-    if (!warning) return;
-    this.log(warning);
-    this.#warnOnce(warning);
   }
 
   #warnOnce(message: string): void {
@@ -488,8 +489,10 @@ export class Attempt implements Link {
     let [stored, input]: unknown[] = [];
     try {
       stored = inputOf(this);
-      if (task.app && this.spec.cache) this.#warnOfPaths(stored);
       input = task.config.input ? await this.#parseInput(task.config.input, stored) : stored;
+      // Only a plan with the edition withholds variables.
+      if (this.spec.cache && (task.app || this.assignment.withheld_variables?.length))
+        this.#cacheWarning = cacheWarning(this.assignment, stored, input);
     } catch (error) {
       throw hasCode(error, "invalid_argument") ? new UnfitPayload(error.message) : error;
     }

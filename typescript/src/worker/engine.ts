@@ -31,7 +31,6 @@ const LAST_CLAIM_MS = 1000; // the response that says that nothing more comes ma
 const PAUSE_MS = 50;
 const TICK_MS = 50;
 const START_MS = 5; // of a task that ends sooner, only the end is reported
-const RUN_TIME_LEVEL = 22; // an older node refuses a report with `ran_ms`
 const OVERTIME_MS = 1000; // the node ends a task whose time is over; so does the worker, if it cannot hear the node
 const STOP_MS = 5000; // for handlers to stop after the drain timeout
 const HOOKS_MS = 10_000; // for onFailure hooks to end after the last task, even if the drain ends sooner
@@ -326,7 +325,7 @@ export class Engine implements Services {
     const body: Body = this.#abandoned.has(attempt) ? LOST : outcome;
     attempt.end();
     if (body.failed) attempt.warnOfFailure(body);
-    const hasRunTime = attempt.beganAt > 0 && (attempt.assignment.journal_level ?? 0) >= RUN_TIME_LEVEL;
+    const hasRunTime = attempt.beganAt > 0 && attempt.takesNewerReports;
     const timed = hasRunTime ? { ...body, ran_ms: Math.ceil(performance.now() - attempt.beganAt) } : body;
     attempt.reporter.put("end", timed, ({ advice, state }) => {
       const hasLostResult = this.#lostAfterEnd.has(attempt) && attempt.beganAt > 0;

@@ -64,7 +64,7 @@ class FunctionSource:
             with suppress(UnhashableError):  # then these are not the submitted values
                 if (own := self._hash_with_closure()) in policy["source_hash"]:
                     return own
-            self.warn_once(
+            self._warn_once(
                 f"a result of {getattr(self._function, '__name__', 'a function')} is not cached, because its code or a"
                 " value that it names differs from the program that built the plan; if it names state that changes,"
                 ' such as a client, pass cache={"version": ...}'
@@ -82,7 +82,7 @@ class FunctionSource:
             return policy  # only the call has this version, so no worker can confirm it
         expected = self.hash_for(policy)
         if not version and not (expected and all(self._hashes)):
-            self.warn_once(
+            self._warn_once(
                 f"the source of {task_type} cannot be read, so its cached results will be reused after it changes; pass"
                 ' cache={"version": ...}, and change the version with the function'
             )
@@ -133,12 +133,12 @@ class FunctionSource:
         names = self._names()
         for name, variable in _VARIABLES.items():
             if name in names and variable not in (policy.get("vary") or ()):
-                self.warn_once(
+                self._warn_once(
                     f"{task_type} reads {name}, which is not in its cache key; if the result depends on ctx.{name},"
                     f' pass cache={{"vary": ["{variable}"]}}'
                 )
 
-    def warn_once(self, message: str) -> None:
+    def _warn_once(self, message: str) -> None:
         if message not in self._warned:
             self._warned.add(message)
             _log.warning("%s", message)

@@ -100,7 +100,7 @@ class PlanCreated(Record):
             found = next((one["task_id"] for one in views if one["name"] == name), None)
             if not found:
                 raise InvalidArgumentError(f"the plan has no step named {name!r}", field="step")
-        task = yield from end_of(found or plan.id, None)
+        task = (yield from end_of(found, None)) if found else plan
         codec = self._codecs.get(name)
         if lacks_items(task):
             yield from add_items(task, codec)

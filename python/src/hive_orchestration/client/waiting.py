@@ -13,6 +13,7 @@ from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, Not
 from ..messages.answers import Plan, Task
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import API, QueryValue, Request, Steps, encode, get, in_path, milliseconds, once, seconds_text
+from ..messages.node_warnings import log_cache_warnings
 
 _Work = TypeVar("_Work", Task, Plan)
 
@@ -56,8 +57,10 @@ def end_of(task_id: str, timeout: Optional[Duration] = None) -> Steps[Task]:
     while True:
         wait = deadline.next_wait()
         query = {"with_payload": "false", "wait": seconds_text(wait, "wait")}
-        task = Task.of((yield from once(as_poll(get(path, query, wait, deadline.ends_at)))))
+        answer = yield from once(as_poll(get(path, query, wait, deadline.ends_at)))
+        task = Task.of(answer)
         if task.is_final:
+            log_cache_warnings(answer)
             return task
         deadline.check()
 
@@ -71,7 +74,10 @@ def read_at_end(path: str, parse: Callable[[Any], _Work], wait: Duration) -> Ste
         while True:
             part = min(left, _WAIT_SECONDS)
             request = get(path, {"wait": seconds_text(part, "wait") if part else ""}, part)
-            work = parse((yield from once(as_poll(request, left))))
+            answer = yield from once(as_poll(request, left))
+            work = parse(answer)
+            if work.is_final and seconds:
+                log_cache_warnings(answer.get("plan", answer))
             left = deadline.seconds_left()
             if work.is_final or not left:
                 return work
@@ -104,6 +110,7 @@ def _ask_for_ends(task_ids: Sequence[str], wait: float, ends_at: float) -> Steps
     for item in answer["items"]:
         if "task" in item:
             ends[item["task"]["id"]] = Task.of(item["task"])
+            log_cache_warnings(item["task"])
         else:
             ends[item["task_id"]] = error_of(item["status"])
     if not ends.keys() <= set(task_ids):

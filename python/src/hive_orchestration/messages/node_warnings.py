@@ -15,3 +15,9 @@ def log_warnings(subject: str, answer: Mapping[str, Any]) -> None:
         _log.warning("%s: %s", subject, answer["warning"])
     for warning in answer.get("warnings") or answer.get("notes") or ():
         _log.warning("%s: %s", subject, warning)
+
+
+def log_cache_warnings(ended: Mapping[str, Any]) -> None:
+    """Logs the warnings about a plan's cached steps. ``ended`` is a plan or any task, in the API's form."""
+    for warning in ended.get("status", {}).get("cache_warnings", ()):
+        _log.warning("plan %s: %s", ended["id"], warning["message"])

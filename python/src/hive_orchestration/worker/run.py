@@ -49,7 +49,7 @@ DEFAULT_ATTEMPTS = 3  # the node's default
 LEASE_POLL_SECONDS = 0.02
 STOPS = (TaskStoppedError, asyncio.CancelledError)
 _SWALLOWED: Any = object()
-_RUN_TIME_LEVEL = 22
+_NEWER_REPORTS_LEVEL = 22
 
 # Why a task is asked to stop.
 CANCELED = "canceled"  # by the node, for any reason
@@ -82,6 +82,7 @@ class Run(Context):
 
     __slots__ = (
         "_activity",
+        "_cache_warning",
         "_files",
         "_host",
         "_link",
@@ -129,6 +130,7 @@ class Run(Context):
         self.task: Optional[asyncio.Task[Any]] = None
         """Of an async function, while it runs."""
         self.thread_id = 0
+        self._cache_warning = ""
         self._activity: Optional[Activity] = None
         self._tell: Optional[Tell] = host.tell
         self._host = host
@@ -179,8 +181,7 @@ class Run(Context):
             report = self._finish(None, failure)
         if self._has_files(report):
             report = self._with_files(report)
-        if source_hash := self._source_hash():
-            report = report.replace(source_hash=source_hash)
+        report = self._with_cache_notes(report)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
             os._exit(0 if report.kind == "completed" else 1)
         return report
@@ -211,12 +212,20 @@ class Run(Context):
                 self._activity = None
         if self._has_files(report):
             report = await asyncio.to_thread(self._with_files, report)
-        if source_hash := self._source_hash():
-            report = report.replace(source_hash=source_hash)
-        return report
+        return self._with_cache_notes(report)
 
     def _function_code(self) -> FunctionCode:
         return FunctionCode(self, self.function.durable)
+
+    def _with_cache_notes(self, report: Report) -> Report:
+        if self._cache_warning and report.kind == "completed" and self._takes_newer_reports():
+            report = report.replace(body={**report.body, "cache_warning": self._cache_warning})
+        source_hash = self._source_hash()
+        return report.replace(source_hash=source_hash) if source_hash else report
+
+    def _takes_newer_reports(self) -> bool:
+        """An older node refuses a report with ``ran_ms`` or ``cache_warning``."""
+        return bool(self._assignment.get("journal_level", 0) >= _NEWER_REPORTS_LEVEL)
 
     def _source_hash(self) -> str:
         cache = self._assignment["spec"].get("cache")
@@ -400,10 +409,10 @@ class Run(Context):
             self._activity = watch(self)
         inputs, is_workflow = self._results_of_needs(), function.durable.is_workflow
         arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
-        if function.durable.has_edition and self._assignment["spec"].get("cache") is not None:
-            if warning := check_paths({"ctx.item": self.item, **arguments}, self._assignment["spec"]):
-                self.log(f"hive: {warning}", "stderr")
-                function._source.warn_once(warning)
+        # Only a plan with the edition withholds variables.
+        has_edition = function.durable.has_edition or self._assignment.get("withheld_variables")
+        if has_edition and self._assignment["spec"].get("cache") is not None:
+            self._cache_warning = check_paths({"ctx.item": self.item, **arguments}, self._assignment["spec"])
         return function.function(**arguments)
 
     def _lacks_inputs(self) -> bool:
@@ -639,7 +648,7 @@ class Run(Context):
 
     def ran_ms(self) -> int:
         """The run time for the last report, rounded up. 0 if the attempt has not begun, or a node is too old for it."""
-        if not self.began_at or self._assignment.get("journal_level", 0) < _RUN_TIME_LEVEL:
+        if not self.began_at or not self._takes_newer_reports():
             return 0
         return int((time.monotonic() - self.began_at) * 1000) + 1
 
