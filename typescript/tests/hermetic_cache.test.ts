@@ -75,6 +75,18 @@ test("a value that cannot be read needs a version", () => {
   }
 });
 
+test("a schema that rewrites itself on use is refused, but a helper that builds it counts", () => {
+  let limit = 2;
+  const row = () => z.object({ size: z.number().max(limit) });
+  expect(() => policyOf(holding(row()))).toThrow(/inside the handler or a helper/);
+  const handler = () => row().parse({ size: 1 });
+  const before = policyOf(handler);
+  handler();
+  expect(policyOf(handler)).toEqual(before);
+  limit++;
+  expect(policyOf(handler)).not.toEqual(before);
+});
+
 test("a closure beyond the limits needs a version", () => {
   const large = holding(new Array(100_000).fill(0));
   expect(() => policyOf(large)).toThrow(/more than 100000 values.*cache.version/);

@@ -8,7 +8,7 @@ import re
 import sqlite3
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sized
 from contextlib import closing
 from dataclasses import dataclass
 from datetime import date
@@ -137,6 +137,38 @@ def test_combined_flags_and_the_environment_do_not_count(monkeypatch: pytest.Mon
     before = policy_of(function)
     monkeypatch.setenv("COMBINED", str(flags.A | flags.B))
     assert policy_of(function) == before
+
+
+def test_a_generic_function_counts_by_its_implementations() -> None:
+    def generic(default: int, sized: int) -> Any:
+        made = functools.singledispatch(lambda _: default)
+        made.register(Sized, lambda _: sized)
+        return made
+
+    used = generic(1, 2)
+    assert [used(0), used("")] == [1, 2]
+    Sized.register(type("Unrelated", (), {}))
+    first, same, *others = (policy_of(holding(one)) for one in (used, generic(1, 2), generic(3, 2), generic(1, 3)))
+    assert first == same
+    assert first not in others
+
+
+def test_a_function_may_name_the_standard_output_streams_but_no_other_file() -> None:
+    assert policy_of(holding([sys.stdout, sys.stderr, sys.__stderr__]))["source_hash"]
+    with Path(__file__).open() as file, pytest.raises(InvalidArgumentError, match="state cannot be read"):
+        policy_of(holding(file))
+
+
+@pytest.mark.usefixtures("hive_server")
+def test_an_app_counts_by_its_name_and_what_is_stored_on_it() -> None:
+    app = Hive("named", edition=2027)
+    before = policy_of(holding(app))
+    assert policy_of(holding(Hive("other", edition=2027))) != before
+    app.task("work")(holding(1))
+    with app:
+        assert policy_of(holding(app)) == before
+    vars(app)["factor"] = 2
+    assert policy_of(holding(app)) != before
 
 
 def test_a_function_that_holds_an_existing_path_needs_a_version(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ import { WITH_CLOSURE } from "../base/source_hashes.js";
 import type { Target, TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
-import { closureHashOf } from "./closure_hash.js";
+import { closureHashOf, UnhashableValue } from "./closure_hash.js";
 
 export interface CacheOptions {
   /** How long a result is kept. Default: 7 days. */
@@ -94,7 +94,8 @@ export function hashWithClosure({ type, handler }: TaskRef): string | undefined 
   try {
     return handler && WITH_CLOSURE + closureHashOf(handler).slice(0, CLOSURE_DIGITS);
   } catch (error) {
-    throw invalid("cache", `${type} cannot be hashed: ${(error as Error).message}`, VERSION_ADVICE);
+    const remedy = error instanceof UnhashableValue ? "create that value inside the handler or a helper, or " : "";
+    throw invalid("cache", `${type} cannot be hashed: ${(error as Error).message}`, remedy + VERSION_ADVICE);
   }
 }
 

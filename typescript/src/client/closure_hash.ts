@@ -22,6 +22,9 @@ interface Scope {
   object: Record<string, unknown>;
 }
 
+/** The fault lies with a value, not with the runtime. */
+export class UnhashableValue extends Error {}
+
 let ownUrl: string | undefined;
 
 /** Equal for equal values in every process. Throws if they cannot be read, or exceed the limits above. */
@@ -94,7 +97,8 @@ class ClosureHasher {
   }
 
   #refuse(what: string): never {
-    throw new Error(`it uses ${what}${this.#trail.length > 0 ? ` (in ${this.#trail.slice(0, 3).join(", ")})` : ""}`);
+    const place = this.#trail.length > 0 ? ` (in ${this.#trail.slice(0, 3).join(", ")})` : "";
+    throw new UnhashableValue(`it uses ${what}${place}`);
   }
 
   #partsOfObject(value: object): unknown[] {

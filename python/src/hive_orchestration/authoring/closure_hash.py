@@ -22,6 +22,8 @@ _VALUES_MAX = 100_000
 _DEPTH_MAX = 64
 _PICKLE_PROTOCOL = 4
 _WITHOUT_DATA = (logging.Logger, type(os.environ), type(threading.Lock()), type(threading.RLock()))
+_FIRST_STREAMS = (sys.__stdout__, sys.__stderr__)
+_DISPATCHER_CODE = functools.singledispatch(repr).__code__  # type: ignore[attr-defined]
 _STANDARD_LIBRARY = Path(inspect.__file__).parent
 _HIVE = Path(__file__).parent.parent
 
@@ -101,6 +103,8 @@ class ClosureHasher:
 
     def _parts_of_function(self, function: FunctionType) -> list[Any]:
         code, variables = function.__code__, function.__globals__
+        if code is _DISPATCHER_CODE:  # the rest of its closure only speeds up the lookup
+            return [vars(function)["registry"]]
         held = [function.__defaults__, function.__kwdefaults__, *_closure_of(function)]
         if self._is_library(variables.get("__name__")):
             is_exported = getattr(sys.modules.get(function.__module__), function.__name__, None) is function
@@ -219,8 +223,10 @@ def _members_of(kind: type) -> list[Any]:
 
 def _parts_of_object(value: Any) -> list[Any]:
     kind = type(value)
-    if issubclass(kind, _WITHOUT_DATA):
+    if issubclass(kind, _WITHOUT_DATA) or any(value is one for one in (sys.stdout, sys.stderr, *_FIRST_STREAMS)):
         return []
+    if hasattr(kind, "_state_for_cache"):
+        return [kind, value._state_for_cache()]
     if issubclass(kind, Path) and os.path.exists(value):
         raise UnhashableError(f"uses the path {str(value)!r}, whose content does not count", "take a File argument")
     if kind is MethodType:

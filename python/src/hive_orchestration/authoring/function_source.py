@@ -77,7 +77,7 @@ class FunctionSource:
         self._check_variables(policy, task_type)
         version = policy.get("version")
         if policy.get("source_hash", "").startswith(_WITH_CLOSURE):
-            return policy
+            return policy  # from hermetic_option()
         if version and version != self._version:
             return policy  # only the call has this version, so no worker can confirm it
         expected = self.hash_for(policy)

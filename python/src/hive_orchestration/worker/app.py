@@ -66,11 +66,13 @@ class Hive(Worker):
         if not name:
             raise InvalidArgumentError("must not be empty", field="name", next_step='name the app, as in "shop"')
         check_app(name, "name")
+        of_subclass = set(vars(self))
         self._link = AppLink(name, worker=self)
         self._start_method = options.get("start_method", START_METHOD)
         options.update(url=url, token=token, slots=slots, processes=processes, queues=queues)
         super().__init__(worker_name, **self._completed({**WORKER_DEFAULTS, **options}))
         self._point_link()
+        self._own_attributes = {"_own_attributes", *vars(self)} - of_subclass
 
     @property
     def client(self) -> Client:
@@ -200,6 +202,10 @@ class Hive(Worker):
         if "processes" in options:
             options = {"start_method": self._start_method if options["processes"] else "fork", **options}
         return {**options, "app": name}
+
+    def _state_for_cache(self) -> list[Any]:
+        """What counts if a cached function names the app: its name, and what the program has stored on it."""
+        return [self._link.name, {name: one for name, one in vars(self).items() if name not in self._own_attributes}]
 
     def _point_link(self) -> None:
         options = self._options
