@@ -332,6 +332,25 @@ test("a cached handler is warned of a path, unless that is an external input", a
   }
 });
 
+test("an upload keeps its name in an app's plan", async () => {
+  startCommandWorker();
+  const [app, folder] = [newApp(), temporaryFolder()];
+  for (const name of "abcde") writeFileSync(join(folder, name), "equal content");
+  const put = (name: string) => client.files.put(join(folder, name));
+  const more = app.task("more", async (file: FileRef, ctx) => [file, await ctx.files.put(join(folder, "c"))]);
+  const nameOf = app.task("nameOf", (file: FileRef) => file.name);
+  await app.start();
+  const plan = app.plan("names", { parameters: [{ name: "given" }], arguments: { given: await put("a") } });
+  const files = [template("params.given"), template("steps.more.json")];
+  const step = plan.call("process", { argv: ["ls"] }, { needs: [plan.call(more, await put("b"))], files });
+  const names = plan.map(nameOf, [await put("d")]);
+  expect(await (await plan.submit()).result({ step })).toMatchObject({ stdout: "a\nb\nc\n" });
+  const other = await plan.submit({ params: { given: await put("e") } });
+  expect(await other.result({ step })).toMatchObject({ stdout: "b\nc\ne\n" });
+  expect(await other.result({ step: names })).toEqual(["d"]);
+  expect(Object.keys(await put("a"))).toEqual(["$file", "bytes"]);
+});
+
 test("a command in a strict plan waits for its background processes", async () => {
   startCommandWorker();
   const plan = new PlanBuilder("late", { strict: true });

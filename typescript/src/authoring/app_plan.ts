@@ -4,6 +4,7 @@ import { APP, type AppSender } from "../base/target.js";
 import type { Client, PlanOptions } from "../client/client.js";
 import type { PlanHandle } from "../client/handle.js";
 import { PlanBuilder } from "../client/plan.js";
+import { withFileNames } from "../files/names.js";
 
 export type AppPlanFields = ConstructorParameters<typeof PlanBuilder>[1];
 
@@ -23,7 +24,7 @@ export class AppPlan extends PlanBuilder<DurationText> {
 
   /** Starts the plan with the app's client. */
   async submit(options?: PlanOptions): Promise<PlanHandle> {
-    return this[APP].client().submitPlan(this, options);
+    return this[APP].client().submitPlan(this, withFileNames(options));
   }
 }
 

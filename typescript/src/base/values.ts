@@ -26,6 +26,8 @@ export type Stored<T> = unknown extends T
 export interface FileRef {
   $file: string;
   bytes: number;
+  /** Its own name, if it comes from a plan that has an edition. */
+  name?: string;
 }
 
 export function isFileRef(value: unknown): value is FileRef {

@@ -20,6 +20,7 @@ import { ITEM_ONLY, UNREAD_INPUTS, WHOLE_LIST } from "../base/source_hashes.js";
 import { runSubmitHooks } from "../base/submit_hooks.js";
 import { refOf, type Target } from "../base/target.js";
 import { roundTrip, type Schema } from "../base/values.js";
+import { withFileNames } from "../files/names.js";
 import type * as Api from "../generated/api.js";
 import { CACHE_OPTIONS, type CacheOptions, cachePolicy, hermeticPolicy, mayReadInputs, sourceHashOf } from "./cache.js";
 import { type StepSource, withNeedSources } from "./need_sources.js";
@@ -144,7 +145,8 @@ export class PlanBuilder<Time extends Duration = Duration> {
     options: StepOptions & WithUnits<TaskOptions, Time> = {},
   ): StepRef<Result> {
     const { type, config } = refOf(target);
-    const name = this.#addTask(target, input, stepsIn(input), options, (all) => taskSpec(type, input, all));
+    const sent = this.#hasEdition(target) ? withFileNames(input) : input;
+    const name = this.#addTask(target, input, stepsIn(input), options, (all) => taskSpec(type, sent, all));
     return new StepRef(name, config.output);
   }
 
@@ -159,7 +161,8 @@ export class PlanBuilder<Time extends Duration = Duration> {
     const isStep = items instanceof StepRef;
     if (!isStep && needs.length > 0)
       throw invalid("items", "cannot contain steps", "pass one step that returns the list");
-    const list = isStep ? items.template : options.hasTemplates ? items : asData(roundTrip(items, "items"));
+    const sent = this.#hasEdition(target) ? withFileNames(items) : items;
+    const list = isStep ? items.template : options.hasTemplates ? sent : asData(roundTrip(sent, "items"));
     const name = this.#addTask(target, items, needs, options, (all) => arraySpec(type, ITEM_MARKER, list, all));
     const policy = this.#steps.get(name)?.task?.cache;
     const itemOnly = typeof options.cache === "object" ? options.cache.itemOnly : undefined;
@@ -204,7 +207,13 @@ export class PlanBuilder<Time extends Duration = Duration> {
 
   /** The plan as the API takes it. */
   document(): Api.PlanDocument {
-    return { ...this.#head, steps: withNeedSources(this.#steps, this.#sources) };
+    const document = { ...this.#head, steps: withNeedSources(this.#steps, this.#sources) };
+    return this.#head.has_guarded_steps ? withFileNames(document) : document;
+  }
+
+  /** An app's function also has it in a plain builder, which may become a sub-plan of the app's plan. */
+  #hasEdition(target: Target<never, unknown>): boolean {
+    return Boolean(this.#head.has_hermetic_cache || refOf(target).app);
   }
 
   #addTask(
@@ -221,9 +230,7 @@ export class PlanBuilder<Time extends Duration = Duration> {
     const task = runSubmitHooks(refOf(target).app, specOf(optionsFor(refOf(target), rest)), payload);
     // A step is purged with its plan. The node refuses a retention that is meant for this step alone.
     if (!(rest as TaskOptions).retention) task.retention = undefined;
-    // An app's function also gets this in a plain builder, which may become a sub-plan of the app's plan.
-    const isHermetic = this.#head.has_hermetic_cache || refOf(target).app;
-    if (cache) task.cache = isHermetic ? hermeticPolicy(target, cache) : cachePolicy(target, cache);
+    if (cache) task.cache = this.#hasEdition(target) ? hermeticPolicy(target, cache) : cachePolicy(target, cache);
     const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
     for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });
     const step = this.add({

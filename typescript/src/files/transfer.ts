@@ -7,6 +7,7 @@ import type * as Api from "../generated/api.js";
 import { type Connection, jsonOf, pause, type Query, type Request } from "../http/connection.js";
 import { type FileRef, isFileRef } from "../base/values.js";
 import { checkListing, checkPath, isSingleFile, listLocal } from "./listing.js";
+import { rememberName } from "./names.js";
 import { isDue, noteRenewal, remember, type Upload } from "./renewal.js";
 
 const PIECE_BYTES = 4 << 20;
@@ -108,7 +109,9 @@ export class Files {
   async put(source: string | Uint8Array): Promise<FileRef> {
     const isPath = typeof source === "string";
     const entries: Api.TreeEntry[] = isPath ? await listLocal(source) : [{ kind: "file", bytes: source.length }];
-    return this.#put(source, entries);
+    const file = await this.#put(source, entries);
+    if (isPath) rememberName(file, source);
+    return file;
   }
 
   /** Uploads only these entries of the source. */

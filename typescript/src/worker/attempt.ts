@@ -23,6 +23,7 @@ import { Activity, type StepTry } from "../durable/places.js";
 import { policyFor } from "../durable/rules.js";
 import { stallOf } from "../durable/stalls.js";
 import { Undos } from "../durable/undo.js";
+import { withFileNames } from "../files/names.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
@@ -523,7 +524,8 @@ export class Attempt implements Link {
 
   #completed(value: unknown): Body {
     try {
-      const { value: result, contentType, files } = encodeResult(value);
+      const isStepOfApp = this.task.app && this.assignment.step_name;
+      const { value: result, contentType, files } = encodeResult(isStepOfApp ? withFileNames(value) : value);
       return { completed: { result, content_type: contentType, files: files?.map((file) => ({ file })) } };
     } catch (error) {
       return this.#unfit(error);

@@ -6,6 +6,7 @@ import asyncio
 import atexit
 import functools
 import os
+import re
 import secrets
 import shutil
 import tempfile
@@ -20,8 +21,10 @@ from ..context import current_context
 from ..errors import InvalidArgumentError, UnavailableError
 from ..files.renewal import Upload, upload_and_watch, watch
 from ..files.transfer import Progress, Transfer
-from ..values.references import Referable, Reference, file_client, is_reference
+from ..values.references import Referable, Reference, file_client, is_reference, names_files
 from . import tasks
+
+_NAME_BYTES_MAX = 255
 
 _eager_paths: dict[str, Path] = {}
 
@@ -32,7 +35,7 @@ class File(Referable):
     ``File(path)`` is uploaded when it is first passed on, with the content that it has then. Whoever receives it under
     the annotation ``File`` downloads a copy of their own with :meth:`path` or :meth:`open`. A file lives as long as a
     task that names it, and for at least a day. If it has been removed when it is passed on again, it is uploaded again;
-    InvalidArgumentError is raised if its local content is gone or has changed.
+    InvalidArgumentError is raised if its local content is gone or has changed. In the plans of an app, it keeps its name.
 
     Transfers block. In ``async def``, await :meth:`upload` before you pass a file on, and :meth:`download` to read one.
     """
@@ -44,6 +47,7 @@ class File(Referable):
     def _begin(self, path: Path | None, reference: Reference | None, client: Client | None) -> None:
         Referable.__init__(self)
         self._path = path
+        self._name = _name_in(os.path.normpath(path)) if path else ""
         self._reference = reference
         self._client = client
         self._app_client: Client | None = file_client.get()
@@ -59,6 +63,7 @@ class File(Referable):
             raise InvalidArgumentError(f'must be a file, {{"$file": HASH, "bytes": N}}, got {reference!r}')
         file = cls.__new__(cls)
         file._begin(_eager_paths.get(reference["$file"]), {key: reference[key] for key in ("$file", "bytes")}, client)
+        file._name = _name_in(reference.get("name") or (reference.get("path") if names_files.get() else ""))
         return file
 
     def reference(self, progress: Progress | None = None) -> Reference:
@@ -76,7 +81,7 @@ class File(Referable):
                 with self._transfer(progress) as transfer:
                     self._reference, self._upload = upload_and_watch(transfer, self._path)
             watch(self._reference["$file"], self._upload)
-            return dict(self._reference)
+            return self._with_name(self._reference)
         finally:
             self._lock.release()
 
@@ -85,8 +90,8 @@ class File(Referable):
         with self._lock:
             if self._path is None or (self._reference is not None and not self._path.exists()):
                 files = current_context().attempt_files()
-                path = Path(tempfile.mkdtemp(dir=files.scratch if files else _downloads(os.getpid()))) / "content"
-                self._path = self.save(path, progress)
+                folder = tempfile.mkdtemp(dir=files.scratch if files else _downloads(os.getpid()))
+                self._path = self.save(Path(folder, self._name or "content"), progress)
             return self._path
 
     def open(self, mode: str = "r", encoding: str | None = None) -> IO[Any]:
@@ -119,10 +124,15 @@ class File(Referable):
     __hash__ = None  # type: ignore[assignment]  # an upload changes what it equals
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return (File, (self._path,)) if self._reference is None else (File.of, (self._reference,))
+        if self._reference is None:
+            return File, (self._path,)
+        return File.of, (self._with_name(self._reference),)
 
     def __repr__(self) -> str:
         return f"File({str(self._path)!r})" if self._reference is None else f"File.of({self._reference})"
+
+    def _with_name(self, reference: Reference) -> Reference:
+        return {**reference, "name": self._name} if self._name and names_files.get() else dict(reference)
 
     def _transfer(self, progress: Progress | None) -> Transfer:
         files = None if self._client else current_context().attempt_files()
@@ -132,6 +142,14 @@ class File(Referable):
             files.transfer(progress) if files else Transfer((client or get_client()).settings, progress=progress)
         )
         return transfer
+
+
+def _name_in(path: object) -> str:
+    """The last part of a path. Empty if it is no safe name for a download, or a plan would take it for a template."""
+    name = Path(path).name if isinstance(path, str) else ""
+    if name == ".." or re.search(r"\$\{\{|[\0\ud800-\udfff]", name):
+        return ""
+    return name if len(name.encode()) <= _NAME_BYTES_MAX else ""
 
 
 @functools.cache

@@ -13,6 +13,7 @@ from ..messages.durations import Duration
 from ..messages.exchange import milliseconds, text_of
 from ..messages.type_modules import StepModules, with_step_modules
 from ..values.codec import Codec
+from ..values.references import naming_files
 from ..values.step_refs import (
     ArrayRef,
     StepRef,
@@ -116,10 +117,11 @@ class PlanBuilder:
         """
         needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
         # An app's function also gets this in a plain builder, which may become a sub-plan of the app's plan.
-        if function.options.get("cache") and (self._head.get("has_hermetic_cache") or function._app):
+        has_edition = bool(self._head.get("has_hermetic_cache") or function._app)
+        if function.options.get("cache") and has_edition:
             cache = function._source.hermetic_option(function.options["cache"], function.task_type)
             function = function.with_options(cache=cache or True)
-        with function._with_files():
+        with function._with_files(), naming_files(is_active=has_edition):
             payload, options = function._parts_to_send(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)
         options.pop("retention", None)  # a step is purged with its plan
@@ -222,7 +224,7 @@ class PlanBuilder:
         def``."""
         parent = {"parent_task_id": text_of(parent_task_id, "parent_task_id")} if parent_task_id else {}
         client = client or (self._app.client() if self._app else get_client())
-        with client._with_files():
+        with client._with_files(), naming_files(is_active=bool(self._head.get("has_guarded_steps"))):
             steps = client._submission(parent, self._document_with_modules(), "", dict(self._codecs))
         if self._app is None:
             return client.run(steps)

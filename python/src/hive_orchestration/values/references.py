@@ -28,6 +28,21 @@ def files_at(client: object) -> Iterator[None]:
         file_client.reset(token)
 
 
+names_files: ContextVar[bool] = ContextVar("hive_names_files", default=False)
+"""Set inside :func:`naming_files`."""
+
+
+@contextmanager
+def naming_files(*, is_active: bool) -> Iterator[None]:
+    """Inside an active block, the JSON form of a file has its name. Only the plans of an app use this, because that
+    form is part of the cache keys and journals of earlier programs."""
+    token = names_files.set(is_active)
+    try:
+        yield
+    finally:
+        names_files.reset(token)
+
+
 class Referable:
     """The base of :class:`File`, for the modules that it imports itself."""
 

@@ -11,7 +11,7 @@ import os
 import threading
 import time
 from collections.abc import Coroutine
-from contextlib import AsyncExitStack, ExitStack, suppress
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..base.interpreter import unhandled_error_of
@@ -31,6 +31,7 @@ from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import as_message, failure_report, printable, sendable, traceback_of
+from ..values.references import naming_files
 from . import sentry
 from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, enter_hooks, enter_hooks_async
@@ -250,6 +251,10 @@ class Run(Context):
                 self._files = AttemptFiles(self, self._assignment["spec"], self.settings)
             return self._files
 
+    def _naming_files(self) -> AbstractContextManager[None]:
+        is_step_of_app = self.function.durable.has_edition and self._assignment.get("step_name")
+        return naming_files(is_active=True) if is_step_of_app else nullcontext()
+
     def _declares_files(self) -> bool:
         spec = self._assignment["spec"]
         return bool(spec.get("input_files") or spec.get("outputs"))
@@ -408,7 +413,8 @@ class Run(Context):
         if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable
             self._activity = watch(self)
         inputs, is_workflow = self._results_of_needs(), function.durable.is_workflow
-        arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
+        with self._naming_files():
+            arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
         # Only a plan with the edition withholds variables.
         has_edition = function.durable.has_edition or self._assignment.get("withheld_variables")
         if has_edition and self._assignment["spec"].get("cache") is not None:
@@ -535,14 +541,16 @@ class Run(Context):
                 self.function.signature.check_no_result()
             if value is None or value is _SWALLOWED:
                 return Report("completed", {})
-            value = self.function.signature.encode_result(value)
+            with self._naming_files():
+                value = self.function.signature.encode_result(value)
         except InvalidArgumentError as failure:  # whatever retry_on says
             return self._bad_result(f"the result does not fit its annotation: {failure}")
         if isinstance(value, (bytes, bytearray)):
             encoded = to_json({"base64": base64.b64encode(value).decode()})
             return Report("completed", {"content_type": "application/octet-stream"}, encoded)
         try:
-            return Report("completed", {}, to_json(value))
+            with self._naming_files():
+                return Report("completed", {}, to_json(value))
         except (TypeError, ValueError, RecursionError) as failure:
             return self._bad_result(f"the result cannot be serialized as JSON: {failure}")
 
