@@ -1559,6 +1559,8 @@ export interface components {
             unverified_input?: string;
             /** @description An external input that had changed when the command ended. The result is then not stored. */
             changed_input?: string;
+            /** @description The `cache_warning` of the worker that made the result, also after a hit. */
+            warning?: string;
         };
         /** @description The part of one pool that an attempt has been given. */
         ResourceShare: {
@@ -1703,6 +1705,25 @@ export interface components {
             unique_key?: string;
             /** @description The signal's name. */
             name?: string;
+        };
+        /**
+         * @description What a warning is about.
+         *
+         *     - `reported`: The worker has reported it, for example for a path that the key does not cover.
+         *     - `other_code`: The worker's function is not known to be the one that the plan was submitted with.
+         *     - `no_fingerprint`: An external input has no fingerprint.
+         *     - `changed_input`: An external input may have changed while the step ran.
+         * @enum {string}
+         */
+        CacheWarningCause: "reported" | "other_code" | "no_fingerprint" | "changed_input";
+        /** @description Says that the result of a cached step may be out of date, or could not be cached. */
+        CacheWarning: {
+            /** @description What the warning is about. */
+            cause?: components["schemas"]["CacheWarningCause"];
+            /** @description The step, which may belong to a sub-plan. */
+            step_name?: string;
+            /** @description The whole warning, for people. It names the step, and the first task that had the cause. */
+            message?: string;
         };
         /** @description The current state of a task. */
         TaskStatus: {
@@ -1913,6 +1934,8 @@ export interface components {
             failed_try?: components["schemas"]["PastAttempt"];
             /** @description True during the backoff of a failed attempt, or of a suspended workflow's step. */
             is_retrying: boolean;
+            /** @description For the task that stands for a plan: the plan's, once it has ended. */
+            cache_warnings: components["schemas"]["CacheWarning"][];
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -4752,6 +4775,8 @@ export interface components {
              * @description The number of such items, in the arrays that have ended.
              */
             items_cached: number;
+            /** @description From the steps that have ended, with their items and sub-plans: one for each step name and cause, and at most 10. */
+            cache_warnings: components["schemas"]["CacheWarning"][];
         };
         /** @description A workflow: steps with dependencies, which run as one. */
         Plan: {
@@ -7011,6 +7036,8 @@ export interface components {
             result?: components["schemas"]["TaskResult"];
             /** @description Set if a worker with a scope did the work: only steps in this queue get the result. */
             only_queue?: string;
+            /** @description The `cache_warning` of the worker that did the work. */
+            warning?: string;
         };
         /** @description A page of cache entries. */
         ListCacheResponse: {
@@ -7353,6 +7380,8 @@ export interface components {
             content_type?: string;
             /** @description The outputs, and the files that the value refers to. All their pieces must be stored. */
             files?: components["schemas"]["NamedFile"][];
+            /** @description For a cached step: why its key may not cover all that it has read, and what to do. Each plan that gets the result shows it. It is cut to 1 KiB. Over HTTP, set it only if the assignment's `journal_level` is at least 22. */
+            cache_warning?: string;
         };
         /** @description Reports a failure. */
         Failed: {
@@ -7822,6 +7851,8 @@ export type StreamStatus = components['schemas']['StreamStatus'];
 export type LostWork = components['schemas']['LostWork'];
 export type TaskScope = components['schemas']['TaskScope'];
 export type DelayedMessage = components['schemas']['DelayedMessage'];
+export type CacheWarningCause = components['schemas']['CacheWarningCause'];
+export type CacheWarning = components['schemas']['CacheWarning'];
 export type TaskStatus = components['schemas']['TaskStatus'];
 export type NamedFile = components['schemas']['NamedFile'];
 export type TaskResult = components['schemas']['TaskResult'];
