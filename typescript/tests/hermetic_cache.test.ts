@@ -118,7 +118,8 @@ test("a plan warns if an input schema has changed what a cached handler gets, al
     await (await client.submitPlan(plan)).result();
     return warnings.filter((text) => text.includes("the input schema of pad")).length;
   };
-  expect([await run({ width: 1 }), await run({}, { version: "1" }), await run({}), await run({})]).toEqual([0, 0, 1, 2]);
+  expect([await run({ width: 1 }), await run({}, { version: "1" })]).toEqual([0, 0]);
+  expect([await run({}), await run({})]).toEqual([1, 2]);
 });
 
 test("a handler gets its position only if that counts", async () => {
