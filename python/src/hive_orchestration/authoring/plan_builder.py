@@ -121,7 +121,8 @@ class PlanBuilder:
         if function.options.get("cache") and has_edition:
             cache = function._source.hermetic_option(function.options["cache"], function.task_type)
             function = function.with_options(cache=cache or True)
-        with function._with_files(), naming_files(is_active=has_edition):
+        uploading = self._app.client()._with_files() if self._app else function._with_files()
+        with uploading, naming_files(is_active=has_edition):
             payload, options = function._parts_to_send(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)
         options.pop("retention", None)  # a step is purged with its plan
