@@ -106,7 +106,7 @@ test("a result is stored only for the closure that made it", async () => {
   };
   expect([await run(2, 2), await run(2, 5), await run(3, 4), await run(3, 3)]).toEqual([20, 20, 40, 30]);
   expect(warnings.filter((text) => text.includes("a result of scale is not cached"))).toHaveLength(1);
-  expect(warnings.filter((text) => /^plan .*'scale'.*old and new code/.test(text))).toHaveLength(1);
+  expect(warnings.filter((text) => /^plan .*"scale".*old and new code/.test(text))).toHaveLength(1);
 });
 
 test("a plan warns if an input schema has changed what a cached handler gets, also after a hit", async () => {
