@@ -115,6 +115,8 @@ void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus&
         "older worker, set cache.version.");
     if (status.lineage().is_hermetic())
       answer.add_details("The values in the function's closure and its defaults must also be the same on both sides.");
+    if (!cache.withheld_variables().empty())
+      answer.add_details("Even with a version, the worker must have the feature 'guarded_steps', from release 1.3.0.");
     if (is_item(status)) {
       answer.add_details(
           "The same happens if an item reads `inputs` where the plan builder cannot see it. In that case, set "

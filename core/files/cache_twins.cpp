@@ -1,13 +1,26 @@
 #include "core/files/cache_twins.hpp"
 
 #include <string>
+#include <string_view>
 
 #include "base/item_only.hpp"
 #include "core/files/cache_entries.hpp"
+#include "core/files/cache_warnings.hpp"
 #include "core/files/lineage.hpp"
 #include "core/files/trees.hpp"
 
 namespace hive::core {
+namespace {
+
+bool is_expected_source(const v1::CachePolicy& policy, std::string_view reported) {
+  // The part from a '+' on describes the functions of earlier steps, which this worker need not have.
+  const std::string_view hashes = without_lister_prefix(policy.source_hash());
+  const std::string_view expected = hashes.substr(0, hashes.find('+'));
+  if (expected == reported || (expected.empty() && reported != read_inputs_hash)) return true;
+  return !policy.version().empty() && reported.empty();  // the worker's function declares no version
+}
+
+}  // namespace
 
 void add_candidate(context& on, task_id id, const v1::TaskStatus& status) {
   if (accepts_twin(status)) on.tables.put(table::cache, candidate_row(status.cache().key(), id), {});
@@ -38,11 +51,7 @@ void note_twin_transition(context& on, task_id id, const v1::TaskStatus& status)
 void note_reported_source(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport& report) {
   if (!claims_key_at_lease(status) || status.cache().has_other_source()) return;
   const v1::CachePolicy policy = require_spec_without_payload(on, id).cache();
-  // The part from a '+' on describes the functions of earlier steps, which this worker need not have.
-  const std::string_view hashes = without_lister_prefix(policy.source_hash());
-  const std::string_view expected = hashes.substr(0, hashes.find('+'));
-  if (expected == report.source_hash() || (expected.empty() && report.source_hash() != read_inputs_hash)) return;
-  if (!policy.version().empty() && report.source_hash().empty()) return;  // the worker's function declares no version
+  if (is_expected_source(policy, report.source_hash()) && !may_ignore_withheld_variables(on, status)) return;
   status.mutable_cache()->set_has_other_source(true);
   leave_key(on, id, status.cache().key());  // its twins have nothing to wait for
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/worker_features.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/validation/text_rules.hpp"
@@ -33,11 +34,15 @@ void add_own_warnings(const context& on, task_id id, const v1::TaskStatus& statu
   };
   const v1::CacheStatus& cache = status.cache();
   if (!cache.warning().empty()) add(v1::CacheWarning::CAUSE_REPORTED, {}, cache.warning());
-  if (cache.has_other_source()) {
+  if (cache.has_other_source() && may_ignore_withheld_variables(on, status)) {
+    add(v1::CacheWarning::CAUSE_OTHER_CODE,
+        " was not cached, because its worker may read values that the key leaves out. Upgrade the worker to release "
+        "1.3.0. A C++ or HTTP worker must leave `withheld_variables` unread, and declare the feature 'guarded_steps'",
+        {});
+  } else if (cache.has_other_source()) {
     add(v1::CacheWarning::CAUSE_OTHER_CODE,
         " was not cached, because its worker did not report the code that the plan was submitted with. The plan may "
-        "mix "
-        "results of old and new code, so submit it again after a deployment. For other causes, see hivectl task "
+        "mix results of old and new code, so submit it again after a deployment. For other causes, see hivectl task "
         "explain " +
             to_string(id),
         {});
@@ -63,6 +68,12 @@ cache_warnings warnings_below(const context& on, const v1::TaskStatus& status) {
 }
 
 }  // namespace
+
+bool may_ignore_withheld_variables(const context& on, const v1::TaskStatus& status) {
+  if (status.cache().withheld_variables().empty()) return false;
+  const auto worker = views::read_worker(on.tables, status.worker_id());
+  return !worker || !has_worker_feature(worker->spec(), worker_feature::guarded_steps);
+}
 
 void note_reported_warning(const context& on, v1::TaskStatus& status, std::string_view warning) {
   if (status.has_cache() && on.has(feature::cache_warnings))

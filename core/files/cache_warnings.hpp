@@ -10,6 +10,9 @@ namespace hive::core {
 
 using cache_warnings = google::protobuf::RepeatedPtrField<v1::CacheWarning>;
 
+/// Whether the step's worker may have used a value that the key leaves out, such as the position of an item.
+bool may_ignore_withheld_variables(const context& on, const v1::TaskStatus& status);
+
 /// Keeps what the worker of a cached step has reported with its result. Does not store the status.
 void note_reported_warning(const context& on, v1::TaskStatus& status, std::string_view warning);
 

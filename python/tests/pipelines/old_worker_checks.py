@@ -113,3 +113,15 @@ def test_the_results_of_an_old_python_worker_do_not_enter_the_cache_of_an_app(ol
     old.workers[-1].wait(SECONDS)
     with app:
         assert run() == ["new a0", "new b1"]
+
+
+def test_an_old_python_worker_leaves_no_positions_in_the_cache_of_a_plan_file(old: Rig) -> None:
+    text = """
+        edition: 2027
+        steps: [{name: each, type: lab.place, foreach: ITEMS, payload: {name: '${{ item }}'}, cache: true}]
+        result: steps.each.results.map(one, one.json)
+    """
+    for items, expected in [("[a, b]", ["old a0", "old b1"]), ("[b, a]", ["old b0", "old a1"])]:
+        plan = old.submit(text.replace("ITEMS", items))
+        assert result_of(old, plan) == expected
+        assert "Upgrade the worker" in old.try_ctl("plan", "status", plan).stderr

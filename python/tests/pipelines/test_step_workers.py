@@ -37,6 +37,25 @@ def log_of(rig, step):
     return ended.stdout + ended.stderr
 
 
+@pytest.mark.parametrize(
+    ("head", "features", "is_stored"),
+    [("edition: 2027", [], False), ("edition: 2027", ["guarded_steps"], True), ("", [], True)],
+)
+def test_the_edition_caches_only_the_results_of_workers_that_withhold_variables(bare_rig, head, features, is_stored):
+    rig = bare_rig
+    session = post(rig, "/sessions", {"name": "own", "features": features, "grace_ms": 600_000})["session_id"]
+    text = head + "\nsteps: [{name: a, type: own, cache: true}]"
+    plan = rig.submit(text)
+    (task,) = post(rig, f"/sessions/{session}/claim?wait=20s", {})["tasks"]
+    report = {"task_id": task["task_id"], "attempt": task["attempt"], "completed": {}}
+    post(rig, f"/sessions/{session}/reports", {"reports": [report]})
+    ended = rig.try_ctl("task", "wait", plan)
+    assert ended.returncode == 0
+    for message in (ended.stderr, rig.explain(plan, "a")):
+        assert ("feature 'guarded_steps'" in message) != is_stored
+    assert bool(rig.json("cache", "list").get("entries")) == is_stored
+
+
 def test_a_glob_waits_for_a_worker_that_supports_it_but_an_expression_does_not(bare_rig):
     rig = bare_rig
     session = post(rig, "/sessions", {"name": "old", "slots": 8, "supports_files": True, "grace_ms": 600_000})

@@ -187,7 +187,7 @@ export class Worker implements AsyncDisposable {
         resources: resources && amountTexts(resources),
         grace_ms: milliseconds(grace, "grace"),
         supports_files: true,
-        features: ["folder_parts", "output_globs"],
+        features: ["folder_parts", "guarded_steps", "output_globs"],
         journal_level: JOURNAL_LEVEL,
         version: checkVersion(version),
       },

@@ -126,7 +126,7 @@ class WorkerOptions:
             "slots": self.slot_count,
             "queues": self.queues,
             "supports_files": True,
-            "features": ["folder_parts", "output_globs"],
+            "features": ["folder_parts", "guarded_steps", "output_globs"],
         }
         if self.version:
             spec["version"] = self.version
