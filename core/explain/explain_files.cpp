@@ -99,7 +99,8 @@ void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus&
     answer.add_details("The cache missed. Compared with the last entry of this step, the key differs in: " +
                        views::join_with_and({cache.changed().begin(), cache.changed().end()}) + ".");
     // The earlier task may lie outside the caller's scope.
-    if (!has_scope) explain_changed_files(tables, id, task_id{cache.compared_task_id()}, answer);
+    if (!has_scope && status.lineage().is_hermetic())
+      explain_changed_files(tables, id, task_id{cache.compared_task_id()}, answer);
   }
   if (std::find(cache.changed().begin(), cache.changed().end(), needed_runs_part) != cache.changed().end())
     explain_needed_runs(tables, id, status, answer);

@@ -5,6 +5,7 @@ from file_rig import Rig
 from waiting_for import SECONDS
 
 from hive_orchestration import File, Hive
+from hive_orchestration.values.references import naming_files
 
 
 def test_a_file_keeps_its_name_as_an_argument_an_item_a_parameter_and_a_result(rig: Rig) -> None:
@@ -33,10 +34,12 @@ def test_a_file_keeps_its_name_as_an_argument_an_item_a_parameter_and_a_result(r
 
 
 @pytest.mark.usefixtures("hive_server")
-def test_a_download_takes_only_a_safe_name() -> None:
+def test_a_download_takes_only_a_safe_name_and_only_in_the_plans_of_an_app() -> None:
     reference = File(__file__).reference()
-    for name in ("..", ".", "a\0", "a" * 256, "\udc80", "${{ 1 }}", 7):
-        assert File.of({**reference, "name": name}).path().name == "content"
-    path = File.of({**reference, "name": "../up"}).path()
+    assert File.of({**reference, "name": "a.csv"}).path().name == "content"
+    with naming_files(is_active=True):
+        for name in ("..", ".", "a\0", "a" * 256, "\udc80", "${{ 1 }}", 7):
+            assert File.of({**reference, "name": name}).path().name == "content"
+        path = File.of({**reference, "name": "../up"}).path()
     assert path.name == "up"
     assert ".." not in path.parts

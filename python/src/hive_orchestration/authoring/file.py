@@ -63,7 +63,8 @@ class File(Referable):
             raise InvalidArgumentError(f'must be a file, {{"$file": HASH, "bytes": N}}, got {reference!r}')
         file = cls.__new__(cls)
         file._begin(_eager_paths.get(reference["$file"]), {key: reference[key] for key in ("$file", "bytes")}, client)
-        file._name = _name_in(reference.get("name") or (reference.get("path") if names_files.get() else ""))
+        if names_files.get():
+            file._name = _name_in(reference.get("name") or reference.get("path"))
         return file
 
     def reference(self, progress: Progress | None = None) -> Reference:
