@@ -1,6 +1,6 @@
 // Under the edition, a cached handler's closure counts, and it cannot read what its key leaves out.
 import { Socket } from "node:net";
-import { Hive, PlanBuilder, type StepOptions, task } from "hive-orchestration";
+import { Hive, PlanBuilder, type Schema, type StepOptions, task } from "hive-orchestration";
 import { expect } from "vitest";
 import { z } from "zod";
 import { test } from "./run_length.js";
@@ -109,17 +109,30 @@ test("a result is stored only for the closure that made it", async () => {
   expect(warnings.filter((text) => /^plan .*"scale".*old and new code/.test(text))).toHaveLength(1);
 });
 
-test("a plan warns if an input schema has changed what a cached handler gets, also after a hit", async () => {
-  const pad = task("pad", { input: z.object({ width: z.number().default(2) }) }, ({ width }) => width);
-  await work([pad]);
-  const run = async (input: { width?: number }, cache: StepOptions["cache"] = true) => {
-    const plan = app.plan("pad");
-    plan.call(pad, input, { cache });
-    await (await client.submitPlan(plan)).result();
-    return warnings.filter((text) => text.includes("the input schema of pad")).length;
+test("an input schema counts like a value that the handler names", async () => {
+  let factor = 1;
+  const input: Schema<number, number> = {
+    "~standard": { version: 1, vendor: "test", validate: (sent) => ({ value: Number(sent) * factor }) },
   };
-  expect([await run({ width: 1 }), await run({}, { version: "1" })]).toEqual([0, 0]);
-  expect([await run({}), await run({})]).toEqual([1, 2]);
+  const parsed = task("parsed", { input }, (number, ctx) => [number, ctx.taskId]);
+  await work([parsed]);
+  const run = async () => {
+    const plan = app.plan("parsed", { result: "steps.parsed.json" });
+    plan.call(parsed, 10, { cache: true });
+    return (await client.submitPlan(plan)).result();
+  };
+  expect(await run()).toEqual(await run());
+  const ofCaller = policyOf(holding(parsed));
+  factor = 2;
+  expect(await run()).toEqual([20, expect.any(String)]);
+  expect(policyOf(holding(parsed))).not.toEqual(ofCaller);
+});
+
+test("an input schema that cannot be read needs a version, but only under the edition", () => {
+  const pad = task("pad", { input: z.object({ width: z.number().default(2) }) }, ({ width }) => width);
+  expect(() => app.plan("pad").call(pad, {}, { cache: true })).toThrow(/in the input schema.*cache.version/);
+  expect(app.plan("pad").call(pad, {}, { cache: { version: "1" } }).name).toBe("pad");
+  expect(new PlanBuilder("pad").call(pad, {}, { cache: true }).name).toBe("pad");
 });
 
 test("a handler gets its position only if that counts", async () => {

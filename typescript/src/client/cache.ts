@@ -90,9 +90,9 @@ export function cachePolicy(target: Target<never, unknown>, cache: true | CacheO
 }
 
 /** Computed anew each time, because the values can change. */
-export function hashWithClosure({ type, handler }: TaskRef): string | undefined {
+export function hashWithClosure({ type, handler, config }: TaskRef): string | undefined {
   try {
-    return handler && WITH_CLOSURE + closureHashOf(handler).slice(0, CLOSURE_DIGITS);
+    return handler && WITH_CLOSURE + closureHashOf(handler, config.input).slice(0, CLOSURE_DIGITS);
   } catch (error) {
     const remedy = error instanceof UnhashableValue ? "create that value inside the handler or a helper, or " : "";
     throw invalid("cache", `${type} cannot be hashed: ${(error as Error).message}`, remedy + VERSION_ADVICE);

@@ -28,10 +28,10 @@ export class UnhashableValue extends Error {}
 let ownUrl: string | undefined;
 
 /** Equal for equal values in every process. Throws if they cannot be read, or exceed the limits above. */
-export function closureHashOf(handler: object): string {
+export function closureHashOf(handler: object, inputSchema: unknown): string {
   const slots = new SlotReader();
   try {
-    return new ClosureHasher(slots).hash(handler);
+    return new ClosureHasher(slots).hashTask(handler, inputSchema);
   } finally {
     slots.close();
   }
@@ -80,6 +80,11 @@ class ClosureHasher {
 
   constructor(private readonly slots: SlotReader) {}
 
+  /** The schema counts because it can change what the handler gets. */
+  hashTask(handler: unknown, inputSchema: unknown): string {
+    return this.hash([this.hash(handler), this.#hashNamed("the input schema", inputSchema)]);
+  }
+
   hash(value: unknown): string {
     if (++this.#count > VALUES_MAX || this.#depth > DEPTH_MAX)
       this.#refuse(`more than ${VALUES_MAX} values or ${DEPTH_MAX} levels`);
@@ -119,7 +124,8 @@ class ClosureHasher {
 
   #partsOfFunction(value: object): unknown[] {
     // A task function also holds its app and client, whose state differs between processes.
-    if ("type" in value && "handler" in value) return [value.type, value.handler];
+    if ("type" in value && "handler" in value)
+      return [value.type, this.hashTask(value.handler, Object(value).config?.input)];
     const source = Function.prototype.toString.call(value).replaceAll("\r\n", "\n");
     const slots = new Map(this.slots.read(value, [SCOPES, LOCATION, ...VALUE_SLOTS]));
     const held = [...slots].filter(([name]) => name !== SCOPES && name !== LOCATION);
@@ -140,12 +146,14 @@ class ClosureHasher {
   }
 
   #hashVariables(source: string, scopes: Scope[]): string[] {
-    return [...variablesOf(source, scopes)].map(([path, value]) => {
-      this.#trail.push(path);
-      const hash = this.hash(value);
-      this.#trail.pop();
-      return `${path} ${hash}`;
-    });
+    return [...variablesOf(source, scopes)].map(([path, value]) => this.#hashNamed(path, value));
+  }
+
+  #hashNamed(name: string, value: unknown): string {
+    this.#trail.push(name);
+    const hash = this.hash(value);
+    this.#trail.pop();
+    return `${name} ${hash}`;
   }
 
   /** This package is one even if it is only linked into node_modules. */

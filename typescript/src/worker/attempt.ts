@@ -33,7 +33,7 @@ import { type Failure, failureOf, TaskError } from "../reports/failures.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 import { callWithin } from "./around.js";
 import { completeAssignment, inputOf, isIncomplete, readJournal, sourceHashFor } from "./assignment.js";
-import { cacheWarning } from "./cache_warnings.js";
+import { pathWarning } from "./path_inputs.js";
 import { describe, messageOf } from "./failure_log.js";
 import { Folder, withoutData } from "./folder.js";
 import type { Around, Services } from "./services.js";
@@ -493,7 +493,7 @@ export class Attempt implements Link {
       input = task.config.input ? await this.#parseInput(task.config.input, stored) : stored;
       // Only a plan with the edition withholds variables.
       if (this.spec.cache && (task.app || this.assignment.withheld_variables?.length))
-        this.#cacheWarning = cacheWarning(this.assignment, stored, input);
+        this.#cacheWarning = pathWarning([stored, this.assignment.item], this.spec);
     } catch (error) {
       throw hasCode(error, "invalid_argument") ? new UnfitPayload(error.message) : error;
     }
