@@ -112,7 +112,7 @@ test("a result is stored only for the closure that made it", async () => {
 test("an input schema counts like a value that the handler names", async () => {
   let factor = 1;
   const input: Schema<number, number> = {
-    "~standard": { version: 1, vendor: "test", validate: (sent) => ({ value: Number(sent) * factor }) },
+    "~standard": { validate: (sent) => ({ value: Number(sent) * factor }) },
   };
   const parsed = task("parsed", { input }, (number, ctx) => [number, ctx.taskId]);
   await work([parsed]);
