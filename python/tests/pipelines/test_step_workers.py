@@ -53,7 +53,7 @@ def test_the_edition_caches_only_the_results_of_workers_that_withhold_variables(
     assert ended.returncode == 0
     for message in (ended.stderr, rig.explain(plan, "a")):
         assert ("feature 'guarded_steps'" in message) != is_stored
-    assert bool(rig.json("cache", "list").get("entries")) == is_stored
+    assert bool(rig.json("cache", "list")) == is_stored
 
 
 def test_a_glob_waits_for_a_worker_that_supports_it_but_an_expression_does_not(bare_rig):
