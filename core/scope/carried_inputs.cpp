@@ -48,8 +48,14 @@ std::optional<std::uint32_t> find_making_item(const table_reader& tables, std::u
   return at && *at < made.next() ? at : std::nullopt;
 }
 
-/// An item shows which inputs it names, unless it holds a file or a path outside the inputs. Then it receives what its
-/// maker carries: the step that lists the items, or the item of that step which has made this one.
+/// Whether the item names an input, and holds no file or other path that may stand for a further one.
+bool names_own_inputs(const known_inputs& known, const expr::value& item) {
+  const std::string json = expr::write_json(item);
+  return !known.find_in(json).empty() && trees_named_in(json).empty() && known.find_uncovered(item).empty();
+}
+
+/// Any text may stand for an input, so an item receives what its maker carries: the item that has made it, or else the
+/// step that lists the items. That step carries the inputs of all items, so one that names its own does without them.
 std::string inputs_of_maker(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                             const v1::TaskStatus& head, const v1::Array& row) {
   if (head.lineage().needs() == head.lineage().item_needs()) return {};  // no need is left out
@@ -58,14 +64,14 @@ std::string inputs_of_maker(const table_reader& tables, task_id id, const v1::Ta
   if (!lister) return {};
   const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
   const expr::value item = item_reader{tables, status.array_id(), row}.at(index);
-  const std::uint64_t inner = status.sub_plan().plan_id();  // may have declared the item's paths itself
-  const known_inputs known{tables, inner != 0 ? inner : status.plan_id()};
-  if (trees_named_in(expr::write_json(item)).empty() && known.find_uncovered(item).empty()) return {};
-  std::uint64_t maker = task_of_named_step(tables, head.plan_id(), row.task_id() - head.step_index(), lister->step);
+  const std::uint64_t maker =
+      task_of_named_step(tables, head.plan_id(), row.task_id() - head.step_index(), lister->step);
   if (const auto step = views::read_status(tables, maker); step && step->array_id() != 0) {
     if (const auto at = find_making_item(tables, step->array_id(), lister->field == "files", row, index, item))
-      maker = step->array_id() + *at;
+      return input_lineage_of(tables, step->array_id() + *at).carried();
   }
+  const std::uint64_t inner = status.sub_plan().plan_id();  // may have declared the item's paths itself
+  if (names_own_inputs(known_inputs{tables, inner != 0 ? inner : status.plan_id()}, item)) return {};
   return input_lineage_of(tables, maker).carried();
 }
 

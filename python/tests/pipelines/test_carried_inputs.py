@@ -67,6 +67,24 @@ def test_items_and_sub_plans_receive_inputs_from_the_steps_that_they_read(rig: R
     assert ran(rig, LIST + steps) == []
 
 
+def test_an_item_receives_the_inputs_of_its_maker_unless_a_lister_names_its_own(rig: Rig) -> None:
+    steps = """
+- {name: names, run: "basename ${{ params.data }}"}
+- {name: bare, needs: names, foreach: "${{ [steps.names.output] }}", cache: true, run: "cat DIR/${{ item }} >> $RUNS"}
+- {name: each, foreach: "${{ params.rows }}", run: "basename ${{ params.data }}"}
+- name: results
+  needs: each
+  foreach: ${{ steps.each.results }}
+  cache: true
+  run: "cat DIR/${{ item.output }} >> $RUNS; : ${{ item.item.id }}"
+- {name: paths, run: "echo ${{ params.data }} ${{ params.rows[0].reads }}"}
+- {name: own, needs: paths, foreach: "${{ steps.paths.output.split(' ') }}", cache: true, run: "cat ${{item}} >> $RUNS"}
+""".replace("DIR", str(rig.folder))
+    assert ran(rig, steps) == ["a.fq"] + ["data.fa"] * 4
+    rig.write("data.fa", "new\n")
+    assert ran(rig, steps) == ["new"] * 4
+
+
 def test_an_item_receives_no_inputs_of_other_items(rig: Rig) -> None:
     steps = """
 - {name: next, needs: each, items_of: each, cache: true, run: "xargs cat < ${{ steps.each.item.files.l }} >> $RUNS"}
