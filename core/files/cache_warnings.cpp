@@ -34,7 +34,9 @@ void add_own_warnings(const context& on, task_id id, const v1::TaskStatus& statu
   };
   const v1::CacheStatus& cache = status.cache();
   if (!cache.warning().empty()) add(v1::CacheWarning::CAUSE_REPORTED, {}, cache.warning());
-  if (cache.has_other_source() && may_ignore_withheld_variables(on, status)) {
+  // The worker of a reused step may be gone.
+  if (cache.has_other_source() && views::read_worker(on.tables, status.worker_id()) &&
+      may_ignore_withheld_variables(on, status)) {
     add(v1::CacheWarning::CAUSE_OTHER_CODE,
         " was not cached, because its worker may read values that the key leaves out. Upgrade the worker to release "
         "1.3.0. A C++ or HTTP worker must leave `withheld_variables` unread, and declare the feature 'guarded_steps'",
@@ -42,8 +44,8 @@ void add_own_warnings(const context& on, task_id id, const v1::TaskStatus& statu
   } else if (cache.has_other_source()) {
     add(v1::CacheWarning::CAUSE_OTHER_CODE,
         " was not cached, because its worker did not report the code that the plan was submitted with. The plan may "
-        "mix results of old and new code, so submit it again after a deployment. For other causes, see hivectl task "
-        "explain " +
+        "mix results of old and new code, so submit it again if the code was deployed meanwhile. If the function "
+        "changes a global variable that it names, give its cache a `version`. See hivectl task explain " +
             to_string(id),
         {});
   }
@@ -85,6 +87,7 @@ void collect_cache_warnings(const context& on, task_id id, const v1::TaskStatus&
   if (!on.has(feature::cache_warnings) || status.reason() == v1::REASON_INTERNAL_ERROR) return;
   if (status.state() == v1::TASK_STATE_COMPLETED) add_own_warnings(on, id, status, collected);
   for (const v1::CacheWarning& warning : warnings_below(on, status)) add_new_warning(warning, collected);
+  for (const v1::CacheWarning& warning : status.cache_warnings()) add_new_warning(warning, collected);
 }
 
 }  // namespace hive::core

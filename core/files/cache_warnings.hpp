@@ -16,7 +16,8 @@ bool may_ignore_withheld_variables(const context& on, const v1::TaskStatus& stat
 /// Keeps what the worker of a cached step has reported with its result. Does not store the status.
 void note_reported_warning(const context& on, v1::TaskStatus& status, std::string_view warning);
 
-/// Adds the warnings of a step or item that has ended, and of all work below it, to those of its plan or array.
+/// Adds the warnings of a task that has ended, and of all work below it, to those of its plan or array, or of a task
+/// that takes over its result.
 void collect_cache_warnings(const context& on, task_id id, const v1::TaskStatus& status, cache_warnings& collected);
 
 }  // namespace hive::core

@@ -154,6 +154,7 @@ void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status, 
   } else if (end_of(status) != need_end::bad || is_finally(plan, status.step_index())) {
     drop_array(on, status);
     drop_sub_plan(on, status);
+    status.clear_cache_warnings();
   }
   status.clear_reused_task_id();
   status.set_round(0);

@@ -2,6 +2,7 @@
 
 #include <iostream>
 
+#include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/transfer_line.hpp"
 #include "base/file_tree.hpp"
 #include "base/nearest_name.hpp"
@@ -42,6 +43,7 @@ result<std::string> find_tree(client& connection, const std::string& text) {
                  "FILE"};
   const auto task = find_task(connection, text.substr(0, slash));
   if (!task) return task.failure();
+  print_cache_warnings(task->status().cache_warnings());
   const std::string name = text.substr(slash + 1);
   std::vector<std::string> names;
   for (const v1::NamedFile& one : task->result().files()) {

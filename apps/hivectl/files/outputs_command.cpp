@@ -4,6 +4,7 @@
 #include "apps/executor/process_outcome.hpp"
 #include "apps/hivectl/files/file_arguments.hpp"
 #include "apps/hivectl/files/file_commands.hpp"
+#include "apps/hivectl/output/progress.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -38,6 +39,7 @@ result<int> print_outputs(client& connection, const outputs_options& told) {
   // The outputs of a sub-plan are declared in the sub-plan, so only the result names them.
   if (!told.file.empty() && !has_file(array->spec().outputs()) && !has_file(array->result().files()))
     return error{errc::invalid_argument, told.task + " declares no output '" + told.file + "'", "--file"};
+  print_cache_warnings(array->status().cache_warnings());
   const bool is_array = array->status().is_array();
   const std::uint64_t first = is_array ? array->status().array_id() : array->id();
   const std::uint32_t count = is_array ? array->items().total() : 1;

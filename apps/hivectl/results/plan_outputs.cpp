@@ -118,6 +118,7 @@ int show_plan_outputs(const session& context, client& connection, const plan_out
   }
   const auto outputs = read_plan_outputs(connection, plan);
   if (!outputs) return fail(context, outputs.failure());
+  print_cache_warnings(plan.status().cache_warnings());
   const int exit_code = has_completed(plan) ? 0 : exit_not_completed;
   if (options.output_dir.empty()) {
     list_plan_outputs(context, *outputs);

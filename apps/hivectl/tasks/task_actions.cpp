@@ -299,6 +299,7 @@ int print_result(session& context, const task_result_options& options) {
         context,
         {errc::failed_precondition, options.id + " is " + name_of(task->status().state()) + " and has no result", {}});
   }
+  print_cache_warnings(task->status().cache_warnings());
   const v1::TaskResult& found = task->result();
   std::string bytes =
       options.is_stdout_only ? executor::make_input({}, found.payload(), found.content_type()).bytes : found.payload();

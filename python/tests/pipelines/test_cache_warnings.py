@@ -46,6 +46,51 @@ def test_each_step_warns_once_of_an_undeclared_file_and_so_do_its_hits(rig: Rig)
     rig.check_tables()
 
 
+def test_warnings_stay_with_reused_results_and_are_shown_with_the_outputs(rig: Rig) -> None:
+    read = {"run": f"cat {rig.write('data', '1')} > o", "cache": True, "outputs": {"o": "o"}}
+    text = plan_of(
+        {"name": "one", **read},
+        {"name": "each", "foreach": [1], **read},
+        {"name": "sub", "plan": {"steps": [{"name": "inner", **read}]}},
+        {"name": "last", "needs": ["one", "each", "sub"], "run": f"test -e {rig.folder}/fixed || exit 65"},
+    )
+    plan, _ = rig.run(text + '\noutputs: {o: "${{ steps.one.files.o }}"}')
+    rig.write("fixed", "")
+    for choice in ("--failed", "--from=last"):
+        plan = rig.json("plan", "rerun", plan, "--wait", choice)["id"]
+        assert causes(rig, plan) == [("each", "reported"), ("inner", "reported"), ("one", "reported")]
+    for command in (
+        ["plan", "outputs", plan],
+        ["plan", "outputs", plan, "--output-dir", str(rig.folder / "out")],
+        ["task", "result", plan],
+        ["task", "outputs", plan, "--file", "o"],
+        ["file", "cat", f"{plan}/o"],
+    ):
+        shown = rig.try_ctl(*command)
+        assert (shown.returncode, shown.stderr.count("does not notice")) == (0, 3), shown
+    rig.check_tables()
+
+
+def test_a_repeated_sub_plan_keeps_the_warnings_of_earlier_rounds(rig: Rig) -> None:
+    steps = [
+        {"name": "first", "run": "true"},
+        {"name": "take", "needs": "first", "run": f"echo take >> $RUNS; rm -f {rig.write('data', '')}", "cache": True},
+    ]
+    repeat = {"until": "round == 1", "every": "100ms", "max": 2}
+    plan, _ = rig.run(plan_of({"name": "sub", "repeat": repeat, "plan": {"steps": steps}}))
+    assert (rig.runs(), causes(rig, plan)) == (["take", "take"], [("take", "reported")])
+
+
+def test_a_warning_names_several_paths_and_the_patterns_that_match_undeclared_files(rig: Rig) -> None:
+    for name in ("ledger", "raw/a.txt", "raw/b.txt", "declared/a"):
+        rig.write(name, "")
+    named = [f"{rig.folder}/{name}" for name in ("ledger", "raw/*", "r*/a.txt", "raw/?.txt", "raw/[ab].txt")]
+    silent = f"/tmp /dev/null /bin/sh '/*/*' {rig.folder}/raw/*.csv " + "${{ params.d }}/* ${{ params.d }}*/a"
+    run = f": {silent} {' '.join(named * 2)} {rig.folder}/raw/[a].txt"
+    text = plan_of({"name": "s", "run": run, "cache": True}) + "\nparams: {d: {type: external, default: declared}}"
+    assert f"changes to {', '.join(named)} and 1 more;" in rig.try_submit(text, "--wait").stderr
+
+
 def test_the_number_and_size_of_warnings_are_limited(rig: Rig) -> None:
     path = rig.write("/".join(["d" * 200] * 6), "1")
     plan, _ = rig.run(plan_of(*({"name": f"s{i}", "run": f"cat {path}", "cache": True} for i in range(11))))
@@ -81,4 +126,6 @@ def test_an_array_warns_if_its_worker_has_other_code(hive_server: Server, tmp_pa
             created = plan.submit()
             created.result(SECONDS)
         assert causes(rig, created.plan_id) == expected
-    assert "may mix results of old and new code" in rig.try_ctl("plan", "status", created.plan_id).stderr
+    warning = rig.try_ctl("plan", "status", created.plan_id).stderr
+    assert "may mix results of old and new code" in warning
+    assert "changes a global variable" in warning
