@@ -119,7 +119,8 @@ std::vector<std::string> paths_in_command(std::string_view payload) {
   std::vector<std::string> paths;
   // Brackets may enclose a list of paths, or be part of a pattern.
   for (const char* const separators : {" =:,;|&<>(){}[]", " =:,;|&<>(){}"}) {
-    for (const std::string_view word : split_words(text, separators)) {
+    for (std::string_view word : split_words(text, separators)) {
+      if (word.ends_with(']') && std::ranges::count(word, ']') > std::ranges::count(word, '[')) word.remove_suffix(1);
       if (!word.starts_with('/') || word.starts_with("/dev/") || word.starts_with("/proc/")) continue;
       // A pattern for the root folder is the start of a comment, or follows a variable.
       if (has_wildcard(word.substr(0, word.find('/', word.find_first_not_of('/'))))) continue;
