@@ -64,7 +64,7 @@ def test_warnings_stay_with_reused_results_and_are_shown_with_the_outputs(rig: R
         ["plan", "outputs", plan, "--output-dir", str(rig.folder / "out")],
         ["task", "result", plan],
         ["task", "outputs", plan, "--file", "o"],
-        ["file", "get", f"{plan}/o"],
+        ["file", "get", f"{plan}/o", "-"],
     ):
         shown = rig.try_ctl(*command)
         assert (shown.returncode, shown.stderr.count("does not notice")) == (0, 3), shown
