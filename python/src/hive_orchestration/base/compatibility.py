@@ -14,7 +14,7 @@ from typing import Any
 from .interpreter import method_of, module_of, parent_task_of
 
 # A suspension waits up to a minute for these. By the general rule, it would cut a slow request short in every attempt.
-_NETWORK_CLIENTS = ("aiohttp.", "asyncpg.", "httpcore.", "psycopg.", "websockets.")
+_NETWORK_CLIENTS = ("aiohttp.", "asyncpg.", "hive_orchestration.transport.", "httpcore.", "psycopg.", "websockets.")
 
 # These start tasks for one call, such as that of a tool or a node, but watch them only part of the time. By the general
 # rule, such a task could not emit. Programs also use them inside steps, where no adapter is involved.

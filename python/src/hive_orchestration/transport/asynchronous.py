@@ -1,10 +1,13 @@
-"""Carries requests over aiohttp, without blocking."""
+"""Carries requests without blocking. Event streams use aiohttp."""
 
 from __future__ import annotations
 
 import asyncio
 import functools
-from typing import Any, AsyncGenerator, AsyncIterator, Callable, Dict, Optional, TypeVar
+import ssl
+import time
+from collections import OrderedDict, deque
+from typing import Any, AsyncGenerator, AsyncIterator, Callable, Deque, Dict, Optional, Tuple, TypeVar
 
 import aiohttp
 from yarl import URL
@@ -12,11 +15,13 @@ from yarl import URL
 from ..base.time_limit import current_deadline, seconds_until
 from ..errors import HiveError, UnavailableError
 from ..messages.event_models import Event
-from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
+from ..messages.exchange import Reply, Request, Steps, reply_or_error
 from .calls import Preparation
 from . import in_process
 from .credentials import Credentials
 from .event_stream import SILENCE_SECONDS, EventParser
+from .http_messages import request_text
+from .loop_connection import LoopConnection, connect
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
 
@@ -24,10 +29,11 @@ T = TypeVar("T")
 
 _CONNECTIONS_MAX = 256
 _CONNECT_SECONDS = 10.0
-_LATE_SECONDS = 0.05  # lets the last try fail first, because its error says more
 _ROUNDS_TO_NOTICE = 3
 """After so many rounds a loop that was held up knows which connections have ended: it reads the end, closes, and
 tells. What must not be sent twice should not go out on one of those."""
+
+Opened = Tuple[LoopConnection, Credentials]
 
 
 class AsyncConnections:
@@ -51,7 +57,10 @@ class AsyncConnections:
         self._closed = closed
         self._session: Optional[aiohttp.ClientSession] = None
         self._life = self._live()
-        self._is_misrouted = False
+        self._has_begun = self._is_closed = False
+        self._idle: Dict[str, Deque[Opened]] = {url: deque() for url in nodes.urls}
+        self._request_count = 0  # including those that wait for a turn
+        self._turns: OrderedDict[asyncio.Future[None], None] = OrderedDict()
 
     async def run(self, steps: Steps[T]) -> T:
         """Sends each request of ``steps`` in turn and returns their value."""
@@ -72,20 +81,8 @@ class AsyncConnections:
         """One request with all its tries. Raises :class:`HiveError`."""
         if in_process.answer is not None and (reply := in_process.answer(request)) is not None:
             return reply
-        deadline = current_deadline()
-        if deadline is None:
-            return await self._send_with_tries(request)
-        # aiohttp rounds long timeouts up to a whole second, and the preparation may have to wait for a thread.
-        try:
-            return await asyncio.wait_for(self._send_with_tries(request), seconds_until(deadline) + _LATE_SECONDS)
-        except HiveError:  # DeadlineExceededError is a TimeoutError too
-            raise
-        except asyncio.TimeoutError:
-            raise UnavailableError(f"no answer from {self._nodes.current} in time") from None
-
-    async def _send_with_tries(self, request: Request) -> Reply:
         if self._preparation and (prepare := self._preparation(self._settings, request)):
-            await asyncio.to_thread(prepare)
+            await self._prepare(prepare)
         tries = Tries(self._nodes, request, self._settings.timeout)
         if not request.is_repeatable:
             for _ in range(_ROUNDS_TO_NOTICE):
@@ -96,30 +93,68 @@ class AsyncConnections:
             except HiveError as failure:
                 await asyncio.sleep(tries.pause_after(failure))
 
+    async def _prepare(self, prepare: Callable[[], None]) -> None:
+        """A time limit also covers the wait for a thread."""
+        deadline = current_deadline()
+        try:
+            await asyncio.wait_for(asyncio.to_thread(prepare), deadline and seconds_until(deadline))
+        except HiveError:  # DeadlineExceededError is a TimeoutError too
+            raise
+        except asyncio.TimeoutError:
+            raise UnavailableError(f"no answer from {self._nodes.current} in time") from None
+
     async def send_to(self, url: str, request: Request, timeout: float) -> Reply:
         """One try at one node, within ``timeout`` seconds."""
-        session = await self.session()
-        target = URL(url + request.path, encoded=True)
-        limit = aiohttp.ClientTimeout(total=timeout)
-        credentials = self._settings.credentials.current()
-        shown = _shown(credentials, **({CALL_ID_HEADER: request.call_id} if request.call_id else {}))
-        if self._is_misrouted:  # a balancer may lead a new connection to a node
-            shown["headers"]["Connection"] = "close"
+        ends_at, turn, connection = time.monotonic() + timeout, None, None
+        self._request_count += 1
         try:
-            async with session.request(
-                request.method, target, data=request.body, timeout=limit, allow_redirects=False, **shown
-            ) as response:
-                outcome = reply_or_error(response.status, response.headers, await response.read())
-        except aiohttp.ClientConnectorCertificateError as failure:
-            raise untrusted_node(url, failure.certificate_error) from None
-        except aiohttp.ClientConnectorError as failure:
-            raise NotReachedError(f"no connection to {url}: {failure}") from None
-        except aiohttp.ClientError as failure:
-            raise UnavailableError(f"lost the connection to {url}: {failure or type(failure).__name__}") from None
+            if self._request_count > _CONNECTIONS_MAX:
+                turn = asyncio.get_running_loop().create_future()
+                self._turns[turn] = None
+                await asyncio.wait_for(turn, timeout)
+            connection, credentials = self._take_idle(url) or await self._connect(url, seconds_until(ends_at))
+            response = await connection.exchange(request_text(url, request, credentials), seconds_until(ends_at))
         except asyncio.TimeoutError:
             raise UnavailableError(f"no answer from {url} within {timeout:.1f} s") from None
-        self._is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
+        except ssl.CertificateError as failure:
+            raise untrusted_node(url, failure) from None
+        except OSError as failure:
+            if connection is None:
+                raise NotReachedError(f"no connection to {url}: {failure}") from None
+            raise UnavailableError(f"lost the connection to {url}: {failure}") from None
+        finally:
+            self._end_turn(turn)
+        outcome = reply_or_error(*response)
+        is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
+        if is_misrouted or self._is_closed:  # a balancer may lead a new connection to a node
+            connection.close()
+        else:
+            self._idle[url].append((connection, credentials))
         return self._settings.credentials.accept(outcome, credentials, request.path)
+
+    def _end_turn(self, turn: Optional[asyncio.Future[None]]) -> None:
+        """A request has ended. Unless it was still waiting, the first one that waits takes its place."""
+        self._request_count -= 1
+        if turn in self._turns:
+            del self._turns[turn]
+        elif self._turns:
+            following, _ = self._turns.popitem(last=False)
+            if not following.done():  # a canceled request is about to pass its turn on
+                following.set_result(None)
+
+    def _take_idle(self, url: str) -> Optional[Opened]:
+        idle, current = self._idle[url], self._settings.credentials.current()
+        while idle:
+            connection, credentials = idle.pop()
+            if credentials is current and connection.is_usable():
+                return connection, credentials
+            connection.close()
+        return None
+
+    async def _connect(self, url: str, timeout: float) -> Opened:
+        await self._begin_life()
+        credentials = self._settings.credentials.current()
+        return await connect(url, credentials.tls, timeout), credentials
 
     async def events(self, url: str, path: str, opened: Callable[[Callable[[], object]], None]) -> AsyncIterator[Event]:
         """Server-sent events as they come. Raises UnavailableError at the end of the connection. ``opened`` is told
@@ -146,17 +181,26 @@ class AsyncConnections:
         raise UnavailableError("the node closed the event stream")
 
     async def session(self) -> aiohttp.ClientSession:
-        """The connections, opened at the first call."""
+        """The connections of event streams, opened at the first call."""
         if self._session is None:
             self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=_CONNECTIONS_MAX))
-            await self._life.__anext__()
+            await self._begin_life()
         return self._session
+
+    async def _begin_life(self) -> None:
+        if not self._has_begun:
+            self._has_begun = True
+            await self._life.__anext__()
 
     async def _live(self) -> AsyncGenerator[None, None]:
         try:
             yield
         finally:
+            self._is_closed = True
             self._closed()
+            for idle in self._idle.values():
+                while idle:
+                    idle.pop()[0].close()
             if self._session is not None:
                 await self._session.close()
 

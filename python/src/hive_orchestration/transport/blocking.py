@@ -11,12 +11,13 @@ from typing import Deque, Dict, Optional, Set, Tuple, TypeVar
 
 from ..base.time_limit import current_deadline, seconds_until
 from ..errors import HiveError, UnavailableError
-from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
+from ..messages.exchange import Reply, Request, Steps, reply_or_error
 from .calls import Preparation
 from . import in_process
 from .credentials import Credentials
 from .event_stream import SILENCE_SECONDS, EventConnection
 from .http_connection import HttpConnection
+from .http_messages import request_text
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
 from .timed_connect import connect_within
@@ -87,7 +88,7 @@ class BlockingConnections:
         sent = self._take_idle(url) if len(request.body or b"") <= _AHEAD_BYTES_MAX else None
         if sent is not None:
             with suppress(OSError):  # reading the answer fails too
-                sent[0].send_ahead(_text(url, request, sent[1]))
+                sent[0].send_ahead(request_text(url, request, sent[1]))
         return sent
 
     def send_to(self, url: str, request: Request, timeout: float, sent: Optional[Opened] = None) -> Reply:
@@ -102,7 +103,7 @@ class BlockingConnections:
         try:
             if self._is_aborted:
                 connection.interrupt()
-            text = b"" if sent else _text(url, request, credentials)
+            text = b"" if sent else request_text(url, request, credentials)
             is_total = deadline is not None or not self._allows_slow_link
             status, headers, body = connection.exchange(text, timeout, is_total=is_total)
         except OSError as failure:
@@ -128,11 +129,11 @@ class BlockingConnections:
         connection, credentials = self._connect(url, SILENCE_SECONDS)
         try:
             status, headers = connection.begin(
-                _text(url, Request("GET", path), credentials, "accept: text/event-stream\r\n"), SILENCE_SECONDS
+                request_text(url, Request("GET", path), credentials, "accept: text/event-stream\r\n"), SILENCE_SECONDS
             )
             if status == 200:
-                return EventConnection(connection, connection.read_body(status, headers))
-            outcome = reply_or_error(status, headers, b"".join(connection.read_body(status, headers)))
+                return EventConnection(connection, connection.read_body())
+            outcome = reply_or_error(status, headers, b"".join(connection.read_body()))
         except OSError as failure:
             connection.close()
             raise UnavailableError(f"no events from {url}: {failure}") from None
@@ -181,16 +182,3 @@ class BlockingConnections:
             raise untrusted_node(url, failure) from None
         except OSError as failure:
             raise NotReachedError(f"no connection to {url}: {failure}") from None
-
-
-def _text(url: str, request: Request, credentials: Credentials, more_headers: str = "") -> bytes:
-    """Head and body as one, so that they travel together."""
-    body = request.body or b""
-    if request.call_id:
-        more_headers += f"{CALL_ID_HEADER}: {request.call_id}\r\n"
-    host, slash, prefix = url.partition("://")[2].partition("/")
-    head = (
-        f"{request.method} {slash}{prefix}{request.path} HTTP/1.1\r\nhost: {host}\r\n"
-        f"{credentials.header_lines}{more_headers}content-length: {len(body)}\r\n\r\n"
-    )
-    return head.encode() + body

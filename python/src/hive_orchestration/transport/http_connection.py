@@ -8,45 +8,34 @@ as if they were an e-mail's, and send header and body apart, so that the node wa
 from __future__ import annotations
 
 import contextlib
-import functools
 import select
 import socket
 import ssl
 import time
-from typing import Dict, Iterator, Optional, Tuple, Union
+from typing import Iterator, Optional, Tuple
 from urllib.parse import urlsplit
 
 from ..base.forks import no_fork, renew_in_children
+from .http_messages import PORTS, RECEIVE_BYTES, Headers, ResponseParser
+from .http_messages import HttpError as HttpError  # noqa: PLC0414
 
-_HEAD_BYTES_MAX = 64 * 1024
-_CACHED_HEADS_MAX = 64
-_RECEIVE_BYTES = 64 * 1024  # malloc keeps buffers of this size, and maps larger ones anew each time
 _UNBLOCKED_BYTES_MAX = 8 * 1024  # sending more can block, and use up part of the time
-_UNLESS_HUNG_UP = contextlib.suppress(BrokenPipeError, ConnectionResetError)
-_PORTS = {"http": 80, "https": 443}
-
-Headers = Dict[str, str]
-"""By names in lower case."""
-
-
-class HttpError(OSError):
-    """The other side does not speak HTTP, or ended in the middle of an answer."""
 
 
 class HttpConnection:
     """For one request after another, by one thread at a time. Everything here raises OSError when it fails."""
 
     _socket: socket.socket
+    _response: ResponseParser
 
     def __init__(self, url: str, tls: Optional[ssl.SSLContext], timeout: float) -> None:
         """Connects to the host of ``url`` within ``timeout`` seconds."""
         address = urlsplit(url)
         host = address.hostname or ""
-        self._received = b""
         self._is_kept = True
         self._has_waited = False
         self._ends_at: Optional[float] = None
-        self._connect(host, address.port or _PORTS[address.scheme], timeout)
+        self._connect(host, address.port or PORTS[address.scheme], timeout)
         try:
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if tls is not None and address.scheme == "https":
@@ -83,7 +72,7 @@ class HttpConnection:
 
     def is_usable(self) -> bool:
         """Whether another request may be sent: the other side keeps the connection and has said nothing since."""
-        return self._is_kept and not self._received and not self.is_readable(0.0)
+        return self._is_kept and not self.is_readable(0.0)
 
     def is_readable(self, seconds: float) -> bool:
         """Whether something arrives within so many seconds."""
@@ -102,9 +91,12 @@ class HttpConnection:
         seconds. Without ``is_total``, each part of the answer has that time."""
         self._ends_at = time.monotonic() + timeout if is_total else None
         status, headers = self.begin(request, timeout)
-        body = b"".join(self.read_body(status, headers))
+        response = self._response
+        while not response.is_complete:
+            self._receive()
         self._ends_at = None
-        return status, headers, body
+        self._is_kept = response.keeps_connection
+        return status, headers, response.take_body()
 
     def begin(self, request: bytes, silence: float) -> Tuple[int, Headers]:
         """The same up to the headers; :meth:`read_body` must follow. ``silence``: seconds without a byte after which it
@@ -112,31 +104,24 @@ class HttpConnection:
         if self._socket.gettimeout() != silence:  # setting it is a system call, after which other threads may go first
             self._socket.settimeout(silence)
         self._has_waited = len(request) > _UNBLOCKED_BYTES_MAX
-        with _UNLESS_HUNG_UP:
-            self._socket.sendall(request)  # who refuses a large body may say so and hang up before it has all
-        status = 0
-        while status < 200:  # 100 Continue and the like come before the answer
-            status, headers, self._is_kept = _parse_head(self._receive_until(b"\r\n\r\n", _HEAD_BYTES_MAX))
-        return status, headers.copy()
+        try:
+            if request:
+                self._socket.sendall(request)
+        except (BrokenPipeError, ConnectionResetError):
+            pass  # who refuses a large body may say so and hang up before it has all
+        response = self._response = ResponseParser()
+        while not response.status:
+            self._receive()
+        return response.status, response.headers
 
-    def read_body(self, status: int, headers: Headers) -> Iterator[bytes]:
+    def read_body(self) -> Iterator[bytes]:
         """The body, piece by piece as it comes."""
-        length = headers.get("content-length")
-        if status == 204:
-            return
-        if headers.get("transfer-encoding", "").lower() == "chunked":
-            while size := _number(self._receive_until(b"\r\n", _HEAD_BYTES_MAX).partition(b";")[0], 16):
-                yield from self._receive_exactly(size)
-                self._receive_until(b"\r\n", _HEAD_BYTES_MAX)
-            while self._receive_until(b"\r\n", _HEAD_BYTES_MAX):
-                pass  # trailers
-        elif length is not None:
-            yield from self._receive_exactly(_number(length, 10))
-        else:
-            self._is_kept = False
-            while self._received or self._receive():
-                piece, self._received = self._received, b""
+        while True:
+            if piece := self._response.take_body():
                 yield piece
+            if self._response.is_complete:
+                return
+            self._receive()
 
     def interrupt(self) -> None:
         """Ends whatever another thread waits for here."""
@@ -148,54 +133,8 @@ class HttpConnection:
         with no_fork:
             self._socket.close()
 
-    def _receive(self) -> bool:
-        """Waits for more; False: the other side has closed the connection."""
+    def _receive(self) -> None:
         if self._ends_at is not None and self._has_waited:
             self._socket.settimeout(max(self._ends_at - time.monotonic(), 0.001))
         self._has_waited = True
-        data = self._socket.recv(_RECEIVE_BYTES)
-        self._received += data
-        return bool(data)
-
-    def _receive_more(self) -> None:
-        if not self._receive():
-            raise HttpError("the server closed the connection")
-
-    def _receive_until(self, end: bytes, most: int) -> bytes:
-        """What comes before ``end``, which is taken too."""
-        while (place := self._received.find(end)) < 0:
-            if len(self._received) > most:
-                raise HttpError("a response line or header is too long")
-            self._receive_more()
-        found = self._received[:place]
-        self._received = self._received[place + len(end) :]
-        return found
-
-    def _receive_exactly(self, size: int) -> Iterator[bytes]:
-        while size:
-            if not self._received:
-                self._receive_more()
-            piece, self._received = self._received[:size], self._received[size:]
-            size -= len(piece)
-            yield piece
-
-
-@functools.lru_cache(maxsize=_CACHED_HEADS_MAX)
-def _parse_head(head: bytes) -> Tuple[int, Headers, bool]:
-    """The status, the headers, and whether the connection stays open. A node's heads differ in little but a length."""
-    lines = head.decode("latin-1").split("\r\n")
-    version, _, rest = lines[0].partition(" ")
-    if not version.startswith("HTTP/1.") or not rest[:3].isdigit():
-        raise HttpError(f"not an HTTP response: {lines[0][:80]!r}")
-    headers = {}
-    for line in lines[1:]:
-        name, _, value = line.partition(":")
-        headers[name.lower()] = value.strip()
-    return int(rest[:3]), headers, version == "HTTP/1.1" and headers.get("connection", "").lower() != "close"
-
-
-def _number(text: Union[str, bytes], base: int) -> int:
-    try:
-        return int(text, base)
-    except ValueError:
-        raise HttpError(f"invalid length: {text[:80]!r}") from None
+        self._response.feed(self._socket.recv(RECEIVE_BYTES))
