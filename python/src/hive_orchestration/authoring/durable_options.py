@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from ..errors import InvalidArgumentError
@@ -38,7 +39,7 @@ class DurableOptions:
         """Picks these options from all that a decorator got."""
         return cls(**{name: options[name] for name in DURABLE_OPTIONS & options.keys()}, has_edition=has_edition)
 
-    @property
+    @cached_property
     def is_workflow(self) -> bool:
         """Whether the function needs a cluster that supports workflows."""
         return self.on_change == "strict" or self.on_bug == "park" or self.structured or self.keep_limits

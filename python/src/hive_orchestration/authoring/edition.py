@@ -76,7 +76,7 @@ def options_of_call(options: Mapping[str, Any], key_prefix: str, *, hashes_key: 
     """The options with the edition's retries, and with ``key_prefix`` before the unique key. A key without a prefix
     refuses a holder of another type. If it is too long, it is hashed only with ``hashes_key``."""
     chosen = dict(options)
-    if all(options.get(name) is None for name in ("max_attempts", "max_retries")):
+    if options.get("max_attempts") is None and options.get("max_retries") is None:
         chosen["_fallback_attempts"] = _MAX_ATTEMPTS
     if unique := options.get("unique"):
         settings = unique if isinstance(unique, Mapping) else {"key": unique}

@@ -70,6 +70,7 @@ class Signature:
         self._rest = next((name for name in names if kinds[name] == inspect.Parameter.VAR_KEYWORD), "")
         self._names: FrozenSet[str] = frozenset(name for name in names if kinds[name] in _BY_NAME)
         self._required = frozenset(name for name in self._names if signature.parameters[name].default is _EMPTY)
+        self._positional = [name for name in names if kinds[name] == inspect.Parameter.POSITIONAL_OR_KEYWORD]
         for name, kind in kinds.items():
             if kind not in (*_BY_NAME, inspect.Parameter.VAR_KEYWORD):
                 raise InvalidArgumentError(
@@ -86,7 +87,8 @@ class Signature:
         """The payload of a call. Raises TypeError as the call itself would, and InvalidArgumentError for an argument
         that does not fit its annotation."""
         fields = self._fields_of(self._bind(args, kwargs))
-        fields = {name: self.encode(name, value, is_step=is_step) for name, value in fields.items()}
+        for name, value in fields.items():
+            fields[name] = self.encode(name, value, is_step=is_step)
         return fields.get(_WHOLE) if self.is_whole else fields
 
     def sorted_payload(self, payload: Any, args: Tuple[Any, ...], kwargs: Mapping[str, Any]) -> Any:
@@ -234,6 +236,8 @@ class Signature:
         return Context in (get_args(hint) if is_union(hint) else (hint,))
 
     def _bind(self, args: Tuple[Any, ...], kwargs: Mapping[str, Any], *, is_partial: bool = False) -> Dict[str, Any]:
+        if not kwargs and len(args) == len(self._positional) == len(self._names):  # inspect is slow
+            return dict(zip(self._positional, args))
         bind = self._signature.bind_partial if is_partial else self._signature.bind
         try:
             return bind(*args, **kwargs).arguments
@@ -246,7 +250,8 @@ class Signature:
         return InvalidArgumentError(f"{message}, in a call of {name_and_place(self._function)}", field=field)
 
     def _fields_of(self, arguments: Dict[str, Any]) -> Dict[str, Any]:
-        arguments.update(arguments.pop(self._rest, ()))
+        if self._rest:
+            arguments.update(arguments.pop(self._rest, ()))
         return arguments
 
     def _with_values(self, payload: Any, inputs: Mapping[str, Any], item: Tuple[Any, ...], context: Context) -> Any:

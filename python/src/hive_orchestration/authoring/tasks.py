@@ -188,7 +188,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             return [submit_hook(self, spec) for spec in specs]
         client = self._sender()
         with clock:
-            return client.blocking.run(handles_of(specs, self.handle))
+            return client.blocking.run(handles_of(specs, functools.partial(self.handle, client=client)))
 
     async def map_async(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """The same for ``async def``."""
@@ -198,7 +198,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             return [await submit_hook_async(self, spec) for spec in specs]
         client = self._sender()
         with clock:
-            return await client.here().run(handles_of(specs, self.handle))
+            return await client.here().run(handles_of(specs, functools.partial(self.handle, client=client)))
 
     def handle(self, task_id: str, client: Optional[Client] = None) -> Handle[Result]:
         """The handle of an existing task of this function, whose result has the annotated type."""
@@ -313,9 +313,14 @@ class TaskFunction(Generic[P, Returned, Result]):
             )
 
     def _spec(self, args: Any, kwargs: Any) -> Spec:
-        with self._with_files():
-            payload, options = self._parts_to_send(args, kwargs)
-            return with_module(traced(task_spec(self.task_type, payload, **options)), self.type_module)
+        if self._app is None:
+            payload, options = self.parts_of(args, kwargs)
+            spec = task_spec(self.task_type, payload, **options)
+        else:
+            with self._sender()._with_files():
+                payload, options = self._parts_to_send(args, kwargs)
+                spec = task_spec(self.task_type, payload, **options)
+        return with_module(traced(spec), self.type_module)
 
     def _start_spec(self, args: Any, kwargs: Any) -> Spec:
         if keyed_hook is not None:

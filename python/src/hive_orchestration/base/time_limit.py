@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from contextvars import ContextVar
+from contextvars import ContextVar, Token
 
 _deadline: ContextVar[float | None] = ContextVar("hive_deadline", default=None)
 
@@ -22,14 +22,20 @@ def seconds_until(deadline: float) -> float:
     return max(deadline - time.monotonic(), 0.001)
 
 
+def begin_limit(deadline: float | None) -> Token[float | None]:
+    """Begins a limit that lasts until ``end_limit`` gets the result. An enclosing limit that ends sooner stays."""
+    outer = current_deadline()
+    return _deadline.set(outer if deadline is None or (outer is not None and outer < deadline) else deadline)
+
+
+end_limit = _deadline.reset
+
+
 @contextmanager
 def time_limit(seconds: float | None) -> Iterator[None]:
     """Limits the block to ``seconds``. With None, or if an enclosing limit ends sooner, nothing changes."""
-    deadline = current_deadline()
-    if seconds is not None and (deadline is None or time.monotonic() + seconds < deadline):
-        deadline = time.monotonic() + seconds
-    token = _deadline.set(deadline)
+    token = begin_limit(None if seconds is None else time.monotonic() + seconds)
     try:
         yield
     finally:
-        _deadline.reset(token)
+        end_limit(token)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from types import TracebackType
 
-from ..base.time_limit import time_limit
+from ..base.time_limit import begin_limit, end_limit
 from ..context import current
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, NotLeaderError, UnavailableError
 from ..messages.durations import Duration, seconds_of
@@ -80,14 +80,13 @@ class SubmitClock:
     def __enter__(self) -> None:
         if self._seconds is not None:
             self._entered_at = time.monotonic()
-            self._limit = time_limit(self._seconds - self._spent)
-            self._limit.__enter__()
+            self._limit = begin_limit(self._entered_at + self._seconds - self._spent)
 
     def __exit__(
         self, kind: type[BaseException] | None, failure: BaseException | None, where: TracebackType | None
     ) -> None:
         if self._seconds is not None:
-            self._limit.__exit__(None, None, None)
+            end_limit(self._limit)
             self._spent += time.monotonic() - self._entered_at
             if isinstance(failure, _NO_ANSWER):
                 raise UnavailableError(

@@ -52,6 +52,9 @@ def check_keys(
     ``rebuild`` gives the value that arrives, if it has an annotation.
 
     A warning looks only at the first 20 items of each list and dict, so that a large value costs no more."""
+    is_small_dict = type(value) is dict and len(value) <= _WARNING_ITEMS_MAX
+    if is_small_dict and _TEXT.issuperset(map(type, value)) and _SCALARS.issuperset(map(type, value.values())):
+        return
     try:
         value = value if is_error else _first_items(value)
         lost = _count_other_keys(value)
