@@ -72,11 +72,6 @@ class SubmitClock:
         self._advice = advice
         self._spent = 0.0
 
-    @property
-    def is_limited(self) -> bool:
-        """Whether a timeout applies."""
-        return self._seconds is not None
-
     def __enter__(self) -> None:
         if self._seconds is not None:
             self._entered_at = time.monotonic()
