@@ -260,7 +260,7 @@ class Engine:
             wait = _LAST_CLAIM_SECONDS if is_hurried else _CLAIM_SECONDS
             self._released = set()
             try:
-                answer = session.claim(_CLAIM_MAX, list(self._held), wait)
+                answer = session.claim(_CLAIM_MAX, self._held, wait)
             except HiveError as failure:
                 self._registration.note_failure(session, failure)
                 continue

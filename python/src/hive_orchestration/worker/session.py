@@ -9,7 +9,7 @@ import threading
 import time
 from contextlib import suppress
 from functools import partial
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set
+from typing import Any, Callable, Collection, Dict, List, Mapping, Optional, Sequence, Set
 
 from ..context import Context
 from ..errors import (
@@ -38,6 +38,8 @@ _ANSWER_SECONDS_MAX = 80.0
 _CONNECT_SECONDS = 10.0
 _SLOW_LINK_SECONDS = 120.0  # how long a link counts as slow after it has delayed a heartbeat
 _GRACE_SECONDS = 2.0  # until a node has said what it is
+_SHORT_LIST_MAX = 8
+_LIST_SECONDS = 1.0
 _PAUSE_FIRST = 0.05
 _PAUSE_MAX = 0.8
 _WARN_AFTER_SECONDS = 3.0
@@ -60,6 +62,7 @@ class Session:
         self.kept = {name_of(attempt) for attempt in answer.get("kept", ())}
         """The runs from earlier sessions that the node still leases to this worker."""
         self._silent_since: Optional[float] = None
+        self._list_due_at = -math.inf
         self.heard_at = -math.inf
         """When the latest request was sent whose answer shows that the worker still has its tasks."""
         self.is_draining = False
@@ -75,9 +78,17 @@ class Session:
         """Whether requests have failed for so long that the node has given this session up."""
         return self._silent_since is not None and time.monotonic() - self._silent_since > self.grace
 
-    def claim(self, most: int, running: Sequence[str], wait: float) -> Dict[str, Any]:
-        """Waits for tasks, or for news of those that ``running`` names; for ``wait`` seconds at most."""
-        body = f'{{"max":{most},"running":{held_text(running)}}}'.encode()
+    def claim(self, most: int, running: Collection[str], wait: float) -> Dict[str, Any]:
+        """Waits for tasks, or for news of those that ``running`` names; for ``wait`` seconds at most.
+
+        The node finds lost deliveries by that list. A long one is sent only once a second, and after a failure."""
+        now = time.monotonic()
+        if len(running) <= _SHORT_LIST_MAX or now >= self._list_due_at:
+            self._list_due_at = now + _LIST_SECONDS
+            body = f'{{"max":{most},"running":{held_text(list(running))}}}'.encode()
+        else:
+            wait = min(wait, _LIST_SECONDS)
+            body = b'{"max":%d}' % most
         return _read_claim(self._send(self._post(f"/claim?wait={wait:g}s", body), wait))
 
     def note_claimed(self, answer: Mapping[str, Any]) -> None:
@@ -131,7 +142,7 @@ class Session:
             self._silent_since = None  # a full or busy node keeps this session, but may be unable to open another
             raise
         except HiveError:
-            now = time.monotonic()
+            now = self._list_due_at = time.monotonic()
             if now - asked_at >= wait + timeout:
                 timeouts[_kind_of(request)] = min(2 * timeout, _ANSWER_SECONDS_MAX)
             if self._silent_since is None:  # a node that holds its answer back for ``wait`` seconds is not silent
