@@ -22,6 +22,8 @@ class Declared:
 
     def warnings_for(self, spec: Mapping[str, Any]) -> list[str]:
         """One warning for each declared option that the task lacks, and that only the node could enforce."""
+        if not self._timeouts and not self._limits:
+            return []
         missing = [name for name in self._timeouts if not spec.get("timeouts", {}).get(_TIMEOUTS[name])]
         if self._limits and self._limits - {limit["name"] for limit in spec.get("limits", ())}:
             missing.append("limits")

@@ -249,7 +249,7 @@ def _telling_class(base: Any) -> Any:
             return _set_timer(self, schedule, self.time() + delay, callback, args, context=context)
 
         def create_task(self, coro: Any, **options: Any) -> Any:
-            activity = _activity_of(self, contextvars.copy_context())
+            activity = _activity_of(self, contextvars.copy_context()) if _activities else None
             if activity is None or in_hook.get():
                 return base.create_task(self, coro, **options)
             is_journal_call = isinstance(coro, asyncio.Future) and hasattr(coro, "as_task")

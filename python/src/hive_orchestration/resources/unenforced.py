@@ -34,6 +34,6 @@ class UnenforcedRequests:
 
 def _asks_for_no_gpus(assignment: Mapping[str, Any]) -> bool:
     spec = assignment["spec"]
-    if "resources" not in spec and "resource_variants" not in spec:
+    if not spec.get("resources") and not spec.get("resource_variants"):
         return False
     return names_gpus(spec) and "gpus" not in shares_of(assignment)

@@ -23,10 +23,12 @@ class ModuleCheck:
 
     def find_conflict(self, spec: Mapping[str, Any]) -> str:
         """Why the attempt must fail; empty if it may run. If the check is not enforced, warns once instead."""
-        task_type, called = spec["type"], spec.get("type_module")
+        if not (called := spec.get("type_module")):
+            return ""
+        task_type = spec["type"]
         function = self._functions[task_type]
         own, name = function.type_module, function._name
-        if called == own or not called or not own or called == "__main__":
+        if called == own or not own or called == "__main__":
             return ""
         conflict = f"the task was submitted as {called}.{name}, but this worker has {own}.{name}"
         of_app = "@app.workflow" if function.durable.is_workflow else "@app.task"

@@ -6,6 +6,7 @@ import math
 import threading
 import time
 from collections import deque
+from contextlib import suppress
 from typing import Deque, Dict, List, NamedTuple, Optional
 
 from ..durable.link import Answer
@@ -56,7 +57,8 @@ class Outbox:
         self._reports: Deque[Queued] = deque()
         self._log_bytes = 0
         self._progress: Dict[str, bytes] = {}  # by Run.name: the newest, which goes in place of the one that waits
-        self._wake = threading.Event()
+        self._wake = threading.Lock()  # released to wake; an Event costs several times as much
+        self._wake.acquire()
         self._is_waiting = False
         self._wakes_at = math.inf
         self._singly = 0
@@ -90,8 +92,8 @@ class Outbox:
 
     def hand_over(self) -> None:
         """Ends :meth:`wait` if there are reports."""
-        if self._is_waiting and self._reports and not self._wake.is_set():
-            self._wake.set()
+        if self._is_waiting and self._reports and self._wake.locked():
+            self.poke()
 
     def close(self) -> None:
         """Fails the reports that wait for an answer, now and from now on."""
@@ -103,18 +105,19 @@ class Outbox:
 
     def poke(self, within: float = 0.0) -> None:
         """Ends :meth:`wait`, unless it ends within so many seconds anyway."""
-        if not within or self._wakes_at > time.monotonic() + within:
-            self._wake.set()
+        if self._wake.locked() and (not within or self._wakes_at > time.monotonic() + within):
+            with suppress(RuntimeError):  # another thread has just released it
+                self._wake.release()
 
     def wait(self, seconds: Optional[float]) -> None:
         """Returns once there is a report, at a poke, or after so many seconds; None: no such limit."""
         self._is_waiting = True
         self._wakes_at = math.inf if seconds is None else time.monotonic() + seconds
         if not self._reports:
-            self._wake.wait(seconds)
+            self._wake.acquire(timeout=-1 if seconds is None else seconds)
         self._is_waiting = False
         self._wakes_at = math.inf
-        self._wake.clear()
+        self._wake.acquire(blocking=False)
 
     def take_batch(self) -> List[Queued]:
         """What goes into one request, in order."""

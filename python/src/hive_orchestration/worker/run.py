@@ -51,6 +51,7 @@ LEASE_POLL_SECONDS = 0.02
 STOPS = (TaskStoppedError, asyncio.CancelledError)
 _SWALLOWED: Any = object()
 _NEWER_REPORTS_LEVEL = 22
+_UNCHANGED = nullcontext()
 
 # Why a task is asked to stop.
 CANCELED = "canceled"  # by the node, for any reason
@@ -219,6 +220,8 @@ class Run(Context):
         return FunctionCode(self, self.function.durable)
 
     def _with_cache_notes(self, report: Report) -> Report:
+        if "cache" not in self._assignment["spec"]:
+            return report
         if self._cache_warning and report.kind == "completed" and self._takes_newer_reports():
             report = report.replace(body={**report.body, "cache_warning": self._cache_warning})
         source_hash = self._source_hash()
@@ -253,7 +256,7 @@ class Run(Context):
 
     def _naming_files(self) -> AbstractContextManager[None]:
         is_step_of_app = self.function.durable.has_edition and self._assignment.get("step_name")
-        return naming_files(is_active=True) if is_step_of_app else nullcontext()
+        return naming_files(is_active=True) if is_step_of_app else _UNCHANGED
 
     def _declares_files(self) -> bool:
         spec = self._assignment["spec"]
@@ -529,7 +532,7 @@ class Run(Context):
     def _completed(self, value: Any) -> Report:
         if (value is None or value is _SWALLOWED) and self._is_canceled and self._has_seen_stop():
             return self.stopped()
-        if isinstance(value, Coroutine):
+        if value is not None and isinstance(value, Coroutine):
             value.close()
             return self._bad_result(
                 "the function returned a coroutine: declare it as async def, or await what it calls"

@@ -15,8 +15,8 @@ import threading
 import time
 import traceback
 from collections import deque
-from queue import SimpleQueue
-from typing import Callable, Deque, Iterable, List, Optional, Set
+from queue import Empty, SimpleQueue
+from typing import Callable, Deque, Dict, Iterable, List, Optional
 
 from ..base.loop_thread import LoopThread
 from ..base.running_loop import separate_loop
@@ -86,10 +86,10 @@ class Slots:
         self._lock = threading.Lock()  # of _free; the line itself may be popped without it
         self._plain: SimpleQueue[Optional[Run]] = SimpleQueue()
         self._threads: List[threading.Thread] = []
-        self._idle = threading.Semaphore(0)
+        self._idle: SimpleQueue[None] = SimpleQueue()  # an item for each idle thread; a Semaphore is slow
         self._loop_thread: Optional[LoopThread] = None
         self._thread_jobs = ThreadJobs()
-        self._tasks: Set[asyncio.Task[None]] = set()
+        self._tasks: Dict[Run, asyncio.Task[None]] = {}  # a loop holds its tasks only weakly
 
     def add(self, runs: Iterable[Run], keep: int = 0) -> None:
         """Puts tasks in line and starts as many as there are free slots. ``keep`` of them stay in line, for a caller
@@ -165,10 +165,10 @@ class Slots:
 
     def _next(self) -> Optional[Run]:
         """The next task for a slot that became free; None: it stays free."""
-        run = self._pop() if self._may_go_on() else None
+        run = self._pop() if self._line and self._may_go_on() else None
         if run is None:
             with self._lock:
-                run = self._pop() if self._may_go_on() else None
+                run = self._pop() if self._line and self._may_go_on() else None
                 if run is None:
                     self._free += 1
         return run
@@ -177,7 +177,9 @@ class Slots:
         if run.function.is_async and self._has_loop:
             self.loop().call_soon_threadsafe(self._start_async, run)
             return
-        if not self._idle.acquire(blocking=False):
+        try:
+            self._idle.get_nowait()
+        except Empty:
             thread = threading.Thread(target=self._work, name=f"hive-slot-{len(self._threads)}", daemon=True)
             self._threads.append(thread)
             thread.start()
@@ -199,7 +201,7 @@ class Slots:
                 run = self._next()
             if run is not None:
                 self._start(run)
-            self._idle.release()
+            self._idle.put(None)
             run = self._plain.get()
 
     def _start_async(self, *runs: Run) -> None:
@@ -207,14 +209,15 @@ class Slots:
         for run in runs:
             # The caller is often the previous task, whose context variables must not reach this one.
             task = contextvars.Context().run(create_task, self._work_async(run))
-            self._tasks.add(task)
-            task.add_done_callback(self._tasks.discard)
+            if not task.done():  # an eager task factory has run it already
+                self._tasks[run] = task
 
     async def _work_async(self, run: Run) -> None:
         self._note_start(run)
         while not self._may_go_on() and not run.stop_reason:  # another task may have blocked the loop for long
             await asyncio.sleep(LEASE_POLL_SECONDS)
         report = await (self._execute_with_shares(run) if run.has_grant else run.execute_async())
+        self._tasks.pop(run, None)  # a done callback would cost the loop another call
         self._note_end(run, report, may_block=False)
         following = self._next()
         if following is None:
