@@ -187,6 +187,13 @@ def test_submit_timeout_limits_the_sending_but_not_the_wait_for_the_reply():
         assert counter.with_options(client=client, submit_timeout=1).keyed("k").request("add") == 7
 
 
+@pytest.mark.usefixtures("worker")
+def test_a_quick_reply_takes_one_request_under_a_submit_timeout(hive_server):
+    with LossyProxy(hive_server.url) as proxy, closing(Client(proxy.url)) as client:
+        assert counter.with_options(client=client, submit_timeout=3600).keyed("k").request("add", 2) == 2
+    assert proxy.heard.count(b" HTTP/1.1") == 1
+
+
 def test_the_404_of_a_proxy_is_an_outage_and_not_a_missing_task():
     proxy = FakeNode(lambda *_: (404, {"message": "no route"}))
     with proxy, closing(Client(proxy.url, timeout=1)) as client, pytest.raises(UnavailableError, match="status 404"):

@@ -1,0 +1,186 @@
+"""The connections of async calls, against servers that stall, hang up or misbehave."""
+
+import asyncio
+import socket
+from contextlib import suppress
+
+import pytest
+from waiting_for import SECONDS
+
+from hive_orchestration import Client
+from hive_orchestration.errors import UnavailableError
+from hive_orchestration.messages.exchange import Request
+from hive_orchestration.transport import asynchronous, loop_connection
+from hive_orchestration.transport.retries import NotReachedError
+
+HEAD = b"HTTP/1.1 200 OK\r\n"
+OK = HEAD + b"Content-Length: 2\r\n\r\nok"
+
+
+class Server:
+    """Leaves the response to each request to the test."""
+
+    def __init__(self):
+        self.url = ""
+        self.writers = []
+        self.requests = asyncio.Queue()
+        self.ended = asyncio.Queue()
+        self.connections = None
+
+    async def serve(self, reader, writer):
+        self.writers.append(writer)
+        with suppress(asyncio.IncompleteReadError, OSError, asyncio.CancelledError):
+            while True:
+                self.requests.put_nowait((await reader.readuntil(b"\r\n\r\n"), writer))
+        writer.close()
+        self.ended.put_nowait(writer)
+
+    def ask(self, timeout=SECONDS):
+        return asyncio.ensure_future(self.connections.send_to(self.url, Request("GET", "/"), timeout))
+
+    async def exchange(self, response=OK, *, hangs_up=False):
+        call = self.ask()
+        _, writer = await self.requests.get()
+        writer.write(response)
+        if hangs_up:
+            writer.close()
+        return (await call).body
+
+
+def run(scenario, host="127.0.0.1"):
+    async def main():
+        server = Server()
+        listener = await asyncio.start_server(server.serve, "127.0.0.1", 0)
+        server.url = f"http://{host}:{listener.sockets[0].getsockname()[1]}"
+        server.connections = Client(server.url, token="").here().connections
+        try:
+            await asyncio.wait_for(scenario(server), SECONDS)
+        finally:
+            listener.close()
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    ("response", "connection_count"),
+    [
+        (OK, 1),
+        (HEAD + b"Transfer-Encoding: chunked\r\n\r\n1\r\no\r\n1\r\nk\r\n0\r\n\r\n", 1),
+        (HEAD + b"Connection: close\r\nContent-Length: 2\r\n\r\nok", 2),
+        (OK + b"surplus", 2),
+    ],
+)
+def test_a_connection_is_reused_only_if_its_response_allows_it(response, connection_count):
+    async def scenario(server):
+        assert [await server.exchange(response), await server.exchange()] == [b"ok", b"ok"]
+        assert len(server.writers) == connection_count
+
+    run(scenario)
+
+
+def test_a_large_response_without_a_length_ends_with_its_connection():
+    async def scenario(server):
+        body = bytes(range(251)) * 2000
+        assert await server.exchange(HEAD + b"\r\n" + body, hangs_up=True) == body
+
+    run(scenario)
+
+
+@pytest.mark.parametrize("response", [b"", OK[:-1], b"SSH-2.0\r\n\r\n"])
+def test_a_broken_response_is_a_lost_connection(response):
+    async def scenario(server):
+        with pytest.raises(UnavailableError, match="lost the connection"):
+            await server.exchange(response, hangs_up=True)
+
+    run(scenario)
+
+
+def test_a_cancel_a_timeout_and_an_unrequested_response_close_their_connections():
+    async def scenario(server):
+        call = server.ask()
+        _, writer = await server.requests.get()
+        call.cancel()
+        assert await server.ended.get() is writer
+
+        await server.exchange()
+        server.writers[1].write(OK)
+        assert await server.ended.get() is server.writers[1]
+
+        await server.exchange()
+        with pytest.raises(UnavailableError, match="no answer"):
+            await server.ask(0.01)
+        assert await server.ended.get() is server.writers[2]
+
+    run(scenario)
+
+
+def test_a_connection_that_was_idle_for_long_is_replaced(monkeypatch):
+    monkeypatch.setattr(loop_connection, "_IDLE_SECONDS_MAX", 0)
+
+    async def scenario(server):
+        await server.exchange()
+        await server.exchange()
+        assert await server.ended.get() is server.writers[0]
+
+    run(scenario)
+
+
+def test_requests_beyond_the_limit_wait_for_a_connection_within_their_time(monkeypatch):
+    monkeypatch.setattr(asynchronous, "_CONNECTIONS_MAX", 1)
+
+    async def scenario(server):
+        first, canceled, hurried, last = server.ask(), server.ask(), server.ask(0.01), server.ask()
+        with pytest.raises(UnavailableError, match="no answer"):
+            await hurried
+        canceled.cancel()
+        for call in (first, last):
+            _, writer = await server.requests.get()
+            writer.write(OK)
+            assert (await call).body == b"ok"
+        assert (await server.exchange(), len(server.writers)) == (b"ok", 1)
+
+    run(scenario)
+
+
+def test_silent_and_refusing_addresses_of_a_host_are_skipped():
+    async def scenario(server):
+        loop, addresses, abandoned = asyncio.get_running_loop(), [], asyncio.Queue()
+        create_connection = loop.create_connection
+
+        async def look_up(*_, **__):
+            return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (address, 0)) for address in addresses]
+
+        async def connect(protocol, address, port):
+            if address == "refusing":
+                raise ConnectionRefusedError
+            if address == "silent":
+                try:
+                    await loop.create_future()
+                finally:
+                    abandoned.put_nowait(address)
+            return await create_connection(protocol, address, port)
+
+        loop.getaddrinfo, loop.create_connection = look_up, connect
+        addresses.append("refusing")
+        with pytest.raises(NotReachedError):
+            await server.ask()
+        addresses.append("silent")
+        with pytest.raises(UnavailableError, match="no answer"):
+            await server.ask(0.01)
+        addresses.append("127.0.0.1")
+        assert await server.exchange() == b"ok"
+        assert await abandoned.get() == "silent"
+
+    run(scenario, "localhost")
+
+
+def test_a_login_in_the_url_becomes_a_header():
+    async def scenario(server):
+        call = server.ask()
+        head, writer = await server.requests.get()
+        writer.write(OK)
+        await call
+        assert b"\r\nhost: 127.0.0.1:" in head
+        assert b"\r\nAuthorization: Basic YWRhOmFAYg==\r\n" in head
+
+    run(scenario, "ada:a%40b@127.0.0.1")
