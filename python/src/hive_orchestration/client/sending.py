@@ -81,7 +81,7 @@ class Message:
             return Request("POST", API + self._path, self._body, is_repeatable=True)
         wait = deadline.next_wait()
         if (limit := current_deadline()) is not None:
-            # A submit_timeout limits only the sending. A quick reply saves a request; a later one is awaited separately.
+            # A submit_timeout limits only the sending. A quick reply saves a request; a later one needs a poll.
             wait = min(wait, seconds_until(limit) * _REPLY_SHARE_OF_LIMIT)
         path = API + self._path + query_text({"wait": seconds_text(wait, "wait") if wait else ""})
         ends_at = deadline.ends_at + LATE_SECONDS

@@ -135,7 +135,7 @@ class AsyncConnections:
     def _end_turn(self, turn: Optional[asyncio.Future[None]]) -> None:
         """A request has ended. Unless it was still waiting, the first one that waits takes its place."""
         self._request_count -= 1
-        if turn in self._turns:
+        if turn is not None and turn in self._turns:
             del self._turns[turn]
         elif self._turns:
             following, _ = self._turns.popitem(last=False)

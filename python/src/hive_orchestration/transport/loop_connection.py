@@ -38,7 +38,7 @@ class LoopConnection(asyncio.BufferedProtocol):
     async def exchange(self, request: bytes, timeout: float) -> tuple[int, Headers, bytes]:
         """Sends a request, and returns the response's status, headers and body.
 
-        Raises OSError, or ``asyncio.TimeoutError`` after ``timeout`` seconds. A failure or cancel closes the connection.
+        Raises OSError, or ``asyncio.TimeoutError`` after ``timeout`` seconds. That or a cancel closes the connection.
         """
         if self._transport is None or self._transport.is_closing():
             raise HttpError("the server closed the connection")
@@ -102,7 +102,7 @@ class LoopConnection(asyncio.BufferedProtocol):
 
 
 async def connect(url: str, tls: ssl.SSLContext | None, timeout: float) -> LoopConnection:
-    """A new connection to the host of ``url``. Raises OSError, or ``asyncio.TimeoutError`` after ``timeout`` seconds."""
+    """A new connection to ``url``. Raises OSError, or ``asyncio.TimeoutError`` after ``timeout`` seconds."""
     attempt = _start(_connect_to_any(url, tls))
     try:
         await asyncio.wait([attempt], timeout=timeout)
@@ -159,7 +159,7 @@ async def _addresses_of(host: str, port: int) -> list[str]:
 
 def _start(connecting: Coroutine[Any, Any, LoopConnection]) -> asyncio.Task[LoopConnection]:
     """A connection outlives its first caller, so it must not inherit that caller's context variables."""
-    return contextvars.Context().run(asyncio.create_task, connecting)
+    return contextvars.Context().run(lambda: asyncio.create_task(connecting))
 
 
 def _abandon(attempt: asyncio.Task[LoopConnection]) -> None:
