@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Connection } from "../src/http/connection.js";
 import { nodeSender, sendWithFetch } from "../src/http/send.js";
 import { readSettings } from "../src/http/settings.js";
-import { sharedNode, work } from "./scene.js";
+import { gate, sharedNode, work } from "./scene.js";
 
 const { client, server } = await sharedNode();
 const logger = { warn() {} };
@@ -48,6 +48,39 @@ test.each([
     if (number % 2) await new Promise(setImmediate);
     http.closeAllConnections();
   }
+});
+
+test("an eager sender reads bodies of any size over one connection", async () => {
+  const sockets = new Set();
+  const { url } = await serve((request, response) => {
+    sockets.add(request.socket);
+    response.end("x".repeat(Number(request.url?.split("/").at(-1))));
+  });
+  const connection = new Connection(readSettings({ url, token: "" }), logger, nodeSender({}, { isEager: true }));
+  for (const size of [1, 1, 0, 40_000, 1_000_000, 1]) {
+    expect(await connection.bytes({ method: "GET", path: `/${size}` })).toHaveLength(size);
+    await new Promise(setImmediate);
+  }
+  expect(sockets.size).toBe(1);
+});
+
+test.each([
+  ["fetch", sendWithFetch],
+  ["node:http", nodeSender()],
+  ["an eager sender", nodeSender({}, { isEager: true })],
+])("with %s, an abort ends an incomplete response and closes its connection", async (_, send) => {
+  const closed = gate();
+  const { url } = await serve((_request, response) => {
+    response.on("close", closed.open).writeHead(200, { "content-length": 2 }).write("1");
+  });
+  const abort = new AbortController();
+  const connection = new Connection(readSettings({ url, token: "" }), logger, async (address, request) => {
+    const response = await send(address, request);
+    setImmediate(() => abort.abort(new Error("enough")));
+    return response;
+  });
+  await expect(connection.json("GET", "/tasks", { signal: abort.signal })).rejects.toThrow(/^enough$/);
+  await closed.opened;
 });
 
 test("a task waits for the store beyond the client's timeout, for its inputs and its outputs", async () => {

@@ -33,7 +33,7 @@ export class Creator {
       this.#line.push({ text, resolve, reject });
       if (this.#isSending) return;
       this.#isSending = true;
-      queueMicrotask(() => this.#sendAll());
+      void Promise.resolve().then(() => this.#sendAll()); // cheaper than queueMicrotask
     });
   }
 

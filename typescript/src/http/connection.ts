@@ -8,7 +8,7 @@ import { isIdempotencyKey, isRejectFlag } from "../base/hazards.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { withoutAppFields } from "../base/older_nodes.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
-import { hasProxy, type Incoming, type Send, sendWithFetch } from "./send.js";
+import { hasProxy, type Incoming, type RequestSignal, type Send, sendWithFetch } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
 import { SlowLink } from "./slow_link.js";
 
@@ -91,7 +91,8 @@ export async function pause(ms: number, signal: AbortSignal | undefined): Promis
   await sleep(ms, undefined, { signal }).catch(() => signal?.throwIfAborted());
 }
 
-function queryText(query: Query = {}): string {
+function queryText(query: Query | undefined): string {
+  if (!query) return "";
   const pairs = new URLSearchParams();
   for (const [key, values] of Object.entries(query)) {
     for (const one of [values ?? []].flat()) pairs.append(key, one instanceof Date ? one.toISOString() : String(one));
@@ -150,9 +151,11 @@ function mayRepeat(request: Request, error: unknown): error is HiveError {
 }
 
 /** Aborts a request when the node is silent for too long, or when the caller aborts. */
-class Watchdog {
-  readonly #abort = new AbortController();
-  readonly #forward = () => this.#abort.abort(this.outer?.reason);
+class Watchdog implements RequestSignal {
+  /** Undefined until the request is aborted. */
+  reason: unknown;
+  readonly #forward = () => this.#abort(this.outer?.reason);
+  #onAbort = () => {};
   #clear = () => {};
 
   constructor(
@@ -163,8 +166,14 @@ class Watchdog {
     outer?.addEventListener("abort", this.#forward);
   }
 
-  get signal(): AbortSignal {
-    return this.#abort.signal;
+  addEventListener(_type: "abort", listener: () => void): void {
+    this.#onAbort = listener;
+  }
+
+  #abort(reason: unknown): void {
+    if (this.reason !== undefined) return;
+    this.reason = reason;
+    this.#onAbort();
   }
 
   /** When the time is over, `link` may extend it. `totalMs` is `ms` plus the earlier periods. */
@@ -178,7 +187,7 @@ class Watchdog {
       const moreMs = link ? await link.extensionMs() : 0;
       if (isCleared) return;
       if (moreMs > 0) this.arm(moreMs, link, totalMs + moreMs);
-      else this.#abort.abort(silence());
+      else this.#abort(silence());
     };
     // After a blocked event loop, timers fire before a response that has long arrived is read.
     this.#clear = startTimer(ms, () => {
@@ -193,7 +202,7 @@ class Watchdog {
 
   /** What to throw for an error of the request. */
   explain(error: unknown): unknown {
-    if (this.signal.aborted) return this.signal.reason;
+    if (this.reason !== undefined) return this.reason;
     return error instanceof HiveError ? error : networkError(this.url, error);
   }
 
@@ -254,7 +263,8 @@ export class Connection {
 
   async bytes(asked: Request): Promise<Buffer> {
     const { waitMs = 0, graceMs = 0, isRepeatable = asked.method === "GET", onWait, submitTimeoutMs } = asked;
-    let request = isRepeatable && asked.method !== "GET" ? { ...asked, callId: randomUUID() } : asked;
+    // In Node.js 20, a spread that is followed by a new property is several times slower.
+    let request = isRepeatable && asked.method !== "GET" ? Object.assign({}, asked, { callId: randomUUID() }) : asked;
     const body = this.#bodyOf(request);
     const prepared = typeof body === "string" && this.prepare?.(body, this);
     if (prepared) await prepared;
@@ -303,7 +313,7 @@ export class Connection {
     const watchdog = new Watchdog(url, request.signal);
     try {
       watchdog.arm(silenceMs);
-      const response = await this.#open(url, request, undefined, watchdog.signal, "text/event-stream");
+      const response = await this.#open(url, request, undefined, watchdog, "text/event-stream");
       for await (const chunk of response.chunks()) {
         watchdog.disarm(); // a slow reader is not a silent node
         yield chunk;
@@ -350,7 +360,7 @@ export class Connection {
       : undefined;
     try {
       watchdog.arm(timeoutMs, link);
-      const response = await this.#open(url, request, body, watchdog.signal, "application/json");
+      const response = await this.#open(url, request, body, watchdog, "application/json");
       return await response.bytes(link?.noteData);
     } catch (error) {
       throw watchdog.explain(error);
@@ -363,7 +373,7 @@ export class Connection {
     url: string,
     request: Request,
     body: string | Uint8Array | undefined,
-    signal: AbortSignal,
+    signal: RequestSignal,
     accept: string,
   ) {
     const headers: Record<string, string> = { accept, ...request.headers };

@@ -1,16 +1,25 @@
 // Two ways to send one HTTP request.
 import http from "node:http";
 import https from "node:https";
+import { urlToHttpOptions } from "node:url";
 import { type Settings, type TlsOptions, watchedFile } from "./settings.js";
 
 /** Less than nodes (75 s) and common proxies (60 s) allow, so that no request crosses their close on its way. */
 const IDLE_MS = 30_000;
+const TARGETS_MAX = 100;
+
+/** What a sender needs of an AbortSignal. A real one is slow to create. */
+export interface RequestSignal {
+  readonly reason: unknown;
+  /** Takes one listener, which must be added before the sender's first `await`. */
+  addEventListener(type: "abort", listener: () => void): void;
+}
 
 export interface Outgoing {
   method: string;
   headers: Record<string, string>;
   body: string | Uint8Array | undefined;
-  signal: AbortSignal;
+  signal: RequestSignal;
 }
 
 export interface Incoming {
@@ -25,8 +34,10 @@ export interface Incoming {
 export type Send = (url: string, request: Outgoing) => Promise<Incoming>;
 
 export const sendWithFetch: Send = async (url, request) => {
+  const abort = new AbortController();
+  request.signal.addEventListener("abort", () => abort.abort(request.signal.reason));
   // Refusing redirects keeps the token at its node, and saves fetch a copy of the body.
-  const response = await fetch(url, { ...request, redirect: "error" });
+  const response = await fetch(url, { ...request, signal: abort.signal, redirect: "error" });
   return {
     status: response.status,
     retryAfter: response.headers.get("retry-after"),
@@ -43,17 +54,37 @@ export const sendWithFetch: Send = async (url, request) => {
   };
 };
 
-function incoming(response: http.IncomingMessage): Incoming {
-  const bytes = (onData?: () => void) =>
-    new Promise<Buffer>((resolve, reject) => {
-      const chunks: Buffer[] = [];
-      response.on("data", (chunk) => {
-        chunks.push(chunk);
-        onData?.();
-      });
-      response.on("end", () => resolve(Buffer.concat(chunks)));
-      response.on("error", reject);
+export interface SenderOptions {
+  /**
+   * Returns a small body before its connection is back in the pool. The caller can act on it sooner, but a request that
+   * follows in the same turn of the event loop needs another connection.
+   */
+  isEager?: boolean;
+}
+
+function readToEnd(response: http.IncomingMessage, onData?: () => void): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    response.on("data", (chunk) => {
+      chunks.push(chunk);
+      onData?.();
     });
+    response.on("end", () => resolve(Buffer.concat(chunks)));
+    response.on("error", reject);
+  });
+}
+
+function isBuffered({ complete, readableLength, headers }: http.IncomingMessage): boolean {
+  return complete && readableLength > 0 && readableLength === Number(headers["content-length"]);
+}
+
+function incoming(response: http.IncomingMessage, isEager: boolean): Incoming {
+  const bytes = (onData?: () => void): Promise<Buffer> => {
+    if (!isEager || !isBuffered(response)) return readToEnd(response, onData);
+    const body = response.read(response.readableLength);
+    response.resume(); // only the end of the stream frees the connection
+    return Promise.resolve(body);
+  };
   return {
     status: response.statusCode ?? 0,
     retryAfter: response.headers["retry-after"],
@@ -62,8 +93,21 @@ function incoming(response: http.IncomingMessage): Incoming {
   };
 }
 
+/** Parsed URLs. Most requests go to the same few. */
+const targets = new Map<string, http.RequestOptions>();
+
+function targetOf(url: string): http.RequestOptions {
+  let target = targets.get(url);
+  if (!target) {
+    if (targets.size === TARGETS_MAX) targets.clear();
+    target = urlToHttpOptions(new URL(url));
+    targets.set(url, target);
+  }
+  return target;
+}
+
 /** Unlike fetch, `node:http` takes a CA and a client certificate. It also needs less time for a request. */
-export function nodeSender(tls: TlsOptions = {}): Send {
+export function nodeSender(tls: TlsOptions = {}, { isEager = false }: SenderOptions = {}): Send {
   const pool = { keepAlive: true, timeout: IDLE_MS };
   const plain = new http.Agent(pool);
   const secure = new https.Agent(pool); // a renewed certificate gets connections of its own
@@ -79,22 +123,25 @@ export function nodeSender(tls: TlsOptions = {}): Send {
   });
   return (url, { method, headers, body, signal }) =>
     new Promise((resolve, reject) => {
+      // Node.js copies the options several times, so it gets no more than it needs.
+      const { hostname, port, path, auth } = targetOf(url);
+      const options = { hostname, port, path, auth, method, headers, agent: plain };
       const request = url.startsWith("https:")
-        ? https.request(url, { method, headers, ...secured() })
-        : http.request(url, { method, headers, agent: plain });
+        ? https.request(Object.assign(options, secured()))
+        : http.request(options);
       signal.addEventListener("abort", () => {
-        request.destroy(signal.reason);
+        request.destroy(signal.reason as Error);
         reject(signal.reason); // Deno 2.5 emits no event for a request whose connection was cut
       });
       request.on("error", reject);
-      request.on("response", (response) => resolve(incoming(response)));
+      request.on("response", (response) => resolve(incoming(response, isEager)));
       request.end(body);
     });
 }
 
 /** For submits, messages, workers and relays, which avoid the cost of fetch unless they need its proxy. */
-export function senderFor({ tls, followsProxy }: Settings): Send {
-  return followsProxy ? sendWithFetch : nodeSender(tls);
+export function senderFor({ tls, followsProxy }: Settings, options?: SenderOptions): Send {
+  return followsProxy ? sendWithFetch : nodeSender(tls, options);
 }
 
 /** Whether a proxy variable is set, and fetch reads it. Node.js does so only on request. */

@@ -295,7 +295,7 @@ export class Worker implements AsyncDisposable {
       workflows: workflowTypes(this.#tasks),
     };
     const { settings, logger } = Client.connectionOf(this[CLIENT]);
-    const connection = new Connection(settings, logger, senderFor(settings));
+    const connection = new Connection(settings, logger, senderFor(settings, { isEager: true }));
     this.#engine = new Engine({ ...this.#options, spec, tasks, connection });
     const relay = this.#newRelay(this[CLIENT])?.start();
     this.#isRunning = true;
