@@ -6,7 +6,7 @@
 //               Bundlers select it with the export condition "module", for both `import` and `require`.
 //   builtins.js lets commonjs/ load the modules of Node.js in an ESM bundle that was built without that condition
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, sep } from "node:path";
 import { build } from "esbuild";
 
@@ -15,6 +15,7 @@ const COMMAND = join("src", "command.ts");
 const SESSION_THREAD = join("src", "worker", "session_thread.ts");
 const FOR_NODE = { platform: "node", target: "node20", outbase: "src", logLevel: "warning" };
 
+const EXPORTED_VARIABLE = /^export let /m;
 const BUILTIN_IMPORT = /^(var import_\w+ = (?:__toESM\()?)require\(("node:[\w/]+")\)/gm;
 // Bundlers accept a missing optional package only if its require is directly inside the try block.
 const DEFERRED_REQUIRE = /await Promise\.resolve\(\)\.then\(\(\) => (__toESM\(require\("\w+"\)(?:, 1)?\))\)/g;
@@ -67,6 +68,18 @@ function makeCommonJsBundleable() {
   writeFileSync("dist/builtins.js", BUILTIN_FALLBACK);
 }
 
+/**
+ * esbuild puts each export behind two getters, which every call between modules would run. Plain values are the same
+ * if no variable is exported, because the modules have no import cycles.
+ */
+function makeExportsPlain(modules) {
+  for (const { entryPoint } of Object.values(modules)) {
+    const name = entryPoint.slice("src/".length, -".ts".length);
+    if (ENTRIES.includes(name) || EXPORTED_VARIABLE.test(readFileSync(entryPoint, "utf8"))) continue;
+    appendFileSync(`dist/commonjs/${name}.js`, "module.exports = Object.assign({}, module.exports);\n");
+  }
+}
+
 function writeEntries(modules) {
   for (const entry of ENTRIES) {
     const names = modules[`dist/bundlers/${entry}.js`].exports; // `export *` would also export __esModule
@@ -81,5 +94,7 @@ function writeEntries(modules) {
 
 rmSync("dist", { recursive: true, force: true });
 writeDeclarations();
-writeEntries(await writeCode());
+const modules = await writeCode();
+writeEntries(modules);
+makeExportsPlain(modules);
 makeCommonJsBundleable();
