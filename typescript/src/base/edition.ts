@@ -61,15 +61,17 @@ export function stated<Options extends object>(options: Options): Options {
 }
 
 /** The options to send for one call of a task function. `isFromApp`: the caller is an app's workflow. */
-export function optionsFor(task: TaskRef, given: TaskOptions = {}, isFromApp = false): SentOptions {
-  const merged = stated({ retention: mergedRetention(task.options.retention, given?.retention) });
-  if (!hasEdition(task) && !isFromApp) return { ...task.options, ...given, ...merged };
-  checkOptionValues(stated(given));
-  const options: SentOptions = { ...task.options, ...stated(given), ...merged };
+export function optionsFor(task: TaskRef, given?: TaskOptions, isFromApp = false): SentOptions {
+  const isChecked = hasEdition(task) || isFromApp;
+  const options: SentOptions = { ...task.options, ...(given && isChecked ? stated(given) : given) };
+  const retention = mergedRetention(task.options.retention, given?.retention);
+  if (retention !== undefined) options.retention = retention;
+  if (!isChecked) return options;
+  if (given) checkOptionValues(given);
   if (hasEdition(task)) checkAttempts(task.options.maxAttempts, options.maxAttempts);
   if (!options.maxAttempts) options[FALLBACK_ATTEMPTS] = MAX_ATTEMPTS;
   if (!hasEdition(task)) return options;
-  options.unique = ownUnique(task, options.unique);
+  if (options.unique !== undefined) options.unique = ownUnique(task, options.unique);
   options.idempotencyKey &&= shortened(options.idempotencyKey);
   options.fairKey &&= shortened(options.fairKey);
   options.limits &&= options.limits.map(withShortKey);

@@ -4,6 +4,8 @@ import { randomUUID } from "node:crypto";
 import { invalid } from "./errors.js";
 
 const DEPTH_MAX = 500;
+/** A quote, a backslash, a control character or a surrogate. Other text needs neither a check nor escapes. */
+const SPECIAL_CHARACTER = /[^ !#-[\]-\ud7ff\ue000-\uffff]/;
 
 /** JSON text that `stringify` inserts as it is. */
 export class Raw {
@@ -34,6 +36,7 @@ export function stringify(value: unknown, field: string, visit?: Visitor): strin
 function write(value: unknown, depth: number, visit: Visitor | undefined): string | undefined {
   switch (typeof value) {
     case "string":
+      if (!SPECIAL_CHARACTER.test(value)) return `"${value}"`;
       if (!value.isWellFormed()) throw new Unfit("has an unpaired surrogate, which UTF-8 cannot hold");
       return JSON.stringify(value);
     case "number":

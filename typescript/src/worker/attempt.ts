@@ -422,7 +422,8 @@ export class Attempt implements Link {
   }
 
   #warnOfMissingOptions(): void {
-    if (this.assignment.attempt === 1 && this.policy.hasNode) for (const text of missingOptions(this)) this.log(text);
+    if (this.assignment.attempt !== 1 || Object.keys(this.task.options).length === 0) return;
+    for (const text of missingOptions(this)) if (this.policy.hasNode) this.log(text);
   }
 
   #needsPreparation(): boolean {
