@@ -1,6 +1,6 @@
 // The life of a started worker. One loop claims tasks and one sends reports. The response to a task's end brings the
 // next tasks, so a busy worker needs one request per batch.
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { HiveError } from "../base/errors.js";
 import { Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
@@ -18,11 +18,12 @@ import { Attempt } from "./attempt.js";
 import { isolated, whileExecuting } from "./executing.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
+import { HeldList, LIST_INTERVAL_MS } from "./held_list.js";
 import { HeldShares } from "./held_shares.js";
 import { JournalCache } from "./journal_cache.js";
 import { Registration, type Session } from "./registration.js";
 import type { Around, Services } from "./services.js";
-import { RUNNING_MAX } from "./session_protocol.js";
+import { Shared } from "./session_protocol.js";
 import { Slots } from "./slots.js";
 
 const CLAIM_MAX = 1000;
@@ -73,6 +74,7 @@ export class Engine implements Services {
   readonly #opened = new Bell();
   /** Every attempt whose end the node has not acknowledged. */
   readonly #held = new Map<string, Attempt>();
+  readonly #heldList = new HeldList(this.#held, new Shared());
   /** The attempts that have left `#held` since the open claim was sent. That claim may deliver them again. */
   readonly #released = new Set<string>();
   /** Attempts that were lost before they ended. A restored node can lease their numbers again, to run them anew. */
@@ -84,7 +86,7 @@ export class Engine implements Services {
   #busyAt = this.#startedAt;
   /** Finished attempts that the node had taken back, and that no warning has counted yet. */
   #lostResults = 0;
-  #startTimer: NodeJS.Timeout | undefined;
+  #startTimer: NodeJS.Timeout | NodeJS.Immediate | undefined;
   /** Set once the worker takes no new tasks: when those that still run are stopped. */
   #stopsAt: number | undefined;
   #failure: { error: unknown } | undefined;
@@ -107,6 +109,7 @@ export class Engine implements Services {
     this.#registration = new Registration(
       this.connection,
       { spec: options.spec, retiresAt },
+      this.#heldList.shared,
       {
         onOpened: (kept) => this.#onOpened(kept),
         onCancel: (attempts) => this.#heedCancels(attempts.map(nameOf)),
@@ -208,6 +211,7 @@ export class Engine implements Services {
     }
     this.#heedCancels(unfinished.map(({ name }) => name));
     this.#busyAt = performance.now();
+    this.#heldList.makeDue();
     this.#opened.ring();
   }
 
@@ -217,27 +221,23 @@ export class Engine implements Services {
     this.connection.logger.warn(`${text}; raise the option grace if this happens often`);
   }
 
-  /** The JSON list of the held attempts. If it is too long, ended ones go first: a repeated delivery is ignored. */
-  #running(): string {
-    let names = [...this.#held.keys()];
-    if (names.length > RUNNING_MAX) names = names.filter((name) => this.#held.get(name)?.phase !== "ended");
-    return names.length > 0 ? `[{${names.slice(0, RUNNING_MAX).join("},{")}}]` : "[]";
-  }
-
   async #claimTasks(): Promise<void> {
     for (let session = await this.#registration.opened(); session; session = await this.#registration.opened()) {
-      const waitMs = this.#stopsAt === undefined ? CLAIM_MS : LAST_CLAIM_MS;
-      const body = { max: CLAIM_MAX, running: new Raw(this.#running()) };
+      const isEnding = this.#stopsAt !== undefined;
+      if (isEnding) this.#heldList.makeDue(); // there may be no later claim
+      const body = { max: CLAIM_MAX, running: this.#heldList.takeIfDue() };
+      const usualMs = body.running ? CLAIM_MS : LIST_INTERVAL_MS;
+      const waitMs = isEnding ? LAST_CLAIM_MS : usualMs;
       this.#released.clear();
-      this.#registration.setHeld(body.running.text);
       try {
         const claim = await session.claim(body, waitMs, ({ tasks }) => this.#accept(session, tasks));
         this.#heedCancels(claim.cancel.map(nameOf));
         if (claim.is_draining) this.#changed.ring();
-        // The next claim can wait until the tasks that have just begun have had their first turn.
-        if (claim.tasks.length > 0) await new Promise(setImmediate);
+        // The next claim can wait until the new tasks have had their first turn, and the connection is free again.
+        await nextTurn();
       } catch (error) {
         if (!(error instanceof HiveError)) throw error;
+        this.#heldList.makeDue();
         this.#registration.noteFailure();
         await sleep(PAUSE_MS);
       }
@@ -261,7 +261,7 @@ export class Engine implements Services {
     }
     if (attempts.length === 0) return;
     this.#busyAt = performance.now();
-    this.#registration.setHeld(this.#running()); // before a handler can block this thread
+    this.#heldList.noteAdded(attempts.map(({ name }) => name));
     for (const attempt of attempts) {
       if (this.#stopsAt !== undefined) this.#giveBack(attempt);
       else if (attempt.assignment.must_confirm_start) this.#confirm(attempt);
@@ -291,7 +291,7 @@ export class Engine implements Services {
 
   async #run(attempt: Attempt): Promise<void> {
     this.#begun.push(attempt);
-    this.#startTimer ??= setTimeout(() => this.#reportStarts(), START_MS);
+    this.#startTimer ??= setImmediate(() => this.#reportStarts()); // a task that ends at once needs no wake-up
     const hasRequest = attempt.assignment.grant || attempt.spec.resources || attempt.spec.resource_variants;
     const execute = () => (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
     let report = await isolated(attempt.task, () => whileExecuting(execute));
@@ -326,7 +326,7 @@ export class Engine implements Services {
     attempt.end();
     if (body.failed) attempt.warnOfFailure(body);
     const hasRunTime = attempt.beganAt > 0 && attempt.takesNewerReports;
-    const timed = hasRunTime ? { ...body, ran_ms: Math.ceil(performance.now() - attempt.beganAt) } : body;
+    const timed = hasRunTime ? { ran_ms: Math.ceil(performance.now() - attempt.beganAt), ...body } : body;
     attempt.reporter.put("end", timed, ({ advice, state }) => {
       const hasLostResult = this.#lostAfterEnd.has(attempt) && attempt.beganAt > 0;
       if (hasLostResult && advice?.action === "stop_attempt") this.#lostResults++;

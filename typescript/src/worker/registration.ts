@@ -4,7 +4,7 @@ import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 import { Bell } from "../reports/bell.js";
 import { TooSlowError } from "../reports/outbox.js";
-import { clockNs, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
+import { clockNs, type Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
 
 /** session_thread.ts with all its imports. The build inserts it as text, so that a bundled worker needs no other file. */
 declare const SESSION_THREAD_SOURCE: string;
@@ -132,15 +132,21 @@ export interface SessionListener {
 export class Registration {
   readonly #connection: Connection;
   readonly #listener: SessionListener;
-  readonly #shared = new Shared();
+  readonly #shared: Shared;
   readonly #changed = new Bell();
   readonly #thread: Thread;
   #session: Session | undefined;
   #graceNs = 0n;
   #isClosed = false;
 
-  constructor(connection: Connection, worker: Pick<ThreadData, "spec" | "retiresAt">, listener: SessionListener) {
+  constructor(
+    connection: Connection,
+    worker: Pick<ThreadData, "spec" | "retiresAt">,
+    shared: Shared,
+    listener: SessionListener,
+  ) {
     this.#connection = connection;
+    this.#shared = shared;
     this.#listener = listener;
     const started = { ns: clockNs(), wallMs: Date.now() };
     const workerData: ThreadData = { ...worker, settings: connection.settings, memory: this.#shared.memory, started };
@@ -174,11 +180,6 @@ export class Registration {
   async opened(): Promise<Session | undefined> {
     while (!this.session && !this.#isClosed) await this.#changed.wait();
     return this.session;
-  }
-
-  /** Sets the JSON list of the attempts that a new session is to keep. */
-  setHeld(running: string): void {
-    this.#shared.held = running;
   }
 
   /** Has the thread check the session now. */

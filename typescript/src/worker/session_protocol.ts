@@ -67,8 +67,17 @@ export class Shared {
   }
 
   set held(text: string) {
+    this.#write(text, 0);
+  }
+
+  /** Appends the items of a JSON list to {@link held}. Neither list may be empty. */
+  addHeld(text: string): void {
+    this.#write(`,${text.slice(1)}`, Atomics.load(this.#numbers, LENGTH) - 1);
+  }
+
+  #write(text: string, offset: number): void {
     Atomics.add(this.#numbers, VERSION, 1);
-    Atomics.store(this.#numbers, LENGTH, this.#text.write(text, "latin1"));
+    Atomics.store(this.#numbers, LENGTH, offset + this.#text.write(text, offset, "latin1"));
     Atomics.add(this.#numbers, VERSION, 1);
   }
 }
