@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/durable/records.hpp"
+#include "core/records/sender_key_rows.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -28,6 +29,17 @@ readiness readiness_of(const open_journal& journal, const v1::JournalKey& awaite
     return tables.get(table::journal, entry_row(journal.name(), awaited)) ? readiness::ready : readiness::unknown;
   const bool is_due = awaited.kind() == v1::JournalKey::KIND_STEP && journal.require(awaited).due_unix_ms() == 0;
   return is_due ? readiness::ready : readiness::open;
+}
+
+/// A guarded run can suspend right behind a reply, before it knows that the reply was accepted. It then also awaits the
+/// request, which wakes it only if the reply is missing.
+bool awaits_answered_request(const open_journal& journal, const v1::JournalKey& awaited) {
+  if (!journal.status.run().is_guarded() || !is_awaited_signal(awaited)) return false;
+  const v1::JournalEntry signal = journal.require(awaited);
+  if (!signal.is_request()) return false;
+  const key row = sender_row(journal.id.value, signal.origin().unique_key(), signal.origin().idempotency_key());
+  const auto sender = read_sender(journal.on.tables, row);
+  return sender && sender->has_reply();
 }
 
 /// The packed keys of signals.
@@ -82,7 +94,7 @@ std::optional<std::uint32_t> mark_batch(const open_journal& journal, const await
   awaited_keys missing;
   for (const v1::JournalKey* awaited : batch) {
     const readiness found = readiness_of(journal, *awaited);
-    if (found == readiness::ready && !needs_all) return std::nullopt;
+    if (found == readiness::ready && !needs_all && !awaits_answered_request(journal, *awaited)) return std::nullopt;
     if (found == readiness::open || (found == readiness::unknown && is_awaited_signal(*awaited)))
       missing.push_back(awaited);
   }
