@@ -111,6 +111,10 @@ class Branches:
                 bugs.append(journal.policy.finding(USAGE, message))
         return bugs
 
+    def has_errors(self) -> bool:
+        """Whether any error is unhandled."""
+        return bool(self._unhandled())
+
     def take_errors(self) -> list[BaseException]:
         """Retrieves the unhandled errors."""
         errors = [task.exception() for task in self.others() if unhandled_error_of(task) is not None]

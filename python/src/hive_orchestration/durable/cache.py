@@ -6,7 +6,7 @@ import marshal
 import threading
 from collections import OrderedDict
 from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 _PART_BYTES = 48  # what Python adds to each part
 _JOURNAL_BYTES = 400
@@ -25,7 +25,9 @@ class Closed(NamedTuple):
 class JournalCache:
     """One for each worker. It drops the journals that were suspended longest ago. Any thread may call it."""
 
-    def __init__(self, bytes_max: int) -> None:
+    def __init__(self, bytes_max: int, evicted: Callable[[str], None] = lambda _: None) -> None:
+        """``evicted`` gets the task of each journal that has to make room. It must not call the cache."""
+        self._evicted = evicted
         self.bytes_max = bytes_max
         self._lock = threading.Lock()
         self._journals: OrderedDict[str, Closed] = OrderedDict()
@@ -38,7 +40,9 @@ class JournalCache:
             self._journals[task_id] = closed
             self._bytes += closed.size
             while self._bytes > self.bytes_max:
-                self._remove(next(iter(self._journals)))
+                oldest = next(iter(self._journals))
+                self._remove(oldest)
+                self._evicted(oldest)
 
     def take(self, task_id: str) -> Closed | None:
         """Removes a task's entries, and returns them."""
@@ -75,10 +79,20 @@ class Collector:
         entries = page.get("entries", [])
         with self._lock:
             cached = [entry for part in self._parts for entry in marshal.loads(part)]
+        self.add_first(entries)
+        return {**page, "entries": cached + entries} if cached else page
+
+    def add_first(self, entries: Iterable[Mapping[str, Any]]) -> None:
+        """Takes the entries that the attempt begins with."""
+        with self._lock:
             if closed := [entry for entry in entries if entry.get("number", 0) > self._number]:
                 self._number = max(entry["number"] for entry in closed)
                 self._parts.append(self._part_of(closed))
-        return {**page, "entries": cached + entries} if cached else page
+
+    @property
+    def fits(self) -> bool:
+        """Whether the cache is large enough for this journal."""
+        return self._size <= self._cache.bytes_max
 
     def add(self, entries: Iterable[Mapping[str, Any]]) -> None:
         """Takes entries that arrive later, in any order."""
@@ -102,7 +116,7 @@ class Collector:
 
     def _part_of(self, entries: list[Mapping[str, Any]]) -> bytes:
         """Empty once the journal is too large to be kept."""
-        if self._size > self._cache.bytes_max:
+        if not self.fits:
             return b""
         part = marshal.dumps(entries)  # type: ignore[arg-type]
         self._size += _PART_BYTES + len(part)

@@ -23,7 +23,7 @@ from .digests import DEPTH_MAX, VALUES_MAX, digest, fingerprint
 from .handles import Handle, winner_of
 from .machine.calls import Call
 from .machine.findings import described
-from .machine.protocol import Phase
+from .machine.protocol import Pause, Phase
 from .machine.signals import Claim
 from .outcomes import Approval, DivergedError, Suspended
 from .places import Scope, cancel_count, in_scope
@@ -209,6 +209,11 @@ class Runtime:
         return self._journal.policy.has_node and not self._journal.policy.replays_always
 
     @property
+    def is_resumed(self) -> bool:
+        """Whether the function was kept in memory from an earlier attempt."""
+        return self._machine.is_resumed
+
+    @property
     def will_be_repeated(self) -> bool:
         """Whether the attempt has ended without a restart, so that what the function does now has no effect."""
         return self._machine.ending is not None and self._machine.ending.kind != "restarted"
@@ -293,6 +298,15 @@ class Runtime:
         self._journal.check_call("result of another entry")
         return self._caller.give(self._caller.driver(), call, None, plain_outcome, waits=True)
 
+    def between_messages(
+        self, given: Any, on_pause: Callable[[], None], request: Key | None = None, names: Sequence[str] = ()
+    ) -> Any:
+        """Wraps what a journal call has ``given``, so that an async function can stay in memory if it is suspended
+        there. It then gets a call of ``on_pause`` instead of Suspended. See :class:`Pause` for the other arguments."""
+        if not self._machine.policy.keeps_entities or (driver := self._caller.driver()) is None:
+            return given
+        return driver.wait_or_pause(given, Pause(given.wait, request, names), on_pause)
+
     def first(self, handles: Sequence[Handle], calls: Sequence[Call]) -> Any:
         """``ctx.first`` over the handles, and over calls that other code has made."""
         return self._caller.group([*handles, *self._handles_of(calls)], winner_of, is_all=False)
@@ -361,7 +375,7 @@ class Runtime:
 
 
 def current_runtime() -> Runtime:
-    """That of the calling function or step. It is one object throughout an attempt, and can be a weak key."""
+    """That of the calling function or step. It is one object until the function ends, and can be a weak key."""
     front: Any = current_context()._front()
     runtime: Runtime = front.runtime
     return runtime

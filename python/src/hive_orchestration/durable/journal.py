@@ -406,6 +406,21 @@ class Journal:
         with self as machine:
             machine.end("stopped", {})
 
+    def allow_keeping(self, can_keep: Callable[[], bool]) -> None:
+        """Sets :attr:`Host.can_keep`."""
+        self.host = self.host._replace(can_keep=can_keep)
+
+    def last_records(self) -> list[bytes]:
+        """The reports of :attr:`Machine.last_records`."""
+        return list(map(self._encode, self.machine.last_records))
+
+    def resume(self, name: str, link: Link, page: Mapping[str, Any]) -> None:
+        """The function of a kept entity goes on, in the attempt with this name."""
+        with self as machine:
+            self.name, self.link = name, link
+            self._warned.clear()
+            machine.resume(page, time.monotonic())
+
     def reopen(self, rules: Rules) -> None:
         """Another direct call begins to use this journal."""
         with self as machine:

@@ -188,6 +188,15 @@ class NodeLink:
         """Whether :meth:`whole` has to ask the node."""
         return bool(first.get("next_page_token")) or self._has_missed(first)
 
+    def can_cache(self) -> bool:
+        """Whether the worker has a cache that is large enough for this journal."""
+        return self._collector is not None and self._collector.fits
+
+    def resume(self, first: Mapping[str, Any]) -> None:
+        """Takes the place of :meth:`whole` for a kept entity, which still has the cached entries."""
+        assert self._collector is not None
+        self._collector.add_first(first.get("entries", ()))
+
     def cache_entries(self, suspended: Report) -> Report:
         """Keeps the closed entries for the next attempt, and returns a report that says so."""
         if self._collector is not None and (number := self._collector.keep()):

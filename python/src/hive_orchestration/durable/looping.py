@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from typing import Any, Callable
 
 from ..context import current
@@ -11,11 +12,29 @@ from .branches import Branches
 from .function_end import FunctionEnd
 from .journal import Journal
 from .leftovers import OBSERVED_STEP_SECONDS, Leftovers
-from .machine.protocol import AnnounceCancel, Decision, Deliver, End, Fate, Idle, Objection, Phase, Settled, Verdict
+from .machine.protocol import (
+    AnnounceCancel,
+    Decision,
+    Deliver,
+    End,
+    Fate,
+    Idle,
+    Keep,
+    Objection,
+    Pause,
+    Phase,
+    Settled,
+    Verdict,
+)
 from .outside import OutsideWork
-from .pending import Listeners
+from .pausing import pause_here
+from .pending import Listeners, Pending
 from .turns import turns_of
 from .unwinding import Unwinding
+
+
+class _Kept(BaseException):
+    """Wakes the task that awaits the wait of a :class:`Keep`."""
 
 
 class LoopDriver:
@@ -36,11 +55,11 @@ class LoopDriver:
         """The function is at rest, and has got no result since. Only outside work can make its code run now."""
         self._journal = journal
         self._machine = journal.machine
-        self._host = journal.host._replace(objection=self._objection)
+        self._host = journal.host._replace(objection=self._objection, can_keep=self._can_keep)
         self._outside = None if is_direct else OutsideWork(self.listeners, self._activity)
         self.unwinding = Unwinding(self.listeners, self._activity, self.turns)
         self._reviews: list[Callable[[], bool]] = []
-        self._is_scheduled = False
+        self._is_scheduled = self._is_paused = False
         self._rounds = 0
         self._timer: asyncio.TimerHandle | None = None
         # These are for the function's end.
@@ -60,6 +79,22 @@ class LoopDriver:
     def review_at_rest(self, review: Callable[[], bool]) -> None:
         """Calls ``review`` without the lock whenever the code is at rest, until it returns False."""
         self._reviews.append(review)
+
+    async def wait_or_pause(self, pending: Pending, pause: Pause, on_pause: Callable[[], None]) -> Any:
+        """The result of ``pending``, which may come in a later attempt. Calls ``on_pause`` as each attempt ends."""
+        with self._journal.lock:
+            self._machine.offer_pause(pause)
+        while True:
+            try:
+                with suppress(_Kept):
+                    return await pending
+                on_pause()
+                await pause_here()
+            finally:
+                self._is_paused = False
+                self.wake()
+            self._journal.raise_if_over()
+            pending = Pending(self.listeners, pending.wait, pending.read)
 
     async def finish(self, end: FunctionEnd, *, is_canceled: bool) -> None:
         """After the function's end: waits for its unfinished work, and ends the tasks that it has left.
@@ -98,10 +133,17 @@ class LoopDriver:
         seconds, findings = objection or Objection()
         return objection if seconds else Objection(0.0, [*findings, *self.branches.report_errors()])
 
+    def _can_keep(self) -> bool:
+        if self._outside is None or self.branches.main is None or not self._journal.host.can_keep():
+            return False
+        return self._outside.is_absent() and not self.branches.has_errors()
+
     # ---- turns
 
     def _turn(self) -> None:
         self._is_scheduled = False
+        if self._is_paused:
+            return
         journal, machine = self._journal, self._machine
         if machine.ending is None and not self.turns.is_at_rest(self._activity, self._rounds):
             self._rounds += 1
@@ -119,7 +161,7 @@ class LoopDriver:
                 self._follow(journal.at_rest(self.agenda, self._host))
         if journal.warnings:
             journal.log_warnings()
-        if machine.ending is not None:
+        if machine.ending is not None and not self._is_paused:
             self.unwinding.for_ending()
 
     def _moves_branches(self) -> bool:
@@ -147,6 +189,9 @@ class LoopDriver:
         elif type(verdict) is Idle:
             self.is_idle = self._outside is not None
             self._look_again_after(verdict.seconds)
+        elif type(verdict) is Keep:
+            self._is_paused = True
+            self.listeners.awaited[verdict.wait].reject(_Kept())
         elif type(verdict) is AnnounceCancel:
             self.listeners.spread_cancel()
             self.wake()

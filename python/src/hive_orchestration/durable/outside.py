@@ -113,6 +113,11 @@ class OutsideWork:
             Objection(unknown.seconds, [*known.findings, *unknown.findings]) if known and unknown else known or unknown
         )
 
+    def is_absent(self) -> bool:
+        """Whether the function has no timer, and no task but its own."""
+        tasks = self._listeners.branches.unfinished()
+        return len(tasks) == 1 and len(self._activity.own_tasks(tasks)) <= 1 and not self._timers()
+
     def _kinds(self, timers: list[Timer]) -> set[OutsideWait]:
         self._activity.find_missed_tasks()
         tasks = self._activity.own_tasks(self._listeners.branches.unfinished())

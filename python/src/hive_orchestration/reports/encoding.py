@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -45,6 +45,8 @@ class Report:
     """The ResourceUsage of the attempt."""
     source_hash: str = ""
     """The hash of the function that has run, if the task's cache policy has one."""
+    records: Sequence[bytes] = ()
+    """Encoded reports to send right before this suspension."""
 
     def replace(self, **fields: Any) -> Report:
         """A copy with other values in these fields."""

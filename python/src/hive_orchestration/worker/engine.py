@@ -117,7 +117,7 @@ class Engine:
             self._slots.is_full,
             self._registration.holds_leases,
             options.replay_always,
-            JournalCache(options.journal_cache_bytes) if options.journal_cache_bytes else None,
+            JournalCache(options.journal_cache_bytes, self._slots.kept.evict) if options.journal_cache_bytes else None,
         )
         self._host = Host(
             tell=self._outbox.put,
@@ -149,6 +149,7 @@ class Engine:
             if processes is None:
                 self._hooks.run_start(slots.loop)
                 undo.callback(self._hooks.run_stop, slots.loop)
+                undo.callback(slots.kept.close)
             self._cleanup = undo.pop_all()
         return slots
 
@@ -346,6 +347,8 @@ class Engine:
             report = imposed.replace(usage=report.usage)
         elif report.kind == "suspended":
             report = run.node_link().cache_entries(report)
+            for record in report.records:
+                self._outbox.put_quietly(Queued(run, "ask", record, Answer()))
         self._outbox.put_quietly(Queued(run, "end", report.encode(run.name, run.ran_ms()), None, report))
         if is_idle:
             self._sender.send_here(keep=1)

@@ -35,6 +35,7 @@ from ..values.references import naming_files
 from . import sentry
 from .empty_results import missing_bytes, with_empty_bytes
 from .hooks import Around, enter_hooks, enter_hooks_async
+from .kept_entities import KeptEntity
 from .path_arguments import check_paths
 from .remote_failures import pack_failure
 
@@ -93,6 +94,7 @@ class Run(Context):
         "_tell",
         "arrived_at",
         "began_at",
+        "entity",
         "failure",
         "failure_message",
         "function",
@@ -131,6 +133,8 @@ class Run(Context):
         """Whether the worker has dealt with its failure to stop."""
         self.task: Optional[asyncio.Task[Any]] = None
         """Of an async function, while it runs."""
+        self.entity: Optional[KeptEntity] = None
+        """Set if the function can outlast this attempt, or comes from an earlier one."""
         self.thread_id = 0
         self._cache_warning = ""
         self._activity: Optional[Activity] = None
@@ -249,6 +253,8 @@ class Run(Context):
         _log.warning(template, self.describe(), type(failure).__name__, exc_info=printable(failure))
 
     def attempt_files(self) -> Optional[AttemptFiles]:
+        if (latest := self._latest()) is not self:
+            return latest.attempt_files()
         with self._log_lock:
             if self._files is None and self.settings is not None:
                 self._files = AttemptFiles(self, self._assignment["spec"], self.settings)
@@ -361,6 +367,7 @@ class Run(Context):
         else:
             rules = Rules.of(self._assignment, self.function, replay_always=link.replays_always)
         journal = Journal(self, link, page, rules)
+        journal.allow_keeping(lambda: self.entity is not None and self.entity.can_pause())
         self.function._note_journal_use()
         self._watch_for_stalls()
         front = self._durable = Front(journal, self.function.signature, self.task, self.thread_id)
@@ -388,8 +395,12 @@ class Run(Context):
             return
         self.stop_asked_at = time.monotonic()
         self.stop_reason = reason
+        if self.entity is not None and self.has_ended:  # the journal may belong to the next attempt
+            return
         if self._durable is not None:
             self._durable.journal.stop()
+            if self.entity is not None:
+                self.entity.first.cancel()
         self.cancel()
         task = self.task  # a function that has not begun checks for itself
         if task is not None:
@@ -403,7 +414,9 @@ class Run(Context):
 
     def _begin(self) -> Any:
         self.raise_if_canceled()
-        function = self.function
+        function, has_hook_used_journal = self.function, self._durable is not None
+        if self.entity is not None and not has_hook_used_journal:
+            return self._resume(self.entity)
         if function.durable.has_edition and not has_history(self._assignment):
             for warning in function.declared.warnings_for(self._assignment["spec"]):
                 self.log(f"hive: {warning}", "stderr")
@@ -422,7 +435,34 @@ class Run(Context):
         has_edition = function.durable.has_edition or self._assignment.get("withheld_variables")
         if has_edition and self._assignment["spec"].get("cache") is not None:
             self._cache_warning = check_paths({"ctx.item": self.item, **arguments}, self._assignment["spec"])
-        return function.function(**arguments)
+        called = function.function(**arguments)
+        if is_workflow and not has_hook_used_journal and KeptEntity.may_be(self, called):
+            self.entity = KeptEntity(self, called)
+            return self.entity.function
+        return called
+
+    def continue_entity(self, entity: KeptEntity) -> None:
+        """This attempt is to continue a kept function, instead of calling it anew."""
+        self.entity = entity
+
+    def _resume(self, entity: KeptEntity) -> Any:
+        """The function keeps the context of its first attempt, which stands for this one from now on."""
+        entity.first._assignment, entity.first._ends_at = self._assignment, self._ends_at
+        front = self._durable = entity.resume(self)
+        self.note_cancel = front.journal.note_cancel
+        self._watch_for_stalls()
+        if self.stop_reason:
+            front.journal.stop()
+        return entity.function
+
+    def _latest(self) -> Run:
+        return self.entity.latest if self.entity is not None and self.entity.first is self else self
+
+    def can_keep_function(self) -> bool:
+        """Whether a worker's cache can take the journal, and the function has got nothing that ends with the attempt."""
+        if self._host.services is None or self.has_grant or self._files is not None:
+            return False
+        return not self._assignment.get("is_version_draining") and self.node_link().can_cache()
 
     def _lacks_inputs(self) -> bool:
         """Whether the results of earlier steps were too large to come with the assignment."""
@@ -472,6 +512,8 @@ class Run(Context):
         stalls.forget(self)
         if (front := self._durable) is None:
             return self._completed(value) if failure is None else self.failed(failure)
+        if self.entity is not None and self.entity.has_paused(self):
+            return self.entity.suspension()
         try:
             failure = await front.caller.finish_async(failure, functools.partial(self._fate_of, front.journal))
         except asyncio.CancelledError:
@@ -714,7 +756,8 @@ class Run(Context):
             self._tell(self, kind, report)
 
     def progress(self, fraction: float, message: str = "") -> None:
-        self.tell("progress", self.progress_report(fraction, message))
+        latest = self._latest()
+        latest.tell("progress", latest.progress_report(fraction, message))
 
     def progress_report(self, fraction: float, message: str) -> bytes:
         """The report of :meth:`progress`."""
@@ -722,6 +765,9 @@ class Run(Context):
         return Report("progress", {"ppm": ppm, "message": as_message(message)}).encode(self.name)
 
     def log(self, text: str, stream: str = "stdout") -> None:
+        if (latest := self._latest()) is not self:
+            latest.log(text, stream)
+            return
         if self._tell is None:
             super().log(text, stream)
             return

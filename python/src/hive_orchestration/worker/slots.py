@@ -24,6 +24,7 @@ from ..context import current
 from ..durable.activity import take_over
 from ..reports.encoding import Report
 from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
+from .kept_entities import KeptEntities
 from .processes import Processes
 from .run import CANCELED, LEASE_POLL_SECONDS, Run
 from .thread_jobs import ThreadJobs
@@ -80,6 +81,7 @@ class Slots:
         self.pace = Pace(ahead_max)
         self.begun: Deque[Run] = deque()
         """What began, in order, for who tells the node of it."""
+        self.kept = KeptEntities(self._attempt_async, self._start_async)
         self._ended = ended
         self._free = count
         self._line: Deque[Run] = deque()
@@ -207,17 +209,26 @@ class Slots:
     def _start_async(self, *runs: Run) -> None:
         create_task: Callable[..., asyncio.Task[None]] = asyncio.get_running_loop().create_task
         for run in runs:
+            if run.function.may_use_journal and self.kept.hand_over(run):
+                continue
             # The caller is often the previous task, whose context variables must not reach this one.
             task = contextvars.Context().run(create_task, self._work_async(run))
             if not task.done():  # an eager task factory has run it already
                 self._tasks[run] = task
 
     async def _work_async(self, run: Run) -> None:
+        await self._attempt_async(run)
+        if run.entity is not None:
+            await self.kept.serve(run.entity)
+
+    async def _attempt_async(self, run: Run) -> None:
         self._note_start(run)
         while not self._may_go_on() and not run.stop_reason:  # another task may have blocked the loop for long
             await asyncio.sleep(LEASE_POLL_SECONDS)
         report = await (self._execute_with_shares(run) if run.has_grant else run.execute_async())
         self._tasks.pop(run, None)  # a done callback would cost the loop another call
+        if run.entity is not None and run.entity.has_paused(run):
+            self.kept.add(run.entity)
         self._note_end(run, report, may_block=False)
         following = self._next()
         if following is None:

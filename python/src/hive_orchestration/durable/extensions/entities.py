@@ -113,6 +113,7 @@ class _Entity:
         self._payload = to_json(_next_payload(payload, runtime.remember("input", {})))
         self._state = EntityState(state, signature, declared=declared)
         self._records = None if signature is None else EntityRecords(runtime, self._state)
+        self._has_timer = False
         self._work = HandlerWork(runtime)
         self._shield = MessageShield(runtime)
         self._restarts = (
@@ -134,6 +135,7 @@ class _Entity:
             raise
 
     def serve(self, idle: Duration | None) -> Script:
+        self._has_timer = idle is not None
         try:
             state = yield from self._serve(idle)
         except Suspended:  # also a restart
@@ -212,7 +214,7 @@ class _Entity:
     def _next(self, waits: list[Any], idle: Duration | None) -> Script:
         """The wait that has the next message. None once ``idle`` has passed, and the handlers' work has ended."""
         if idle is None:
-            return (yield self._ctx.first(*waits))
+            return (yield self._first(waits))
         winner = yield from self._within(waits, idle)
         return (yield from self._during_work(waits)) if winner is None else winner
 
@@ -230,11 +232,14 @@ class _Entity:
 
     def _within(self, waits: list[Any], duration: Duration) -> Script:
         timer = self._ctx.start(self._ctx.sleep, IDLE, duration)
-        winner = yield self._ctx.first(*waits, timer)
+        winner = yield self._first([*waits, timer])
         if winner is timer:
             return None
         self._runtime.withdraw(timer)
         return winner
+
+    def _first(self, waits: list[Any]) -> Any:
+        return self._runtime.between_messages(self._ctx.first(*waits), self._warn_of_unhandled)
 
     def _handle(self, request: Request) -> Script:
         if flaw := flaw_of(entry_of(request)):  # no code could handle it
@@ -298,7 +303,15 @@ class _Entity:
                 raise kept_signal(self._runtime, request, problem)
             return (yield from self._undo(request, scope, problem))
         self._settle(request, text)
-        return (yield request.reply(Encoded(answer)))
+        return (yield self._reply(request, answer))
+
+    def _reply(self, request: Request, answer: bytes) -> Any:
+        """If the entity has nothing to record before its next message, it can be suspended along with the reply."""
+        recorded = request.reply(Encoded(answer))
+        if not request.expects_reply or self._has_timer or self._restarts is None or self._restarts.may_be_due():
+            return recorded
+        names = list(self._handlers)
+        return self._runtime.between_messages(recorded, self._warn_of_unhandled, entry_of(request).key, names)
 
     def _undo(self, request: Request, scope: Scope, message: str, remark: str = "") -> Script:
         """The handler's other branches end first, or they could change the restored state."""

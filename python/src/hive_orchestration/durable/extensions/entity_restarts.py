@@ -13,6 +13,7 @@ IDLE = "idle"
 """The name of an entity's timer."""
 
 _REPLAYED_MESSAGES_MAX = 4
+_KEPT_MESSAGES_MAX = 32
 _STREAM_BYTES_MAX = 16 * 1024 * 1024  # leaves each message 48 MiB of the stream's limit
 # Beyond these, a restart is no longer put off for the handlers' work, but waits for it.
 _OVERDUE_ENTRIES = 10_000
@@ -63,6 +64,12 @@ class EntityRestarts:
             yield from work.finish(decision.name)
         return is_due
 
+    def may_be_due(self) -> bool:
+        """Whether a restart is likely after the current message. One that this misses waits for the next message."""
+        runtime, messages = self._runtime, self._messages + 1
+        is_long = runtime.context.should_restart or runtime.stream_bytes >= _STREAM_BYTES_MAX
+        return is_long or messages >= self._messages_max or self._is_worth_restarting(messages)
+
     def pause_for_drain(self) -> str:
         """Call before each wait for a message. If the entity is to leave its version now, this is the name of the sleep
         that records that decision. Otherwise it is empty."""
@@ -91,12 +98,17 @@ class EntityRestarts:
             return False
         return used > self._stream_bytes or self._next_number() > self._first_known_number
 
+    def _is_worth_restarting(self, messages: int) -> bool:
+        """An entity that is suspended between its messages replays all earlier ones for each, or keeps them in memory.
+        That soon costs more than a restart, unless the restart would repeat a call or drop a stream."""
+        is_large = self._runtime.is_resumed and messages >= _KEPT_MESSAGES_MAX
+        is_costly = is_large or self._replayed_messages >= _REPLAYED_MESSAGES_MAX
+        return is_costly and self._is_first_call and not self._runtime.stream_bytes
+
     def _is_cold(self) -> bool:
-        """An entity that is suspended between its messages replays all earlier ones for each, which soon costs more
-        than a restart. Nobody has asked for this one, so it must repeat no call, cut no work short, and drop no
-        stream."""
+        """Nobody has asked for this restart, so it must cut no work short."""
         runtime = self._runtime
-        if self._replayed_messages < _REPLAYED_MESSAGES_MAX or not self._is_first_call or runtime.stream_bytes:
+        if not self._is_worth_restarting(self._messages):
             return False
         if not runtime.are_replays_costly or self._next_number() < math.inf:
             return False

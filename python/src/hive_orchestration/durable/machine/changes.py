@@ -49,6 +49,10 @@ class Changes:
             return False
         return self._highest(of_markers=False) >= position or (is_marker and self._highest(of_markers=True) >= position)
 
+    def note_suspension(self, position: int) -> None:
+        """The function goes on after it was suspended at this position."""
+        self.suspended_position = position
+
     def note_guard(self, guard: Call) -> None:
         """The function has called a guard, whose answer may be recorded."""
         if (entry := self._ledger.closed.get(guard.key)) is not None and entry.outcome == COMPLETED:

@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Container, Iterable, Mapping
 from typing import Any
 
-from ...messages.entries import APPROVAL, CALL, COMPLETED, FAILED, STEP, Key
+from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STEP, Key
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
 from .calls import Call, CancelReached, Wait
 from .changes import Changes
@@ -27,6 +27,8 @@ from .protocol import (
     Fate,
     Host,
     Idle,
+    Keep,
+    Pause,
     Phase,
     Send,
     Settled,
@@ -44,6 +46,7 @@ from .work import Job, Work
 
 WARNINGS_MAX = 20
 _REFUSED_CALLS_MAX = 1000  # after a final cancel
+_RECORDS_OF_REPLY = 2  # an entity's state, and the reply itself
 _MISSED_CANCEL = (
     "the cancel has reached only work that the function was not awaiting, so the function has run no cleanup for it; "
     "await that work inside the try block"
@@ -89,6 +92,11 @@ class Machine:
         self._horizon = self.ledger.known_number if policy.replays_always else math.inf
         self._loose: list[Call] = []  # the calls that the function's end may have to await or cancel
         self._refused_calls = 0
+        self._pause: Pause | None = None
+        self.last_records: list[Send] = []
+        """To be sent right before the suspension. Their answers do not matter."""
+        self.is_resumed = False
+        """The function was kept from an earlier attempt."""
 
     # ---- what the function does
 
@@ -164,6 +172,10 @@ class Machine:
         self.work.open_all_steps()
         if call is not None:
             self._withdraw_timeout(call)
+
+    def offer_pause(self, pause: Pause) -> None:
+        """The function is about to wait between two messages."""
+        self._pause = pause
 
     def restart(
         self, report: Mapping[str, Any], shield: int, agenda: Agenda | None, now: float, host: Host, *, can_close: bool
@@ -298,6 +310,25 @@ class Machine:
         has_used_keys = policy.has_digests and has_begun_work
         return self._records.last_note(failed_number, rejected, update, has_used_keys=has_used_keys)
 
+    def can_resume(self, page: Mapping[str, Any]) -> bool:
+        """After :class:`Keep`: whether the function can go on with this page of the very next attempt."""
+        if self.ledger.has_cancel or page.get("is_cancel_pending") or page["cached_number"] > self.ledger.known_number:
+            return False
+        outcomes = {Key.of(entry["key"]): entry.get("outcome") for entry in page.get("entries", ())}
+        has_records = all(outcomes.get(Key.of(send.record["key"])) == COMPLETED for send in self.last_records)
+        return has_records and CANCELED not in outcomes.values()
+
+    def resume(self, page: Mapping[str, Any], now: float) -> None:
+        """Begins that attempt."""
+        assert self.ending is not None
+        assert not self.ending.is_stopped
+        self.phase, self.ending, self.is_resumed = Phase.RUNNING, None, True
+        self.findings, self.last_records, self.active_at = [], [], now
+        self.ledger.begin_attempt()
+        self.changes.note_suspension(page.get("suspended_position", -1))
+        self.published.confirm_last()
+        self.heard(page, now)
+
     # ---- what happens next
 
     def at_rest(self, agenda: Agenda, now: float, host: Host) -> Verdict:
@@ -308,6 +339,8 @@ class Machine:
         if gets_results and (verdict := self._before_work(agenda, now, host)) is not None:
             return verdict
         self._start_work(agenda, now, host)
+        if self._pause is not None and (keep := self._suspend_at(self._pause, now, host)):
+            return keep
         if self.work.is_busy:
             return self._wait_in_place(now)
         if self.phase > Phase.CLOSING:
@@ -496,6 +529,40 @@ class Machine:
             return Stuck(suspension.keys)
         self.end("suspended", suspension.report(self.waits, self.progress, has_digests=policy.has_digests))
         return End()
+
+    def _suspend_at(self, pause: Pause, now: float, host: Host) -> Keep | None:
+        """Suspends an entity at once if it can be kept, because its next message then needs no replay."""
+        if not self._waits_only_for(pause.wait):
+            return None
+        records = self._records_of_reply(pause)
+        if len(records) < len(self._records.unanswered) or host.is_draining() or not host.can_keep():
+            return None
+        if pause.request is not None and records:  # the request wakes the function if the node refuses its reply
+            suspension = Suspension([*map(self.signals.next, pause.names), pause.request])
+        else:
+            suspension = Suspension.of(self.waits, self.ledger, ())
+        self.end("suspended", suspension.report(self.waits, self.progress, has_digests=self.policy.has_digests))
+        self.last_records = records
+        for send in records:
+            self.actions.remove(send)
+            self.answered(send, {}, now)  # can_resume checks that the node has it
+        return Keep(pause.wait)
+
+    def _waits_only_for(self, wait: Wait) -> bool:
+        if self.phase is not Phase.RUNNING or wait not in self.waits.roots or len(self.waits.roots) > 1:
+            return False
+        has_work = self.work.running or self.work.queue or self.is_withholding
+        return not (has_work or self.matcher.unasked or self.matcher.is_threaded or self.ledger.has_cancel)
+
+    def _records_of_reply(self, pause: Pause) -> list[Send]:
+        """The unsent records, if the suspension can go with them. A refusal leads to a replay, which must then wait for
+        the answers to learn of it."""
+        if pause.request is None or not (self.is_resumed and self.policy.suspends_with_reply):
+            return []
+        if any(self.signals.next(name) in self.ledger.closed for name in pause.names):
+            return []
+        records = [action for action in self.actions if type(action) is Send and action.call is not None]
+        return records if len(records) == _RECORDS_OF_REPLY else []
 
     def _patience(self, suspension: Suspension, host: Host) -> float:
         if self.ledger.is_cancel_pending:

@@ -61,6 +61,10 @@ class Ledger:
         self._is_cancel_taken = self.canceled_number > 0
         return is_new or self.is_cancel_pending
 
+    def begin_attempt(self) -> None:
+        """A new assignment says how many attempts are left."""
+        self.attempts_left = 0
+
     def add_page(self, page: Mapping[str, Any], now: float) -> list[Key]:
         """Takes in a JournalPage that continues from ``known_number`` or earlier. Returns the newly closed keys."""
         entries = [Entry(fields) for fields in page.get("entries", ())]

@@ -125,6 +125,10 @@ class Policy(NamedTuple):
     """The node takes undo entries, persistent steps, and messages to other runs."""
     lingers: bool = True
     """A function that only waits may keep its slot for a moment."""
+    keeps_entities: bool = False
+    """An entity may stay in memory while it is suspended between two messages."""
+    suspends_with_reply: bool = True
+    """The node ignores an awaited request that has its reply."""
     replays_always: bool = False
     """New results are withheld, so that only a replay receives them."""
     starts_work: bool = True
@@ -160,6 +164,7 @@ _ROWS: dict[str, dict[str, Any]] = {
         "copies_arguments": True,
         "drops_stopped_values": True,
         "joins_raise": True,
+        "keeps_entities": True,
         "keeps_guard_answers": True,
         "keeps_lost_signals": True,
         "keeps_types": True,
@@ -214,8 +219,8 @@ _ROWS: dict[str, dict[str, Any]] = {
     "parks": {"parks": True},
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
-    "replay_always": {"lingers": False, "replays_always": True},
-    "unguarded": {"keeps_types": False, "signal_timeout_is_bug": True},
+    "replay_always": {"keeps_entities": False, "lingers": False, "replays_always": True},
+    "unguarded": {"keeps_types": False, "signal_timeout_is_bug": True, "suspends_with_reply": False},
     "old_journal": {"has_digests": False, "keeps_values": False, "follows_changed_arguments": False},
     "level_21": {"has_undo": False},
     "old_node": {"has_level": False, "has_undo": False, "opens_steps": False, "parks": False},

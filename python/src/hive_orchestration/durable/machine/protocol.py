@@ -12,7 +12,8 @@ from .findings import Finding
 
 
 class Phase(enum.IntEnum):
-    """Where an attempt stands. It only moves down this list, and may skip phases."""
+    """Where an attempt stands. It only moves down this list, and may skip phases. The next attempt of a kept entity
+    begins at the top again."""
 
     RUNNING = enum.auto()
     RESTARTING = enum.auto()
@@ -49,6 +50,16 @@ class Ending(NamedTuple):
 
 OWN_END = Ending("own", {})
 """The report is that of the function's result or exception."""
+
+
+class Pause(NamedTuple):
+    """A wait between two messages of an entity, at which it can be suspended without being unwound."""
+
+    wait: Wait
+    request: Key | None = None
+    """Set if the wait is for the record of this request's reply."""
+    names: Sequence[str] = ()
+    """With ``request``: the signals that the entity awaits after that."""
 
 
 # ---- Actions: any input can add some to ``Machine.actions``. The driver carries them out in order.
@@ -130,7 +141,13 @@ class End:
     """No work is under way any more. Report ``Machine.ending``, or else the function's own result."""
 
 
-Verdict = Union[Deliver, AnnounceCancel, Idle, Stuck, Settled, End]
+class Keep(NamedTuple):
+    """The attempt has ended as suspended, at the wait of a :class:`Pause`. Leave the function there for ``resume``."""
+
+    wait: Wait
+
+
+Verdict = Union[Deliver, AnnounceCancel, Idle, Stuck, Settled, End, Keep]
 
 
 # ---- Questions: ``at_rest`` asks them only when it needs to, because the answers are expensive.
@@ -164,3 +181,5 @@ class Host(NamedTuple):
     """Whether the worker has no free slot."""
     objection: Callable[[Decision], Objection | None]
     """What speaks against making this decision now."""
+    can_keep: Callable[[], bool] = lambda: False
+    """Whether the function, as it is now, could go on in another attempt."""

@@ -75,6 +75,11 @@ class Published:
         if self._unconfirmed is update and not update.may_be_ignored:
             self._unconfirmed = None
 
+    def confirm_last(self) -> None:
+        """The node has accepted the attempt's last report."""
+        if self._unconfirmed is not None:
+            self.confirm(self._unconfirmed)
+
     def give_up(self) -> None:
         """The node has refused a report with the values, and may refuse the attempt's last report with them."""
         self._changed, self._unconfirmed = {}, None

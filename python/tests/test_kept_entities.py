@@ -1,0 +1,293 @@
+"""A worker keeps an app's waiting entities in memory, and they behave like replayed ones."""
+
+import asyncio
+import contextvars
+import json
+import random
+from collections import Counter
+
+import pytest
+from cluster import Cluster
+from durable_scene import only_async, scene, stop  # noqa: F401
+from test_commands import command
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import Client, RequestRejectedError, TaskError, Worker, current_context
+from hive_orchestration.durable.journal import Journal
+from hive_orchestration.durable.link import NodeLink
+from hive_orchestration.worker import kept_entities
+from hive_orchestration.worker.engine import Engine
+
+# ruff: noqa: F811 - the fixture is imported
+
+label = contextvars.ContextVar("label")
+
+
+class Counters:
+    """Entities that count. Each message is sent only when its entity is suspended."""
+
+    def __init__(self, scene, *handlers, edition=True, before=lambda _: None, idle=None, **options):
+        self.scene, self.seen, self.runs = scene, Counter(), {}
+
+        async def add(ctx, state, amount):
+            self.seen["handled"] += 1
+            state["total"] += amount
+            if amount < 0:
+                raise TaskError("negative")
+            return state["total"]
+
+        @scene.workflow(edition=edition, **options)
+        async def counter(ctx, state=None):
+            self.seen["live"] += 1
+            before(ctx)
+            try:
+                served = {one.__name__: one for one in (add, *handlers)}
+                return await ctx.serve(state or {"total": 0}, served, idle=idle)
+            finally:
+                self.seen["live"] -= 1
+
+        self.function = counter
+
+    def waiting(self, key="a"):
+        if key not in self.runs:
+            self.runs[key] = self.function.submit()
+        self.scene.wait_suspended(self.runs[key])
+        return self.runs[key]
+
+    def ask(self, name="add", value=1, key="a"):
+        try:
+            return self.waiting(key).request(name, value, timeout=SECONDS)
+        except RequestRejectedError as rejection:
+            return rejection.message
+
+    def count_to(self, total):
+        assert [self.ask() for _ in range(total)] == list(range(1, total + 1))
+        return self.waiting()
+
+    def wait_unwound(self):
+        eventually(lambda: self.seen["live"] == 0, "the function is unwound")
+
+
+def worker_with(scene, hook):
+    worker = Worker(tasks=scene.functions.values(), url=scene.server.url, token="", capture_output=True)
+    worker.around_task(hook)
+    return worker
+
+
+@only_async
+def test_each_message_runs_one_handler_and_its_reply_goes_with_the_suspension(scene, monkeypatch):
+    ends, polls, ended = [], [], Engine._ended
+    monkeypatch.setattr(Engine, "_ended", lambda *args: (ends.append(args[2]), ended(*args)))
+    monkeypatch.setattr(NodeLink, "read", lambda _, query: polls.append(query) or {})
+    counters = Counters(scene)
+    worker = scene.work(slots=4)
+    counters.count_to(34)
+    assert (counters.seen, polls) == ({"handled": 34, "live": 1}, [])
+    start, kept = [("suspended", 0)] * 2, ("suspended", 2)
+    assert [(end.kind, len(end.records)) for end in ends] == [*start, *[kept] * 30, ("restarted", 0), *start, kept]
+    stop(worker)
+    assert counters.seen["live"] == 0
+
+
+@only_async
+@pytest.mark.parametrize("idle", [None, pytest.param("1h", marks=pytest.mark.long)])
+@pytest.mark.parametrize("size", [0, 1, kept_entities.ENTITIES_MAX])
+def test_every_cache_size_gives_the_results_of_a_model(scene, monkeypatch, size, idle):
+    async def book(ctx, state, amount):
+        if await ctx.changed("books"):
+            state["total"] += await ctx.step("book", lambda: int(scene.note(amount)))
+        return state["total"]
+
+    monkeypatch.setattr(kept_entities, "ENTITIES_MAX", size)
+    counters, totals, booked, choose = Counters(scene, book, idle=idle), Counter(), [], random.Random(1).choice
+    scene.work()
+    for _ in range(20):
+        key, (name, amount) = choose("aab"), choose([("add", 1), ("add", -5), ("book", 10)])
+        totals[key] += max(amount, 0)
+        booked += [str(amount)] * (name == "book")
+        if choose([True, True, False]):
+            assert counters.ask(name, amount, key) == ("negative" if amount < 0 else totals[key])
+        else:
+            counters.waiting(key).signal(name, amount)
+        assert counters.waiting(key).published("state") == {"total": totals[key]}
+    assert scene.notes() == booked
+    eventually(lambda: counters.seen["live"] == min(size, 2), "the other entities are unwound")
+
+
+@only_async
+@pytest.mark.parametrize(
+    ("entity", "worker"),
+    [
+        ({"edition": False}, {}),
+        ({"before": lambda ctx: ctx.folder}, {}),
+        ({"before": lambda ctx: asyncio.create_task(ctx.sleep("branch", "1h"))}, {}),
+        ({}, {"journal_cache_bytes": 0}),
+        ({}, {"journal_cache_bytes": 1}),
+        ({}, {"replay_always": True}),
+    ],
+)
+def test_other_entities_are_unwound_before_they_are_suspended(scene, entity, worker):
+    counters = Counters(scene, **entity)
+    scene.work(**worker)
+    counters.count_to(2)
+    assert counters.seen["live"] == 0
+    assert counters.seen["handled"] > 2
+
+
+@only_async
+@pytest.mark.parametrize("suffix", ["", " and more"])
+def test_each_attempt_has_its_own_hooks_variables_and_log(scene, suffix):
+    def hook(ctx):
+        token = label.set(f"attempt {ctx.attempt}")
+        try:
+            yield
+        except BaseException as failure:
+            scene.note(f"{ctx.attempt} {type(failure).__name__}")
+            raise
+        finally:
+            label.reset(token)
+
+    async def look(ctx, state, _):
+        print("printed")
+        ctx.log("logged")
+        return [ctx.attempt, label.get(), await ctx.step("look", label.get), current_context() is ctx]
+
+    counters = Counters(scene, look, before=lambda _: suffix and label.set(label.get() + suffix))
+    with worker_with(scene, hook):
+        for attempt in (2, 3, 4):
+            assert counters.ask("look") == [attempt, *[f"attempt {attempt}{suffix}"] * 2, True]
+        assert scene.log(counters.waiting()).count("printed\nlogged\n") == 3
+        assert counters.seen["live"] == (0 if suffix else 1)
+    assert scene.notes() == [f"{attempt} Suspended" for attempt in (1, 2, 3, 4)]
+
+
+@only_async
+def test_a_hook_that_fails_leads_to_a_replay(scene):
+    def hook(ctx):
+        if ctx.attempt == 3:
+            raise TaskError("no connection")
+        yield
+
+    counters = Counters(scene)
+    with worker_with(scene, hook):
+        counters.count_to(3)
+        assert counters.seen == {"handled": 4, "live": 1}
+
+
+@only_async
+@pytest.mark.parametrize("spoiled", [0, 1])
+def test_a_refused_state_or_reply_is_recorded_by_a_replay(scene, monkeypatch, spoiled):
+    def spoil(journal, encode=Journal.last_records):
+        if records := encode(journal):
+            report = json.loads(records[spoiled])
+            report["record"]["is_memo"] = True
+            records[spoiled] = json.dumps(report).encode()
+        return records
+
+    monkeypatch.setattr(Journal, "last_records", spoil)
+    counters = Counters(scene)
+    scene.work()
+    assert counters.count_to(2).request("add", 1, timeout=SECONDS) == 3
+    assert counters.seen["handled"] > 3
+
+
+@only_async
+def test_a_cancel_ends_a_kept_entity_and_a_retry_has_its_state(scene):
+    counters = Counters(scene)
+    scene.work()
+    run = counters.count_to(2)
+    run.cancel()
+    assert (scene.ended(run).status, counters.seen["live"]) == ("canceled", 0)
+    scene.client.retry_task(run.task_id)
+    assert counters.ask() == 3
+
+
+@only_async
+@pytest.mark.long
+def test_the_run_timeout_of_a_later_attempt_stops_its_handler(scene):
+    async def hang(ctx, state, _):
+        try:
+            await ctx.step("hang", asyncio.sleep, 3600)
+        finally:
+            scene.note(f"canceled {ctx.is_canceled}")
+
+    counters = Counters(scene, hang, run_timeout=2)
+    scene.work(drain_timeout=0)
+    counters.count_to(2).signal("hang")
+    assert eventually(scene.notes, "the handler is stopped")[0] == "canceled True"
+
+
+@only_async
+def test_an_entity_is_unwound_when_its_time_is_over(scene, monkeypatch):
+    monkeypatch.setattr(kept_entities, "KEPT_SECONDS", 0.01)
+    counters = Counters(scene)
+    scene.work()
+    counters.count_to(2)
+    counters.wait_unwound()
+    assert counters.ask() == 3
+
+
+@only_async
+def test_an_entity_is_unwound_when_its_journal_leaves_the_cache(scene, monkeypatch):
+    async def drop(ctx, state, _):
+        pass
+
+    monkeypatch.setattr(kept_entities, "KEPT_SECONDS", 3600)
+    counters = Counters(scene, drop)
+    scene.work(journal_cache_bytes=30_000)
+    for key in "ab":
+        counters.ask("drop", "x" * 20_000, key)
+    eventually(lambda: counters.seen["live"] == 1, "one entity is unwound")
+
+
+@only_async
+def test_a_turn_on_another_worker_is_not_overlooked(scene):
+    @scene.task
+    def block():
+        scene.note("blocked")
+        scene.wait_note("free")
+
+    counters = Counters(scene)
+    scene.work(prefetch_max=0)
+    counters.count_to(2)
+    block.submit()
+    scene.wait_note("blocked")
+    other = scene.work()
+    assert counters.ask() == 3
+    stop(other)
+    scene.note("free")
+    assert (counters.ask(), counters.seen["live"]) == (4, 1)
+
+
+PROGRAM = """
+from hive_orchestration import Hive
+
+app = Hive("bank", edition=2027)
+
+async def add(ctx, state, amount):
+    state["total"] += amount
+    return state["total"]
+
+@app.workflow
+async def counter(ctx, state={"total": 0}):
+    await ctx.serve(state, {"add": add})
+"""
+
+
+@pytest.mark.long
+def test_a_kept_entity_outlasts_its_leader_and_its_worker(tmp_path):
+    def add_thrice():
+        return [client.keyed("ada", "bank.counter").request("add", 1, timeout=SECONDS) for _ in range(3)]
+
+    (tmp_path / "bank.py").write_text(PROGRAM)
+    with Cluster() as cluster:
+        urls = ",".join(node.url for node in cluster.nodes)
+        client = Client(urls, token="")
+        with command(tmp_path, "worker", "bank", "--url", urls) as (worker, _):
+            assert add_thrice() == [1, 2, 3]
+            cluster.leader().kill()
+            assert add_thrice() == [4, 5, 6]
+            worker.kill()
+        with command(tmp_path, "worker", "bank", "--url", urls):
+            assert add_thrice() == [7, 8, 9]
+        client.close()
