@@ -128,7 +128,7 @@ class Worker:
         ``capture_output``: copy what functions print and log to their task's log.
         ``replay_always``: for tests; durable functions are suspended and replayed after every entry.
         ``journal_cache_bytes``: memory for the journals of suspended functions, which then wake without fetching them;
-        default: 64 MiB; 0: none.
+        default: 64 MiB; 0: none, and no entity is kept in memory.
         ``check_modules``: fail an attempt that was submitted for a function of the same name in another module, instead
         of running it with a warning.
         ``sentry``: if the program has set up Sentry, send it the final failures that the program does not report.
