@@ -8,6 +8,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <ctime>
+#include <span>
 #include <sstream>
 #include <thread>
 #include <utility>
@@ -70,18 +71,26 @@ void take_host_from_path(request& asked) {
 request head_of(const wire::request<wire::string_body>& message) {
   request request;
   request.method = text_of(message.method_string());
-  const std::string target = text_of(message.target());
+  const std::string_view target(message.target().data(), message.target().size());
   const auto query_at = target.find('?');
   request.path = target.substr(0, query_at);
   if (query_at != std::string::npos) request.query = target.substr(query_at + 1);
+  request.headers.reserve(static_cast<std::size_t>(std::distance(message.begin(), message.end())));
   for (const auto& field : message) request.headers.push_back({text_of(field.name_string()), text_of(field.value())});
   request.is_http_1_0 = message.version() == 10;
   take_host_from_path(request);
   return request;
 }
 
+/// A value may come from a user. RFC 9110: a character that would end its line becomes a space.
+void append_header(std::string_view name, std::string_view value, std::string& text) {
+  const auto is_control = [](unsigned char byte) { return byte < 0x20 || byte == 0x7F; };
+  text.append("\r\n").append(name).append(": ").append(value);
+  std::replace_if(text.end() - std::ssize(value), text.end(), is_control, ' ');
+}
+
 /// Tells a client that there is no room for it, as far as that goes without waiting.
-void turn_away(tcp::socket& socket) {
+void turn_away(tcp_socket& socket) {
   static const std::string refusal = [] {
     const auto answer = problem_answer(503, {errc::unavailable, "the server has reached its connection limit", {}});
     wire::response<wire::string_body> response(wire::status::service_unavailable, 11, answer.body);
@@ -175,7 +184,7 @@ class answering final : public exchange, public std::enable_shared_from_this<ans
  private:
   template <class Action>
   void tell(Action action) {
-    asio::post(core_->io, [weak = session_, action = std::move(action)]() mutable {
+    core_->jobs.post([weak = session_, action = std::move(action)]() mutable {
       if (const auto at = weak.lock()) action(*at);
     });
   }
@@ -233,7 +242,39 @@ const std::string& session::date_now() {
   return text;
 }
 
+std::string session::head_text(const http::answer& answer) const {
+  constexpr std::size_t usual_bytes = 255;
+  std::string text;
+  text.reserve(usual_bytes);
+  const auto reason = wire::obsolete_reason(static_cast<wire::status>(answer.status));
+  text.append(is_old_ ? "HTTP/1.0 " : "HTTP/1.1 ").append(std::to_string(answer.status));
+  text.append(" ").append(reason.data(), reason.size());
+  std::span later(answer.headers);
+  const auto add = [&](std::string_view name, std::string_view value) {
+    const auto replaces_it = [name](const header& one) { return equals_in_any_case(one.name, name); };
+    if (std::ranges::none_of(later, replaces_it)) append_header(name, value, text);
+  };
+  if (is_old_ && is_kept_) add("Connection", "keep-alive");
+  if (!is_old_ && !is_kept_) add("Connection", "close");
+  add("Date", date_now());
+  // A page of another origin must not load a payload as a script or an image.
+  add("Cross-Origin-Resource-Policy", "same-origin");
+  if (!answer.content_type.empty()) add("Content-Type", answer.content_type);
+  for (const header& one : answer.headers) {
+    later = later.subspan(1);
+    add(one.name, one.value);
+  }
+  text += "\r\n\r\n";
+  return text;
+}
+
 void session::read_body() {
+  // Most bodies arrive with their header.
+  if (!parser_->is_done() && !parser_->chunked() && buffer_.size() > 0) {
+    error_code problem;
+    buffer_.consume(parser_->put(asio::const_buffer(buffer_.data()), problem));
+    if (problem) return refuse_malformed(problem);
+  }
   if (parser_->is_done()) return handle();
   constexpr std::uint64_t read_bytes_max = 64U << 10U;
   // Beast reads as much as the buffer holds, which would be 512 bytes at a time.
@@ -323,7 +364,7 @@ struct server::state {
 
   ~state() {
     close();
-    asio::post(core->io, [this] {
+    core->jobs.post([this] {
       next_sweep.cancel();
       core->io.stop();
     });
@@ -331,7 +372,7 @@ struct server::state {
   }
 
   void close() {
-    asio::post(core->io, [this] {
+    core->jobs.post([this] {
       error_code ignored;
       acceptor.close(ignored);
       pause.cancel();
@@ -362,7 +403,7 @@ struct server::state {
   }
 
   void accept() {
-    acceptor.async_accept([this](const error_code& problem, tcp::socket socket) {
+    acceptor.async_accept(core->io, [this](const error_code& problem, tcp_socket socket) {
       if (!acceptor.is_open()) return;
       if (problem) {
         // Most likely there are no descriptors left: who is silent must not keep others out.
@@ -379,7 +420,7 @@ struct server::state {
   }
 
   /// Busy connections stay: only if there is no idle one the new one has to go.
-  void admit(tcp::socket socket) const {
+  void admit(tcp_socket socket) const {
     if (core->sessions.size() >= core->limits.connections_max) {
       if (core->idle.empty()) {
         if (!core->peers.tls) turn_away(socket);
@@ -422,7 +463,7 @@ std::uint16_t server::port() const { return state_->taken_port; }
 
 std::function<void(std::function<void()>)> server::poster() const {
   return [weak = std::weak_ptr(state_->core)](std::function<void()> job) {
-    if (const auto core = weak.lock()) asio::post(core->io, std::move(job));
+    if (const auto core = weak.lock()) core->jobs.post(std::move(job));
   };
 }
 
@@ -433,9 +474,10 @@ void server::start() {
   state_->sweep();
   state_->thread = std::thread([core = state_->core] {
     adaptive_poll polling;
+    core->jobs.run();
     while (!core->io.stopped()) {
-      const std::size_t awaited = polling.keep_polling() ? 0 : core->io.run_one();
-      if (awaited + core->io.poll() > 0) polling.note_work();
+      const std::size_t handled = polling.keep_polling() ? core->io.poll_one() : core->io.run_one();
+      if (handled + core->jobs.run() > 0) polling.note_work();
     }
   });
 }

@@ -25,6 +25,7 @@
 
 #include <netinet/tcp.h>
 
+#include "wire/http/job_queue.hpp"
 #include "wire/http/problem.hpp"
 #include "wire/http/server.hpp"
 #include "wire/http/transport.hpp"
@@ -52,6 +53,7 @@ class server_core : public std::enable_shared_from_this<server_core> {
   const http::limits limits;
   const peer_rules peers;
   asio::io_context io{1};
+  job_queue jobs{io};
   std::set<session_ptr> sessions;
   std::list<session*> idle;  // the one that has been silent longest first
 
@@ -94,7 +96,10 @@ class session : public std::enable_shared_from_this<session> {
   /// The kernel would otherwise take megabytes of a stream that nobody reads, outside the stream budget.
   static constexpr int kernel_unsent_bytes_max = 128 << 10;
 
-  session(server_core& core, tcp::socket socket) : core_(core), stream_(std::move(socket)) {}
+  /// A request of this size takes one read. Thousands of idle connections each keep such a buffer.
+  static constexpr std::size_t first_read_bytes = 2048;
+
+  session(server_core& core, tcp_socket socket) : core_(core), stream_(std::move(socket)) {}
 
   void start() {
     if (!core_.peers.tls) return read(core_.limits.header);
@@ -107,6 +112,7 @@ class session : public std::enable_shared_from_this<session> {
     parser_.emplace();
     parser_->header_limit(core_.limits.header_bytes_max);
     parser_->body_limit(core_.limits.body_bytes_max);
+    buffer_.reserve(first_read_bytes);
     wire::async_read_header(
         stream_, buffer_, *parser_,
         [self = shared_from_this()](const error_code& problem, std::size_t) { self->on_header(problem); });
@@ -144,35 +150,21 @@ class session : public std::enable_shared_from_this<session> {
   void send_whole(std::uint64_t number, http::answer&& answer) {
     if (number != number_ || !current_ || is_begun_) return;
     is_begun_ = true;
-    auto response = std::make_shared<wire::response<wire::string_body>>();
-    fill(*response, answer);
-    if (answer.status != 204 && answer.status != 304) response->content_length(answer.body.size());  // RFC 9110, 8.6
-    if (!is_head_) response->body() = std::move(answer.body);
-    expect_within(core_.limits.transfer);
-    wire::async_write(stream_, *response,
-                      [self = shared_from_this(), response](const error_code& problem, std::size_t) {
-                        problem ? self->close() : self->finish();
-                      });
+    if (answer.status != 204 && answer.status != 304)  // RFC 9110, 8.6
+      answer.headers.push_back({"Content-Length", std::to_string(answer.body.size())});
+    write(head_text(answer), is_head_ ? std::string{} : std::move(answer.body), &session::finish);
   }
 
   void send_head(std::uint64_t number, http::answer&& answer) {
     if (number != number_ || !current_ || is_begun_) return;
     is_begun_ = true;
     is_writing_ = true;
-    auto response = std::make_shared<wire::response<wire::empty_body>>();
     if (is_old_) is_kept_ = false;  // only its end tells such a client where the answer ends
-    fill(*response, answer);
-    response->chunked(!is_old_);
-    response->set("X-Accel-Buffering", "no");  // or nginx holds pieces back
+    if (!is_old_) answer.headers.push_back({"Transfer-Encoding", "chunked"});
+    answer.headers.push_back({"X-Accel-Buffering", "no"});  // or nginx holds pieces back
     ::setsockopt(stream_.socket().native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kernel_unsent_bytes_max,
                  sizeof kernel_unsent_bytes_max);
-    auto serializer = std::make_shared<wire::response_serializer<wire::empty_body>>(*response);
-    expect_within(core_.limits.transfer);
-    wire::async_write_header(stream_, *serializer,
-                             [self = shared_from_this(), response, serializer](const error_code& problem, std::size_t) {
-                               if (problem) return self->close();
-                               self->is_head_ ? self->finish() : self->write_next();
-                             });
+    write(head_text(answer), {}, is_head_ ? &session::finish : &session::write_next);
   }
 
   /// Pieces that come before the header wait for it.
@@ -232,7 +224,7 @@ class session : public std::enable_shared_from_this<session> {
 
   /// TLS costs memory and time; who says nothing gets neither.
   void await_first_byte() {
-    stream_.socket().async_wait(tcp::socket::wait_read, [self = shared_from_this()](const error_code& problem) {
+    stream_.socket().async_wait(tcp_socket::wait_read, [self = shared_from_this()](const error_code& problem) {
       problem ? self->close() : self->on_first_byte();
     });
   }
@@ -259,7 +251,7 @@ class session : public std::enable_shared_from_this<session> {
       case transport::stream::progress::done:
         return on_handshake(*tls);
       case transport::stream::progress::blocked:
-        return stream_.socket().async_wait(tcp::socket::wait_read,
+        return stream_.socket().async_wait(tcp_socket::wait_read,
                                            [self = shared_from_this()](const error_code& problem) {
                                              if (problem) return self->close();
                                              self->core_.line_up([self] { self->shake_hands(); });
@@ -340,9 +332,9 @@ class session : public std::enable_shared_from_this<session> {
   }
 
   void invite_body() {
-    auto response = std::make_shared<wire::response<wire::empty_body>>(wire::status::continue_, 11);
-    wire::async_write(stream_, *response,
-                      [self = shared_from_this(), response](const error_code& problem, std::size_t) {
+    constexpr std::string_view response = "HTTP/1.1 100 Continue\r\n\r\n";
+    asio::async_write(stream_, asio::buffer(response.data(), response.size()),
+                      [self = shared_from_this()](const error_code& problem, std::size_t) {
                         problem ? self->close() : self->read_body();
                       });
   }
@@ -361,7 +353,7 @@ class session : public std::enable_shared_from_this<session> {
   /// A client may end the connection while its answer is being made. What it sends meanwhile is the next request,
   /// which stays where it is.
   void watch() {
-    stream_.socket().async_wait(tcp::socket::wait_read,
+    stream_.socket().async_wait(tcp_socket::wait_read,
                                 [weak = weak_from_this(), number = number_](const error_code& problem) {
                                   const auto self = weak.lock();
                                   if (problem || !self || self->number_ != number || !self->current_) return;
@@ -387,26 +379,21 @@ class session : public std::enable_shared_from_this<session> {
     if (may_have_given_up()) probe_client(clock::now());
   }
 
-  /// A value may be what somebody else has said. RFC 9110: what would end its line becomes a space.
-  static std::string header_text(std::string text) {
-    const auto is_control = [](unsigned char byte) { return byte < 0x20 || byte == 0x7F; };
-    std::replace_if(text.begin(), text.end(), is_control, ' ');
-    return text;
-  }
-
   /// In the format of the Date header.
   static const std::string& date_now();
 
-  template <class Response>
-  void fill(Response& response, const http::answer& answer) const {
-    response.result(answer.status);
-    response.version(is_old_ ? 10 : 11);
-    response.keep_alive(is_kept_);
-    response.set(wire::field::date, date_now());
-    // A page of another origin must not load a payload as a script or an image.
-    response.set("Cross-Origin-Resource-Policy", "same-origin");
-    if (!answer.content_type.empty()) response.set(wire::field::content_type, header_text(answer.content_type));
-    for (const auto& one : answer.headers) response.set(one.name, header_text(one.value));
+  /// The status line and the headers. Of several headers with one name, the last one counts.
+  [[nodiscard]] std::string head_text(const http::answer& answer) const;
+
+  /// Continues with `then` once both texts have been written, which is usually before it returns.
+  void write(std::string head, std::string body, void (session::*then)()) {
+    if (stream_.write_at_once(std::array{asio::buffer(head), asio::buffer(body)})) return (this->*then)();
+    const auto kept = std::make_shared<std::pair<std::string, std::string>>(std::move(head), std::move(body));
+    expect_within(core_.limits.transfer);
+    asio::async_write(stream_, std::array{asio::buffer(kept->first), asio::buffer(kept->second)},
+                      [self = shared_from_this(), kept, then](const error_code& problem, std::size_t) {
+                        problem ? self->close() : ((*self).*then)();
+                      });
   }
 
   void write_next() {
@@ -445,7 +432,7 @@ class session : public std::enable_shared_from_this<session> {
     ++number_;
     is_writing_ = is_ending_ = is_next_here_ = has_skipped_line_ = false;
     parser_.reset();
-    if (buffer_.size() == 0) buffer_ = beast::flat_buffer{};  // thousands of idle connections keep none
+    if (buffer_.size() == 0 && buffer_.capacity() > first_read_bytes) buffer_ = beast::flat_buffer{};
     is_kept_ ? read(core_.limits.idle) : say_farewell();
   }
 

@@ -5,6 +5,7 @@
 #include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/compose.hpp>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/beast/core/bind_handler.hpp>
@@ -25,29 +26,33 @@
 
 namespace hive::http {
 
+/// With Asio's default executor, each completion would be allocated and dispatched once more.
+using tcp_socket = boost::asio::basic_stream_socket<boost::asio::ip::tcp, boost::asio::io_context::executor_type>;
+
 /// What Beast reads from and writes to: a socket, from begin_tls() on with TLS. Boost's own stream for TLS keeps 68 KiB
 /// of buffers for each connection; the gate's keeps none while a connection rests.
 class transport {
  public:
   using error_code = boost::beast::error_code;
-  using tcp = boost::asio::ip::tcp;
-  using executor_type = tcp::socket::executor_type;
+  using executor_type = tcp_socket::executor_type;
   using stream = gate::tls_stream;
 
-  explicit transport(tcp::socket socket) : socket_(std::move(socket)) {}
+  explicit transport(tcp_socket socket) : socket_(std::move(socket)) {
+    error_code ignored;
+    socket_.non_blocking(true, ignored);
+  }
   ~transport() { close(); }
   transport(const transport&) = delete;
   transport& operator=(const transport&) = delete;
 
   executor_type get_executor() { return socket_.get_executor(); }
-  [[nodiscard]] tcp::socket& socket() { return socket_; }
+  [[nodiscard]] tcp_socket& socket() { return socket_; }
   /// Null without TLS.
   [[nodiscard]] stream* tls() { return tls_ ? &*tls_ : nullptr; }
 
   /// Its handshake is to follow, step by step. False: there is no memory for it.
   bool begin_tls(const std::shared_ptr<const gate::tls_context>& context) {
     error_code ignored;
-    socket_.native_non_blocking(true, ignored);
     auto made = stream::make(context, socket_.native_handle());
     if (!made) {
       socket_.release(ignored);  // it is closed already
@@ -66,7 +71,7 @@ class transport {
         [this, first] {
           return tls_->read({static_cast<std::uint8_t*>(first.data()), first.size()});
         },
-        tcp::socket::wait_read, std::forward<Handler>(done));
+        tcp_socket::wait_read, std::forward<Handler>(done));
   }
 
   template <class Buffers, class Handler>
@@ -78,7 +83,19 @@ class transport {
                                boost::beast::bind_front_handler(std::forward<Handler>(done), error_code{}, skipped));
     }
     if (!tls_) return socket_.async_write_some(from, std::forward<Handler>(done));
-    move_bytes([this, from] { return write_record(from); }, tcp::socket::wait_write, std::forward<Handler>(done));
+    move_bytes([this, from] { return write_record(from); }, tcp_socket::wait_write, std::forward<Handler>(done));
+  }
+
+  /// Whether all of `from` could be written without waiting. If not, pass the same bytes to an asynchronous write,
+  /// which skips those that have left and reports any error.
+  template <class Buffers>
+  bool write_at_once(const Buffers& from) {
+    if (sent_ahead_ > 0) return false;
+    error_code ignored;
+    const std::size_t sent = tls_ ? write_record(from).bytes : socket_.write_some(from, ignored);
+    if (sent == boost::asio::buffer_size(from)) return true;
+    sent_ahead_ = sent;
+    return false;
   }
 
   enum class news : std::uint8_t { none, bytes, end };
@@ -122,7 +139,7 @@ class transport {
   bool end_writing() {
     if (tls_) tls_->say_goodbye();
     error_code problem;
-    socket_.shutdown(tcp::socket::shutdown_send, problem);
+    socket_.shutdown(tcp_socket::shutdown_send, problem);
     return !problem;
   }
 
@@ -149,7 +166,7 @@ class transport {
 
   /// Tries until something has moved; between the tries it waits for the socket.
   template <class Attempt, class Handler>
-  void move_bytes(Attempt attempt, tcp::socket::wait_type awaited, Handler&& done) {
+  void move_bytes(Attempt attempt, tcp_socket::wait_type awaited, Handler&& done) {
     boost::asio::async_compose<Handler, void(error_code, std::size_t)>(
         [this, attempt, awaited, is_begun = false](auto& self, error_code problem = {}) mutable {
           // Whoever began it must have returned before it ends.
@@ -171,9 +188,9 @@ class transport {
         done, socket_);
   }
 
-  tcp::socket socket_;
+  tcp_socket socket_;
   std::optional<stream> tls_;
-  std::size_t sent_ahead_ = 0;  // by probe(): the next write skips so many bytes
+  std::size_t sent_ahead_ = 0;  // by probe() or write_at_once(): the next write skips so many bytes
 };
 
 }  // namespace hive::http

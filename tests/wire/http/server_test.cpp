@@ -46,6 +46,8 @@ struct sample_server {
     if (request.path == "/begun") return exchange->begin({200, "text/plain", "one ", {}});
     if (request.path == "/lines")
       return exchange->answer({200, "text/html\r\nSet-Cookie: a=b", {}, {{"X-Name", "a\nX-Other: b"}}});
+    if (request.path == "/twice")
+      return exchange->answer({200, "first", {}, {{"X-Name", "first"}, {"x-name", "last"}, {"Content-Type", "last"}}});
     if (request.path == "/broken") throw std::runtime_error("out of luck");
     if (request.path == "/pieces") {
       exchange->begin({200, "text/plain", "one ", {}});
@@ -325,4 +327,42 @@ TEST_CASE("when the stream budget is tight, the client that is furthest behind i
   REQUIRE(slow_is_gone.get_future().wait_for(20s) == std::future_status::ready);
   to_other->end();
   CHECK(other.receive().body.size() == 4'000'000);
+}
+
+TEST_CASE("of several headers with one name, only the last one is sent") {
+  sample_server sample;
+  const auto answer = http_connection(sample.port()).get("/twice");
+  CHECK(answer.has("x-name: last"));
+  CHECK(answer.has("Content-Type: last"));
+  CHECK(answer.head.find("first") == std::string::npos);
+}
+
+TEST_CASE("an answer that the socket takes only in part arrives intact") {
+  sample_server sample;
+  http_connection client(sample.port());
+  std::string body;
+  for (int i = 0; body.size() < (8U << 20U); ++i) body.append(1000, 'x').append(std::to_string(i));
+  CHECK((client.ask("POST", "/path", body).body == "POST /path  " + body));
+  CHECK(client.get("/path").body == "GET /path  ");
+}
+
+TEST_CASE("a job from another thread wakes the server") {
+  sample_server sample;
+  const auto post = sample.server->poster();
+  // If only the server's own timer woke it, this would take four minutes.
+  const auto deadline = std::chrono::steady_clock::now() + 60s;
+  for (int i = 0; i < 1000; ++i) {
+    const auto done = std::make_shared<std::promise<void>>();
+    auto has_run = done->get_future();
+    post([done] { done->set_value(); });
+    REQUIRE(has_run.wait_until(deadline) == std::future_status::ready);
+  }
+}
+
+TEST_CASE("jobs that keep posting jobs do not starve requests") {
+  std::function<void()> endless;  // outlives the server's thread
+  sample_server sample;
+  endless = [&endless, post = sample.server->poster()] { post(endless); };
+  endless();
+  CHECK(http_connection(sample.port()).get("/path").status == 200);
 }
