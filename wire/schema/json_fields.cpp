@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <unordered_map>
 
 #include "base/text.hpp"
 #include "hive/v1/access.pb.h"
@@ -52,6 +53,43 @@ constexpr std::array<std::string_view, 4> time_bounds = {"created_after_unix_ms"
 constexpr std::string_view time_ending = "_unix_ms";
 
 bool ends_with(std::string_view text, std::string_view end) { return text.ends_with(end); }
+
+/// The result of `Rule` for a generated descriptor. The rules compare names, which is too slow for every value.
+template <auto Rule, class Descriptor>
+const auto& cached(const Descriptor& descriptor) {
+  thread_local std::unordered_map<const Descriptor*, decltype(Rule(descriptor))> known;
+  if (const auto found = known.find(&descriptor); found != known.end()) return found->second;
+  return known.emplace(&descriptor, Rule(descriptor)).first->second;
+}
+
+std::string make_enum_word(const google::protobuf::EnumValueDescriptor& value) {
+  std::string prefix;
+  for (const char letter : value.type()->name()) {
+    if (letter >= 'A' && letter <= 'Z' && !prefix.empty()) prefix += '_';
+    prefix += to_upper(letter);
+  }
+  std::string word = value.name();
+  if (word.starts_with(prefix + "_")) word.erase(0, prefix.size() + 1);
+  return to_lower(word);
+}
+
+bool is_always_json(const FieldDescriptor& bytes) {
+  const std::string& owner = bytes.containing_type()->name();
+  constexpr std::array<std::string_view, 8> owners = {
+      "PlanDocument", "PlanSpec", "PlanParameter", "FanOut", "Axis", "Task", "TaskAssignment", "AnswerStepRequest"};
+  if (std::find(owners.begin(), owners.end(), owner) != owners.end()) return true;
+  if (owner.starts_with("Signal") || owner == "ApproveTaskRequest" || owner == "Call") return true;
+  if (owner == "DefinitionCall" || owner == "RunDefinitionRequest" || owner == "SubmitPlanFileRequest") return true;
+  if (owner == "RerunPlanRequest" || owner == "Send" || owner == "Deliver") return true;
+  constexpr std::array<std::string_view, 5> of_messages = {"Reply", "RequestReply", "PublishedValue", "StreamEmit",
+                                                           "StreamItem"};
+  return std::ranges::count(of_messages, owner) != 0 || bytes.name() == "error_fields";
+}
+
+const FieldDescriptor* find_content_type_field(const FieldDescriptor& bytes) {
+  const FieldDescriptor* const field = bytes.containing_type()->FindFieldByName("content_type");
+  return field != nullptr ? field : bytes.containing_type()->FindFieldByName("result_content_type");
+}
 
 }  // namespace
 
@@ -116,36 +154,14 @@ const google::protobuf::EnumDescriptor* enum_of_counts(const FieldDescriptor& fi
   return field.name() == "plans_by_state" ? v1::PlanState_descriptor() : nullptr;
 }
 
-std::string enum_word(const google::protobuf::EnumValueDescriptor& value) {
-  std::string prefix;
-  for (const char letter : value.type()->name()) {
-    if (letter >= 'A' && letter <= 'Z' && !prefix.empty()) prefix += '_';
-    prefix += to_upper(letter);
-  }
-  std::string word = value.name();
-  if (word.starts_with(prefix + "_")) word.erase(0, prefix.size() + 1);
-  return to_lower(word);
-}
+std::string enum_word(const google::protobuf::EnumValueDescriptor& value) { return cached<make_enum_word>(value); }
 
 std::optional<std::string> content_type_of(const google::protobuf::Message& message, const FieldDescriptor& bytes) {
-  const std::string& owner = message.GetDescriptor()->name();
-  constexpr std::array<std::string_view, 8> owners = {
-      "PlanDocument", "PlanSpec", "PlanParameter", "FanOut", "Axis", "Task", "TaskAssignment", "AnswerStepRequest"};
-  if (std::find(owners.begin(), owners.end(), owner) != owners.end()) return "application/json";
-  if (owner.starts_with("Signal") || owner == "ApproveTaskRequest" || owner == "Call") return "application/json";
-  if (owner == "DefinitionCall" || owner == "RunDefinitionRequest" || owner == "SubmitPlanFileRequest")
-    return "application/json";
-  if (owner == "RerunPlanRequest" || owner == "Send" || owner == "Deliver") return "application/json";
-  constexpr std::array<std::string_view, 5> of_messages = {"Reply", "RequestReply", "PublishedValue", "StreamEmit",
-                                                           "StreamItem"};
-  if (std::ranges::count(of_messages, owner) != 0 || bytes.name() == "error_fields") return "application/json";
-  for (const char* name : {"content_type", "result_content_type"}) {
-    const auto* const field = message.GetDescriptor()->FindFieldByName(name);
-    if (field == nullptr) continue;
-    const std::string type = message.GetReflection()->GetString(message, field);
-    return type.empty() ? "application/json" : type;
-  }
-  return std::nullopt;
+  if (cached<is_always_json>(bytes)) return "application/json";
+  const FieldDescriptor* const field = cached<find_content_type_field>(bytes);
+  if (field == nullptr) return std::nullopt;
+  const std::string type = message.GetReflection()->GetString(message, field);
+  return type.empty() ? "application/json" : type;
 }
 
 bool is_json(std::string_view content_type) { return content_type.find("json") != std::string_view::npos; }

@@ -8,10 +8,11 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/text.hpp"
+#include "base/utf8.hpp"
 #include "hive/v1/journal.pb.h"
 #include "hive/v1/task.pb.h"
 #include "wire/schema/json_fields.hpp"
-#include "wire/schema/json_input.hpp"
 #include "wire/schema/json_layout.hpp"
 #include "wire/schema/json_values.hpp"
 
@@ -75,43 +76,66 @@ struct read_target {
   std::size_t items_max;
 };
 
-/// Receives the events of nlohmann's streaming parser.
+/// The value of a valid string, number or literal. It is `discarded` for a number beyond the range of a double.
+json scalar_value(std::string_view token) {
+  if (token.starts_with('"')) return json_string_value(token);
+  if (token == "null") return nullptr;
+  if (token == "true" || token == "false") return token == "true";
+  if (const auto number = parse_number<std::uint64_t>(token)) return *number;
+  return json::parse(token, nullptr, /*allow_exceptions=*/false);
+}
+
+/// Descends into the objects and lists that the schema describes, and leaves all other values to the scanner. Its
+/// steps return whether to continue.
 class message_reader {
  public:
   message_reader(std::string_view text, read_target target, const read_options& options, bool is_dry_run)
       : text_(without_byte_order_mark(text)),
         token_bytes_max_(std::min(options.bytes_max, json_string_bytes_max)),
-        input_(text_, token_bytes_max_),
         target_(target),
         options_(options),
         is_dry_run_(is_dry_run),
         is_checked_(is_dry_run) {}
 
   result<void> run() {
-    if (!json::sax_parse(json_input::iterator(&input_), json_input::iterator(), this)) return failure_;
-    return input_.is_token_too_long() ? result<void>(too_long()) : result<void>();
+    constexpr std::size_t usual_depth = 6;
+    open_.reserve(usual_depth);
+    if (!read_value() || !read_end()) return failure_;
+    return {};
   }
 
-  // The parser's interface. Each function returns whether to continue.
+ private:
+  bool read_value() {
+    if (skip('{'))
+      return end_token() && begin_item() && open_object() && read_until('}') && set_bytes() && close_value();
+    if (skip('[')) return end_token() && begin_item() && open_list() && read_until(']') && close_value();
+    const auto token = take_token();
+    if (!token) return false;
+    json value = scalar_value(*token);
+    return value.is_discarded() ? fail(invalid_input("the number is out of range")) : scalar(std::move(value));
+  }
 
-  bool null() { return std::exchange(is_value_taken_, false) ? end_item() : scalar(nullptr); }
-  bool boolean(bool value) { return scalar(value); }
-  bool number_integer(std::int64_t value) { return scalar(value); }
-  bool number_unsigned(std::uint64_t value) { return scalar(value); }
-  bool number_float(double value, const std::string& /*written*/) { return scalar(value); }
-  bool string(std::string& value) { return scalar(std::move(value)); }
-  bool binary(json::binary_t& /*value*/) { return scalar(nullptr); }  // JSON has none
-  bool start_object(std::size_t /*size*/) { return begin_item() && open_object(); }
-  bool start_array(std::size_t /*size*/) { return begin_item() && open_list(); }
-  bool end_object() { return set_bytes() && close_value(); }
-  bool end_array() { return close_value(); }
+  /// Reads the members of an object or the items of a list, and the closing bracket.
+  bool read_until(char closing) {
+    for (bool is_first = true; !skip(closing); is_first = false) {
+      if (!is_first && !skip(',')) return refuse_syntax();
+      if (!(closing == '}' ? read_member() : read_value())) return false;
+    }
+    return end_token();
+  }
 
-  bool key(std::string& name) {
-    input_.end_token();
+  /// A client in C may send the null byte that ends its string.
+  bool read_end() { return peek() == '\0' ? end_token() : refuse_syntax(); }
+
+  bool read_member() {
+    if (peek() != '"') return refuse_syntax();
+    const auto name = take_token();
+    if (!name) return false;
     open_value& top = open_.back();
-    top.key = std::move(name);
+    top.key = json_string_value(*name);
     top.is_inside = true;
-    if (top.kind == open_value::shape::labels) return note_key() && count_item() && count_bytes(top.key.size());
+    if (top.kind == open_value::shape::labels)
+      return note_key() && count_item() && count_bytes(top.key.size()) && read_member_value();
     const auto extra = std::find_if(options_.extras.begin(), options_.extras.end(),
                                     [&](const auto& one) { return open_.size() == 1 && one.first == top.key; });
     if (extra != options_.extras.end()) return note_key() && take_extra(*extra->second);
@@ -120,22 +144,42 @@ class message_reader {
     top.field = top.member->field;
     if (has_seen(top.field)) return fail(invalid_input("is given more than once"));
     top.fields_seen.push_back(top.field);
-    if (top.member->type != FieldDescriptor::TYPE_BYTES) return true;
+    if (top.member->type != FieldDescriptor::TYPE_BYTES) return read_member_value();
     const auto value = take_value();
     if (value) top.bytes.emplace_back(top.member, *value);
     return value.has_value();
   }
 
-  bool parse_error(std::size_t /*position*/, const std::string& /*token*/, const json::exception& /*problem*/) {
-    if (input_.is_token_too_long()) return fail(too_long());
-    // The parser has not seen users' JSON, so only the scanner knows the line and column.
-    const auto checked = check_json(text_);
-    if (checked) return fail(invalid_input("the number is out of range"));
-    failure_ = invalid_input("the body " + checked.failure().message);
+  bool read_member_value() { return skip(':') ? read_value() : refuse_syntax(); }
+
+  /// Skips white space and returns the next character, or a null byte at the end.
+  char peek() {
+    at_ = skip_json_space(text_, at_);
+    return at_ < text_.size() ? text_[at_] : '\0';
+  }
+
+  bool skip(char wanted) {
+    if (peek() != wanted) return false;
+    ++at_;
+    return true;
+  }
+
+  /// A string, number or literal, as it was written.
+  std::optional<std::string_view> take_token() {
+    const auto token = take_json(text_, at_);
+    const bool is_accepted = token ? end_token() : refuse_syntax();
+    return is_accepted ? std::optional(*token) : std::nullopt;
+  }
+
+  /// Refuses a long token before it is copied.
+  bool end_token() { return at_ - std::exchange(token_end_, at_) <= token_bytes_max_ || fail(too_long()); }
+
+  /// The scanner names the cause, the line and the column.
+  bool refuse_syntax() {
+    failure_ = invalid_input("the body " + check_json(text_).failure().message);
     return false;
   }
 
- private:
   bool scalar(json value) {
     if (!begin_item()) return false;
     if (open_.empty()) return refuse_type(value);
@@ -212,7 +256,6 @@ class message_reader {
 
   /// Before any value.
   bool begin_item() {
-    input_.end_token();
     if (open_.empty() || open_.back().kind != open_value::shape::list) return true;
     open_.back().is_inside = true;
     if (is_streamed(open_.back())) usage_ = {};
@@ -222,7 +265,6 @@ class message_reader {
 
   /// After any value.
   bool end_item() {
-    input_.end_token();
     if (open_.empty()) return true;
     open_value& top = open_.back();
     top.is_inside = false;
@@ -262,12 +304,17 @@ class message_reader {
         invalid_input("is too large: a message holds at most " + std::to_string(options_.bytes_max) + " bytes"));
   }
 
+  /// The text of the current member's value. Users' JSON stays text, so that its numbers keep their digits.
   std::optional<std::string_view> take_value() {
-    const auto value = input_.take_value();
-    is_value_taken_ = true;
-    if (value) return *value;
-    fail(value.failure());
-    return std::nullopt;
+    const auto value = skip(':') ? take_json(text_, at_)
+                                 : invalid_input("is not valid JSON: expected ':' at " + line_and_column(text_, at_));
+    token_end_ = at_;
+    if (!value) {
+      fail(value.failure());
+      return std::nullopt;
+    }
+    open_.back().is_inside = false;
+    return *value;
   }
 
   bool take_extra(std::string_view& into) {
@@ -374,12 +421,12 @@ class message_reader {
 
   std::string_view text_;
   std::size_t token_bytes_max_;
-  json_input input_;
+  std::size_t at_ = 0;
+  std::size_t token_end_ = 0;  // of the last token
   read_target target_;
   const read_options& options_;
   bool is_dry_run_;
-  bool is_checked_;              // a dry run has been made, or this is one
-  bool is_value_taken_ = false;  // the next null stands in for a value that the parser did not see
+  bool is_checked_;  // a dry run has been made, or this is one
   std::vector<open_value> open_;
   read_usage usage_;
   std::optional<read_usage> outside_stream_;  // set while the streamed list is read

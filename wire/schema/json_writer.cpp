@@ -187,6 +187,8 @@ void append_single(const Message& message, const Reflection& reflection, const f
   if (type == FieldDescriptor::TYPE_INT32) return append_number(reflection.GetInt32(message, field), text);
   if (layout.id == id_kind::task)
     return append_json_string(to_string(task_id{reflection.GetUInt64(message, field)}), text);
+  if (type == FieldDescriptor::TYPE_ENUM)
+    return append_json_string(enum_word(*reflection.GetEnum(message, field)), text);
   if (type == FieldDescriptor::TYPE_STRING) {
     std::string scratch;
     const std::string& value = reflection.GetStringReference(message, field, &scratch);

@@ -136,6 +136,14 @@ TEST_CASE("what cannot be read is refused with its field") {
       {R"({"payload" 1})", "payload", "expected ':' at line 1, column 12"},
       {"{\"payload\": [1,\n2], title}", "", "at line 2, column 5"},
       {R"({"payload": 1} 2)", "", "unexpected text after the value"},
+      {"", "", "expected a value"},
+      {R"({"title" "a"})", "", "expected ':'"},
+      {R"({"title": "a",})", "", "expected a key"},
+      {R"({, "title": "a"})", "", "expected a key"},
+      {R"({"title": "a" "type": "b"})", "", "expected ',' or '}'"},
+      {R"({"priority": 01})", "", "expected ',' or '}'"},
+      {R"({"required_capabilities": ["a",]})", "", "expected a value"},
+      {R"({"required_capabilities": ["a"}})", "", "expected ',' or ']'"},
       {R"({"title": )", "", "the body is not valid JSON"},
       {"{\"title\": \"\xFF\"}", "", "the body is not valid JSON"},
   };
@@ -221,4 +229,10 @@ TEST_CASE("the form that release 1.0.0 stored is the one of its JSON library") {
                R"([1.10, 1E2, -0, -0.0, 1e-400, 12345678901234567.89, true, null, [], {}])",
                R"({"b": 1, "a": {"x": 1, "x": [2.50]}, "\u0062": 3})", R"("\u00e4\/\u001F\u007f\b\ud83d\ude00")");
   CHECK(schema::as_stored_by_release_1(text) == nlohmann::ordered_json::parse(text).dump());
+}
+
+TEST_CASE("a body may end with the null byte of a C string") {
+  v1::TaskSpec spec;
+  REQUIRE(schema::read_json(std::string(R"({"type": "a"})") + '\0', spec).has_value());
+  CHECK(spec.type() == "a");
 }
