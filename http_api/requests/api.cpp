@@ -244,14 +244,14 @@ void api::handle(http::request request, const http::exchange_ptr& exchange, admi
   const std::string_view path = request.path;
   if (!path.starts_with(base_path) || (path.size() > base_path.size() && path[base_path.size()] != '/'))
     return exchange->answer(problem_answer({errc::not_found, "not found; the API is at /api/v1", {}}));
-  const auto found = routes_.find(request.method == "HEAD" ? "GET" : request.method, path.substr(base_path.size()));
+  auto found = routes_.find(request.method == "HEAD" ? "GET" : request.method, path.substr(base_path.size()));
   if (found.target == nullptr && !found.methods.empty()) return refuse_method(exchange, found.methods);
   if (found.target == nullptr)
     return exchange->answer(problem_answer({errc::not_found, "no such resource: " + request.path, {}}));
   if (auto allowed = schema::authorize(who, *found.target->like); !allowed) return refuse(exchange, allowed.failure());
   if (who.has_scope() && found.target->handling != scopes::kept)
     return refuse(exchange, closed_to_scopes(request.path));
-  api_call call{std::move(request), exchange, found.fields, {}, {}, std::move(who)};
+  api_call call{std::move(request), exchange, std::move(found.fields), {}, {}, std::move(who)};
   if (auto read = read_fields(call); !read) return refuse(exchange, read.failure());
   if (call.who.has_task_token) take_field(call.query, task_token_parameter);
   found.target->answer(std::move(call));

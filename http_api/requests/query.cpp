@@ -101,6 +101,7 @@ error unknown_field(const google::protobuf::Descriptor& descriptor, const std::s
 }  // namespace
 
 result<std::string> decode_url(std::string_view text, bool is_query) {
+  if (text.find('%') == std::string_view::npos && text.find('+') == std::string_view::npos) return std::string(text);
   std::string decoded;
   decoded.reserve(text.size());
   for (std::size_t i = 0; i < text.size(); ++i) {

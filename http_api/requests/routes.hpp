@@ -1,6 +1,8 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,14 +26,16 @@ class route_table {
   /// Replaces what has the same route.
   void add(std::string_view route, Target target) {
     const auto space = route.find(' ');
-    entry made{std::string(route.substr(0, space)), split(route.substr(space + 1)), std::move(target)};
-    for (auto& one : entries_) {
+    const auto parts = split(route.substr(space + 1));
+    entry made{std::string(route.substr(0, space)), {parts.begin(), parts.end()}, std::move(target)};
+    auto& entries = by_length_[parts.size()];
+    for (auto& one : entries) {
       if (one.method == made.method && one.parts == made.parts) {
         one = std::move(made);
         return;
       }
     }
-    entries_.push_back(std::move(made));
+    entries.push_back(std::move(made));
   }
 
   /// `path` as it was sent; the fields are not decoded.
@@ -39,10 +43,12 @@ class route_table {
     match found;
     std::size_t literals_found = 0;
     const auto parts = split(path);
-    for (const auto& one : entries_) {
-      std::size_t literals = 0;
-      path_fields fields;
-      if (!fits(one.parts, parts, literals, fields)) continue;
+    const auto entries = by_length_.find(parts.size());
+    if (entries == by_length_.end()) return found;
+    for (const auto& one : entries->second) {
+      if (!std::equal(one.parts.begin(), one.parts.end(), parts.begin(), fits)) continue;
+      path_fields fields = fields_of(one, parts);
+      const std::size_t literals = parts.size() - fields.size();
       if (one.method != method) {
         found.methods.push_back(one.method);
       } else if (found.target == nullptr || literals > literals_found) {
@@ -61,8 +67,10 @@ class route_table {
     Target target;
   };
 
-  static std::vector<std::string> split(std::string_view path) {
-    std::vector<std::string> parts;
+  static std::vector<std::string_view> split(std::string_view path) {
+    constexpr std::size_t usual_parts = 4;
+    std::vector<std::string_view> parts;
+    parts.reserve(usual_parts);
     while (!path.empty()) {
       path.remove_prefix(1);  // the slash
       const auto end = path.find('/');
@@ -72,22 +80,20 @@ class route_table {
     return parts;
   }
 
-  static bool fits(const std::vector<std::string>& wanted, const std::vector<std::string>& given, std::size_t& literals,
-                   path_fields& fields) {
-    if (wanted.size() != given.size()) return false;
-    for (std::size_t i = 0; i < wanted.size(); ++i) {
-      if (wanted[i].starts_with('{') && !given[i].empty()) {
-        fields.emplace_back(wanted[i].substr(1, wanted[i].size() - 2), given[i]);
-      } else if (wanted[i] == given[i]) {
-        ++literals;
-      } else {
-        return false;
-      }
-    }
-    return true;
+  static bool fits(std::string_view wanted, std::string_view given) {
+    return wanted.starts_with('{') ? !given.empty() : wanted == given;
   }
 
-  std::vector<entry> entries_;
+  static path_fields fields_of(const entry& route, const std::vector<std::string_view>& given) {
+    path_fields fields;
+    for (std::size_t i = 0; i < given.size(); ++i) {
+      const std::string_view wanted = route.parts[i];
+      if (wanted.starts_with('{')) fields.emplace_back(wanted.substr(1, wanted.size() - 2), given[i]);
+    }
+    return fields;
+  }
+
+  std::map<std::size_t, std::vector<entry>> by_length_;  // by the number of parts
 };
 
 }  // namespace hive::gateway
