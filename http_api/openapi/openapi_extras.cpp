@@ -203,8 +203,11 @@ void describe_sessions(json& paths, type_describer& types) {
   const std::string one = "/sessions/{session_id}";
 
   const json most = described(number(1, 4'096), "The largest number of tasks to return.");
-  const json wanted =
-      types.add("ClaimRequest", "Asks for tasks.", describe_object({{"running", running}, {"max", most}}));
+  const json held =
+      described(attempts,
+                "The attempts that the worker holds. The node sends unlisted tasks again. A claim that "
+                "waits for at most 1 s may omit the field if the worker has sent it within the last second.");
+  const json wanted = types.add("ClaimRequest", "Asks for tasks.", describe_object({{"running", held}, {"max", most}}));
   const json work = describe_object(
       {{"tasks", described(tasks, "The tasks to run.")}, {"cancel", cancel}, {"is_draining", is_draining}});
   json claim =

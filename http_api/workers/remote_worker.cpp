@@ -94,16 +94,17 @@ std::function<void()> remote_worker::posting(std::function<void()> step) {
 template <class Response, class Request>
 void remote_worker::ask(caf::strong_actor_ptr node_directory::*to, Request request, callback<Response> done) {
   if (registration_.has_caller()) *request.mutable_caller() = registration_.caller();
-  const auto on_reply = [self = shared_from_this(), link = link_, done = std::move(done)](result<caf::message> reply) {
+  auto on_reply = [self = shared_from_this(), link = link_,
+                   done = std::move(done)](result<caf::message> reply) mutable {
     // Timeouts arrive on another thread.
-    self->node_->connection().shared().post([self, link, done, reply = std::move(reply)]() mutable {
+    self->node_->connection().shared().post([self, link, done = std::move(done), reply = std::move(reply)]() mutable {
       if (!reply && reply.failure().code == errc::not_leader)
         self->node_->connection().on_not_leader(link->generation, reply.failure().field);
       done(channel::extract<Response>(std::move(reply)));
     });
   };
   requester_->request(link_->directory.*to, pack_message(std::make_unique<Request>(std::move(request))),
-                      steady_clock::now() + request_timeout, on_reply);
+                      steady_clock::now() + request_timeout, std::move(on_reply));
 }
 
 void remote_worker::start(callback<v1::RegisterWorkerResponse> done) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -57,6 +58,7 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   /// `done` receives the outcome of the first registration.
   void start(callback<v1::RegisterWorkerResponse> done);
   /// Answers as soon as there is news, or after `wait`. Ends an earlier claim, and returns the number of this one.
+  /// Without `held`, it takes no longer for a worker with many tasks, but does not repeat lost deliveries.
   std::uint64_t claim(const std::optional<held_list>& held, std::size_t tasks_max, std::chrono::milliseconds wait,
                       work_callback done);
   /// Call when the connection of that claim is gone.
@@ -153,6 +155,9 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   std::uint64_t heartbeat_number_ = 0;
   std::uint64_t heartbeat_answered_ = 0;
   std::map<key, held_task> held_;
+  // These two spare a claim the scan of held_.
+  std::set<key> canceled_;                                  // may still name tasks that have ended since
+  std::vector<silence_clock::hold::weak_type> deliveries_;  // every held_task::delivery that has not expired
   std::deque<key> fresh_;       // in order of arrival; may still name tasks that were delivered or dropped since
   std::deque<key> unresolved_;  // taken from fresh_, to be resolved one after the other
   std::optional<key> resolving_;

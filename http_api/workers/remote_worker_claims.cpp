@@ -27,7 +27,10 @@ void remote_worker::cancel(const key& id) {
   const auto found = held_.find(id);
   if (found == held_.end()) return;
   found->second.is_canceled = true;
-  if (found->second.is_delivered || found->second.assignment.has_journal()) return;
+  if (found->second.is_delivered || found->second.assignment.has_journal()) {
+    canceled_.insert(id);
+    return;
+  }
   held_.erase(found);
   v1::ReportTasksRequest request;
   auto& ended = *request.add_reports();
@@ -63,6 +66,8 @@ work remote_worker::take_tasks(std::size_t tasks_max) {
     if (!taken.hold) taken.hold = take_hold();
     found->second.delivery = taken.hold;
   }
+  std::erase_if(deliveries_, [](const auto& delivery) { return delivery.expired(); });
+  if (taken.hold) deliveries_.emplace_back(taken.hold);
   resolve_next();
   return taken;
 }
@@ -71,8 +76,10 @@ work remote_worker::take_work(std::size_t tasks_max) {
   work taken = take_tasks(tasks_max);
   taken.is_draining = is_draining_;
   const auto now = steady_clock::now();
-  for (auto& [id, task] : held_) {
-    if (!task.is_canceled || !task.is_delivered || now - task.told_at < tell_again_after) continue;
+  std::erase_if(canceled_, [this](const key& id) { return !held_.contains(id) || !held_.at(id).is_canceled; });
+  for (const key& id : canceled_) {
+    held_task& task = held_.at(id);
+    if (!task.is_delivered || now - task.told_at < tell_again_after) continue;
     task.told_at = now;
     taken.canceled.push_back(describe(id));
   }
@@ -83,13 +90,14 @@ std::uint64_t remote_worker::claim(const std::optional<held_list>& held, std::si
                                    work_callback done) {
   if (claim_) claim_->done({});
   forget_claim(claims_);
+  // Before the comparison, because a response can be finished on another thread at any moment.
+  const bool is_delivering = std::ranges::any_of(deliveries_, [](const auto& delivery) { return !delivery.expired(); });
   if (held) compare(*held);
-  const auto may_be_lost = [](const auto& one) { return one.second.is_canceled || !one.second.delivery.expired(); };
-  if (std::any_of(held_.begin(), held_.end(), may_be_lost)) wait = std::min(wait, tell_again_after);
   ++claims_;
   claim_ = waiting_claim{std::move(done), tasks_max, steady_time::max(), 0};
   serve_claim();
-  answer_claim_within(wait);
+  const bool may_lose_news = is_delivering || !canceled_.empty();
+  answer_claim_within(may_lose_news ? std::min(wait, tell_again_after) : wait);
   return claims_;
 }
 

@@ -81,10 +81,10 @@ void append_tasks(const work& taken, std::string& text) {
   text += ']';
 }
 
-json news_json(const work& taken) {
-  json list = json::array();
-  for (const auto& one : taken.canceled) list.push_back(schema::to_json(one));
-  return {{"cancel", std::move(list)}, {"is_draining", taken.is_draining}};
+void append_news(const work& taken, std::string& text) {
+  text += R"("cancel":[)";
+  for (const auto& one : taken.canceled) text.append(text.back() == '[' ? "" : ",").append(schema::to_json_text(one));
+  text.append(R"(],"is_draining":)").append(taken.is_draining ? "true" : "false");
 }
 
 /// Answers with `to_text(reply, taken)`. Both arguments are valid only during this call, so a large answer gets copies.
@@ -107,7 +107,9 @@ void answer_worker(json_pool& pool, const http::exchange_ptr& exchange, const v1
 std::string claim_text(const v1::ReportTasksResponse&, const work& taken) {
   std::string text = "{";
   append_tasks(taken, text);
-  text.append(",").append(schema::json_text(news_json(taken)), 1);  // without its opening brace
+  text += ',';
+  append_news(taken, text);
+  text += '}';
   return text;
 }
 
@@ -163,9 +165,10 @@ result<session_step> read_heartbeat(api_call& call) {
   auto held = read_running(running);
   if (!held) return held.failure();
   return session_step{[exchange = call.exchange, held = std::move(*held)](const auto& worker, const json_pool_ptr&) {
-    json answer = news_json(worker->beat(held));
-    answer["should_move"] = worker->is_cut_off();
-    answer_json(exchange, answer);
+    std::string text = "{";
+    append_news(worker->beat(held), text);
+    text.append(R"(,"should_move":)").append(worker->is_cut_off() ? "true}" : "false}");
+    exchange->answer(json_text_answer(std::move(text)));
   }};
 }
 
