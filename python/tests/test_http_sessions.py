@@ -53,6 +53,22 @@ def test_a_report_takes_the_next_task_before_a_waiting_claim_and_a_lost_answer_l
     assert post(server, session + "/claim", {"running": []})["tasks"] == answer["tasks"]
 
 
+def test_only_a_claim_with_the_list_of_running_tasks_repeats_a_lost_delivery(server):
+    session, first, _ = busy_worker(server, "unlisted")
+    assert post(server, session + "/claim?wait=1ms")["tasks"] == []
+    assert attempts(post(server, session + "/claim", {"running": []})["tasks"]) == [first]
+
+
+def test_claims_without_the_list_repeat_a_cancel_until_the_attempt_ends(server):
+    session, first, second = busy_worker(server, "told")
+    post(server, f"/tasks/{first['task_id']}/cancel", {"grace_ms": 3_600_000})
+    for _ in range(2):
+        eventually(lambda: post(server, session + "/claim?wait=1s")["cancel"] == [first], "a claim has the cancel")
+    post(server, session + "/reports", {"reports": [{**first, "canceled": {}}]})
+    answer = post(server, session + "/claim")
+    assert ([one["task_id"] for one in answer["tasks"]], answer["cancel"]) == ([second], [])
+
+
 def test_a_task_that_ends_after_a_heartbeat_left_it_out_is_not_delivered_again(server):
     session, first, second = busy_worker(server, "late")
     post(server, session + "/heartbeat", {"running": []})

@@ -7329,7 +7329,7 @@ export interface components {
         };
         /** @description Asks for tasks. */
         ClaimRequest: {
-            /** @description The attempts that the worker holds. */
+            /** @description The attempts that the worker holds. The node sends unlisted tasks again. A claim that waits for at most 1 s may omit the field if the worker has sent it within the last second. */
             running?: components["schemas"]["TaskAttempt"][];
             /**
              * Format: uint32
