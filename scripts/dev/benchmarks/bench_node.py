@@ -6,6 +6,7 @@ import os
 import socket
 import subprocess
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +27,8 @@ class Node:
         self.folder = folder
         self.process: subprocess.Popen[bytes] | None = None
 
-    def start(self) -> None:
+    def start(self, wrapper: Sequence[str] = ()) -> None:
+        """Starts the node and waits until it is ready. `wrapper` is a command that runs it, such as a profiler."""
         notify = self.folder / "ready"
         notify.unlink(missing_ok=True)
         environment = {
@@ -40,7 +42,7 @@ class Node:
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as ready:
             ready.bind(str(notify))
             ready.settimeout(60)
-            self.process = subprocess.Popen([os.environ.get("HIVED", "hived")], env=environment)
+            self.process = subprocess.Popen([*wrapper, os.environ.get("HIVED", "hived")], env=environment)
             while b"READY=1" not in ready.recv(4096):
                 pass
 
