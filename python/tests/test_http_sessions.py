@@ -63,7 +63,8 @@ def test_claims_without_the_list_repeat_a_cancel_until_the_attempt_ends(server):
     session, first, second = busy_worker(server, "told")
     post(server, f"/tasks/{first['task_id']}/cancel", {"grace_ms": 3_600_000})
     for _ in range(2):
-        eventually(lambda: post(server, session + "/claim?wait=1s")["cancel"] == [first], "a claim has the cancel")
+        told = eventually(lambda: post(server, session + "/claim?wait=1s")["cancel"], "a claim has the cancel")
+        assert attempts(told) == [first]
     post(server, session + "/reports", {"reports": [{**first, "canceled": {}}]})
     answer = post(server, session + "/claim")
     assert ([one["task_id"] for one in answer["tasks"]], answer["cancel"]) == ([second], [])
