@@ -4,6 +4,7 @@
 Each request adds 1 to a counter, and gets the new total. The node, the worker and the caller are three processes.
 HIVED names the node's program, and TMPDIR selects the disk. --restate also measures a Restate virtual object, which
 needs the packages restate-sdk and hypercorn. Both systems then run in a network namespace that has only loopback.
+The entity belongs to an app of the edition, unless BENCH_API is `released`.
 """
 
 from __future__ import annotations
@@ -17,8 +18,9 @@ from collections.abc import Awaitable
 from importlib.util import find_spec
 from typing import Callable
 
+from isolation import leave_network
 from pacing import paced_async
-from restate_node import rerun_without_network, restate_counters
+from restate_node import restate_ingress
 from rounds import PATIENCE_SECONDS, SOURCE, Figures, add_size, check, hive_worker, new_parser, percentile, run_rounds
 
 sys.path.insert(0, SOURCE)
@@ -90,8 +92,8 @@ def measure_hive(options: argparse.Namespace) -> Figures:
 
 async def measure_restate(options: argparse.Namespace) -> Figures:
     """One round with a new node."""
-    async with restate_counters(options.restate) as add:
-        return await measure(add, options)
+    async with restate_ingress(options.restate) as call:
+        return await measure(lambda key: call(f"/counter/{key}/add", 1), options)
 
 
 def main() -> None:
@@ -114,7 +116,7 @@ def main() -> None:
         if not find_spec("restate") or not find_spec("hypercorn"):
             parser.error("--restate needs two more packages: pip install restate-sdk hypercorn")
         if not options.inside:
-            rerun_without_network([*sys.argv, "--inside"])
+            leave_network()
         options.restate = os.path.abspath(options.restate)
         systems["Restate"] = lambda: asyncio.run(measure_restate(options))
     run_rounds(systems, options)

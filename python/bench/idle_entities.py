@@ -9,6 +9,7 @@ memory. HIVED names the node's program, and TMPDIR selects the disk.
 from __future__ import annotations
 
 import asyncio
+import os
 import sys
 import time
 from pathlib import Path
@@ -18,6 +19,7 @@ import aiohttp
 from rounds import PATIENCE_SECONDS, SOURCE, Figures, add_size, check, hive_worker, new_parser, run_rounds
 
 sys.path.insert(0, SOURCE)
+os.environ["BENCH_API"] = "released"  # REPORTS imitates that worker
 
 from workflows import counter
 

@@ -1,4 +1,4 @@
-"""Runs a Restate node and the service of restate_counter.py, for entities.py."""
+"""Runs a Restate node and the services of restate_services.py."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from collections.abc import AsyncIterator, Awaitable, Sequence
 from contextlib import ExitStack, asynccontextmanager
 from pathlib import Path
 from subprocess import Popen
-from typing import Any, Callable, NoReturn
+from typing import Any, Callable
 
 import aiohttp
-from rounds import FOLDER, PATIENCE_SECONDS, SOURCE, child
+from rounds import FOLDER, PATIENCE_SECONDS, child
 
-sys.path.insert(0, SOURCE)
+sys.path.append(str(FOLDER.parent / "src/hive_orchestration/base"))  # an older checkout lacks this module
 
-from hive_orchestration.base.ports import reserve_port
+from ports import reserve_port  # type: ignore[import]
 
 CONFIG = """\
 base-dir = "{folder}/data"
@@ -36,14 +36,6 @@ bind-address = "127.0.0.1:{ingress}"
 """
 
 
-def rerun_without_network(arguments: Sequence[str]) -> NoReturn:
-    """Replaces this process by Python with ``arguments``, in a network namespace that has only loopback.
-
-    Restate looks for a newer release at every start, also with telemetry off."""
-    prepare = ["sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-    os.execvp("unshare", ["unshare", "--user", "--map-root-user", "--net", *prepare, sys.executable, *arguments])
-
-
 async def until_served(call: Callable[[], Awaitable[Any]], processes: Sequence[Popen[bytes]]) -> None:
     """Repeats a call until it succeeds, because Restate opens its ports before it serves."""
     deadline = time.monotonic() + PATIENCE_SECONDS
@@ -59,13 +51,13 @@ async def until_served(call: Callable[[], Awaitable[Any]], processes: Sequence[P
 
 
 @asynccontextmanager
-async def restate_counters(program: str) -> AsyncIterator[Callable[[str], Awaitable[int]]]:
-    """Yields a function that adds 1 to the counter of a key, and returns its total."""
+async def restate_ingress(program: str) -> AsyncIterator[Callable[[str, int], Awaitable[Any]]]:
+    """Yields a function that calls the handler at a path, and returns its result. Leave the network first."""
     node, admin, ingress, service = (reserve_port() for _ in range(4))
     with tempfile.TemporaryDirectory(prefix="restate-") as folder, ExitStack() as stack:
         config = Path(folder, "restate.toml")
         config.write_text(CONFIG.format(folder=folder, node=node, admin=admin, ingress=ingress))
-        serve = [sys.executable, str(FOLDER / "restate_counter.py"), f"127.0.0.1:{service}"]
+        serve = [sys.executable, str(FOLDER / "restate_services.py"), f"127.0.0.1:{service}"]
         processes = [
             stack.enter_context(child([program, "--no-logo", "-c", str(config)], {"HOME": folder, "TMPDIR": folder})),
             stack.enter_context(child(serve, dict(os.environ))),
@@ -77,9 +69,9 @@ async def restate_counters(program: str) -> AsyncIterator[Callable[[str], Awaita
                 async with http.post(f"http://127.0.0.1:{port}{path}", json=body, raise_for_status=True) as response:
                     return await response.json()
 
-            def add(key: str) -> Awaitable[int]:
-                return post(ingress, f"/counter/{key}/add", 1)
+            def call(path: str, argument: int) -> Awaitable[Any]:
+                return post(ingress, path, argument)
 
             await until_served(lambda: post(admin, "/deployments", {"uri": f"http://127.0.0.1:{service}"}), processes)
-            await until_served(lambda: add("ready"), processes)
-            yield add
+            await until_served(lambda: call("/counter/ready/add", 1), processes)
+            yield call

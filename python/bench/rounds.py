@@ -1,4 +1,4 @@
-"""What the benchmarks of entities and streams share: options, child processes, checks and the report."""
+"""What the benchmarks share: options, child processes, checks and the report."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, Callable
 
 FOLDER = Path(__file__).resolve().parent
-SOURCE = str(FOLDER.parent / "src")
+SOURCE = str(Path(os.environ.get("BENCH_CHECKOUT", FOLDER.parents[1]), "python/src"))  # of the package to measure
 PATIENCE_SECONDS = 120
 Figures = dict[str, float]
 

@@ -1,11 +1,15 @@
-"""The workflows of entities.py, idle_entities.py and streams.py. As a program, their worker: workflows.py URL SLOTS."""
+"""The workflows that the benchmarks run. As a program, their worker: workflows.py URL SLOTS."""
 
 import asyncio
 import logging
 import sys
 import time
 
-from hive_orchestration import Context, Worker, current_context, workflow
+from apps import new_app
+
+from hive_orchestration import Context, current_context
+
+app = new_app(url=sys.argv[1], token="", slots=int(sys.argv[2])) if __name__ == "__main__" else new_app()
 
 
 async def add(_ctx: Context, state: dict[str, int], amount: int) -> int:
@@ -14,10 +18,21 @@ async def add(_ctx: Context, state: dict[str, int], amount: int) -> int:
     return state["total"]
 
 
-@workflow
+@app.workflow
 async def counter(ctx: Context, state: dict[str, int]) -> None:
-    """An entity. restate_counter.py has the same as a virtual object."""
+    """An entity. restate_services.py has the same as a virtual object."""
     await ctx.serve(state, {"add": add})
+
+
+async def read_clock() -> float:
+    """A step that does nothing else."""
+    return time.monotonic()
+
+
+@app.workflow
+async def sequence(ctx: Context, steps: int) -> list[float]:
+    """Returns the times of its steps."""
+    return [await ctx.step("clock", read_clock) for _ in range(steps)]
 
 
 async def emit_ready() -> None:
@@ -34,7 +49,7 @@ async def emit_items(start_at: float, count: int, rate: int) -> None:
         ctx.emit([index, time.monotonic()])
 
 
-@workflow
+@app.workflow
 async def ticker(ctx: Context, count: int, rate: int) -> None:
     """Emits from the time that the signal ``start`` names."""
     await ctx.step("ready", emit_ready)
@@ -44,4 +59,4 @@ async def ticker(ctx: Context, count: int, rate: int) -> None:
 
 if __name__ == "__main__":
     logging.basicConfig()
-    Worker(tasks=[counter, ticker], url=sys.argv[1], token="", slots=int(sys.argv[2])).run()
+    app.run()

@@ -13,3 +13,5 @@ hive_script_test(NAME "scripts: nothing installs a package of hive by its name"
 hive_test_program(hive_test_outcomes PRECOMPILED tests SOURCES outcomes.cpp LINKS hive_test_main)
 hive_script_test(NAME "scripts: all suites and missing libraries are named"
                  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/entry_points_test.py)
+hive_script_test(NAME "scripts: benchmark results become tables and a chart"
+                 COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench_report_test.py)

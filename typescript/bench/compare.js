@@ -90,7 +90,7 @@ async function finish({ server, worker, slots, producer, rates, delays = [] }) {
 
 const runs = [];
 for (const slots of SLOTS) {
-  for (const name of values.only ? [values.only] : Object.keys(systems)) runs.push(await start(name, slots));
+  for (const name of values.only ? [values.only] : ["hive", "bullmq"]) runs.push(await start(name, slots));
 }
 for (let round = 0; round < values.rounds; round++) {
   for (const run of round % 2 ? runs.toReversed() : runs) run.rates.push(await tasksPerSecond(run, run.count));

@@ -6,20 +6,24 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { reservePort } from "../dist/bundlers/base/ports.js";
-import { Client, task, Worker } from "../dist/index.js";
-import { Server } from "../dist/testing.js";
+import { beanstalkd } from "./beanstalkd.js";
 
 const require = createRequire(import.meta.url);
+const dist = `${process.env.BENCH_CHECKOUT ?? "../.."}/typescript/dist`;
+const { Client, Hive, task, Worker } = await import(`${dist}/index.js`);
+const hasEdition = Hive !== undefined && process.env.BENCH_API !== "released";
 
 const hive = {
   async serve() {
+    const { Server } = await import(`${dist}/testing.js`);
     const server = await Server.start();
     const { version } = await server.client.request("GET", "/status");
     return { address: server.url, title: `hive ${version}`, close: () => server.close() };
   },
   async connect(url) {
     const client = new Client({ url });
-    const add = (payload) => client.submit("noop", payload);
+    const noop = hasEdition && new Hive("bench", { edition: 2027, client }).task("noop");
+    const add = (payload) => (hasEdition ? noop.submit(payload) : client.submit("noop", payload));
     const unfinished = { states: ["queued", "leased", "running"], limit: 1 };
     return {
       add,
@@ -29,7 +33,11 @@ const hive = {
     };
   },
   async work(url, slots, handler) {
-    await new Worker({ client: new Client({ url }), tasks: [task("noop", handler)], slots }).start();
+    const options = { client: new Client({ url }), slots };
+    if (!hasEdition) return await new Worker({ ...options, tasks: [task("noop", handler)] }).start();
+    const app = new Hive("bench", { ...options, edition: 2027 });
+    app.task("noop", handler);
+    return await app.start();
   },
 };
 
@@ -80,4 +88,26 @@ const bullmq = {
   },
 };
 
-export const systems = { hive, bullmq };
+function graphileAt(connectionString) {
+  const logErrors = () => (level, message) => level === "error" && console.error(message);
+  return { connectionString, logger: new (require("graphile-worker").Logger)(logErrors) };
+}
+
+const graphile = {
+  async connect(url) {
+    const utils = await require("graphile-worker").makeWorkerUtils(graphileAt(url));
+    await utils.migrate();
+    const findJob = (client) => client.query("SELECT id FROM graphile_worker.jobs LIMIT 1");
+    return {
+      add: (payload) => utils.addJob("noop", payload),
+      addMany: (payloads) => utils.addJobs(payloads.map((payload) => ({ identifier: "noop", payload }))),
+      isEmpty: async () => (await utils.withPgClient(findJob)).rowCount === 0,
+    };
+  },
+  async work(url, concurrentJobs, handler) {
+    const worker = { concurrentJobs, localQueue: { size: 500 }, completeJobBatchDelay: 0 };
+    await require("graphile-worker").run({ ...graphileAt(url), preset: { worker }, taskList: { noop: handler } });
+  },
+};
+
+export const systems = { hive, bullmq, graphile, beanstalkd };

@@ -1,4 +1,4 @@
-// The worker process of compare.js: worker.js SYSTEM ADDRESS SLOTS
+// The worker process of measure.js: worker.js SYSTEM ADDRESS SLOTS
 import { systems } from "./systems.js";
 
 const [system, address, slots] = process.argv.slice(2);
