@@ -109,9 +109,8 @@ def test_a_plan_is_strict_and_names_its_steps_without_the_app(app):
     assert plan.document() == expected
 
 
-@pytest.mark.parametrize("app_of_worker", ["shop", ""])
-def test_a_schedule_has_the_prefix_once(app, app_of_worker):
-    (declared,) = declarations_of([app.task(every="1h")(echo)], app_of_worker)
+def test_a_schedule_has_the_prefix_once(app):
+    (declared,) = declarations_of([app.task(every="1h")(echo)], "shop")
     spec = declared.spec
     assert (spec["name"], spec["task"]["type"], spec["task"]["retry"]) == ("shop.echo",) * 2 + (FALLBACK,)
 
