@@ -10,12 +10,6 @@
 namespace hive {
 namespace {
 
-std::string padded(std::int64_t value, std::size_t width) {
-  std::string text = std::to_string(value);
-  if (text.size() < width) text.insert(0, width - text.size(), '0');
-  return text;
-}
-
 /// Takes so many digits from the front.
 std::optional<int> take_number(std::string_view& text, std::size_t digits) {
   int value = 0;
@@ -110,10 +104,20 @@ std::string format_time(std::int64_t unix_ms) {
   const auto day = floor<days>(since_epoch);
   const year_month_day date{sys_days{day}};
   const hh_mm_ss time{since_epoch - day};
-  return padded(static_cast<int>(date.year()), 4) + "-" + padded(static_cast<unsigned>(date.month()), 2) + "-" +
-         padded(static_cast<unsigned>(date.day()), 2) + "T" + padded(time.hours().count(), 2) + ":" +
-         padded(time.minutes().count(), 2) + ":" + padded(time.seconds().count(), 2) + "." +
-         padded(time.subseconds().count(), 3) + "Z";
+  std::string text = std::to_string(static_cast<int>(date.year())) + "-00-00T00:00:00.000Z";
+  std::size_t end = text.find('-');
+  // Fills the zeros behind the next separator.
+  const auto fill = [&](std::int64_t number, std::size_t digits) {
+    end += 1 + digits;
+    for (std::size_t at = end - 1; number > 0; number /= 10) text[at--] = static_cast<char>('0' + number % 10);
+  };
+  fill(static_cast<unsigned>(date.month()), 2);
+  fill(static_cast<unsigned>(date.day()), 2);
+  fill(time.hours().count(), 2);
+  fill(time.minutes().count(), 2);
+  fill(time.seconds().count(), 2);
+  fill(time.subseconds().count(), 3);
+  return text;
 }
 
 std::string format_wait(std::int64_t due_unix_ms, std::int64_t now_unix_ms) {

@@ -169,6 +169,13 @@ void append_number(Number number, std::string& text) {
   text.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr);
 }
 
+/// For a string that has nothing to escape: an id, a time or an enum's word.
+void append_quoted(const std::string& word, std::string& text) {
+  text += '"';
+  text += word;
+  text += '"';
+}
+
 void append_single(const Message& message, const Reflection& reflection, const field_layout& layout,
                    std::string& text) {
   const FieldDescriptor* const field = layout.field;
@@ -182,13 +189,11 @@ void append_single(const Message& message, const Reflection& reflection, const f
     const bool is_long = FieldDescriptor::TypeToCppType(type) == FieldDescriptor::CPPTYPE_UINT64;
     return append_number(is_long ? reflection.GetUInt64(message, field) : reflection.GetUInt32(message, field), text);
   }
-  if (type == FieldDescriptor::TYPE_INT64 && !layout.is_time)
-    return append_number(reflection.GetInt64(message, field), text);
+  if (layout.is_time) return append_quoted(format_time(reflection.GetInt64(message, field)), text);
+  if (type == FieldDescriptor::TYPE_INT64) return append_number(reflection.GetInt64(message, field), text);
   if (type == FieldDescriptor::TYPE_INT32) return append_number(reflection.GetInt32(message, field), text);
-  if (layout.id == id_kind::task)
-    return append_json_string(to_string(task_id{reflection.GetUInt64(message, field)}), text);
-  if (type == FieldDescriptor::TYPE_ENUM)
-    return append_json_string(enum_word(*reflection.GetEnum(message, field)), text);
+  if (layout.id == id_kind::task) return append_quoted(to_string(task_id{reflection.GetUInt64(message, field)}), text);
+  if (type == FieldDescriptor::TYPE_ENUM) return append_quoted(enum_word(*reflection.GetEnum(message, field)), text);
   if (type == FieldDescriptor::TYPE_STRING) {
     std::string scratch;
     const std::string& value = reflection.GetStringReference(message, field, &scratch);
@@ -253,7 +258,9 @@ json to_json(const Message& message) {
 }
 
 std::string to_json_text(const Message& message) {
+  constexpr std::size_t usual_bytes = 255;
   std::string text;
+  text.reserve(usual_bytes);
   append_message(message, text);
   return text;
 }
