@@ -111,6 +111,8 @@ def warm_node(workload: str, wrapper: list[str]) -> Iterator[tuple[int, Callable
 
 def count_instructions(workload: str, profile: Path) -> int:
     callgrind = ["valgrind", "--quiet", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={profile}"]
+    # Leave out checkpoints, because it is chance whether one falls into so short a run.
+    callgrind += ["--toggle-collect=*::write_checkpoint(*)", "--collect-atstart=yes"]
     with warm_node(workload, callgrind) as (pid, run_rounds):
         switch = ["vgdb", f"--pid={pid}", "instrumentation"]
         subprocess.run([*switch, "on"], check=True, capture_output=True)
@@ -121,7 +123,8 @@ def count_instructions(workload: str, profile: Path) -> int:
 
 
 def count_system_calls(workload: str, trace: Path) -> int:
-    with warm_node(workload, ["strace", "--daemonize", "--follow-forks", "-ttt", f"--output={trace}"]) as (_, run_rounds):
+    strace = ["strace", "--daemonize", "--follow-forks", "-ttt", f"--output={trace}"]
+    with warm_node(workload, strace) as (_, run_rounds):
         start = time.time()
         run_rounds()
         end = time.time()
@@ -131,4 +134,5 @@ def count_system_calls(workload: str, trace: Path) -> int:
 
 if __name__ == "__main__":
     name, profiles = sys.argv[1], Path(sys.argv[2])
-    print(count_instructions(name, profiles / f"{name}.callgrind"), count_system_calls(name, profiles / f"{name}.strace"))
+    instructions = count_instructions(name, profiles / f"{name}.callgrind")
+    print(instructions, count_system_calls(name, profiles / f"{name}.strace"))
