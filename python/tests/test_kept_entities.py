@@ -17,6 +17,7 @@ from hive_orchestration.durable.journal import Journal
 from hive_orchestration.durable.link import NodeLink
 from hive_orchestration.worker import kept_entities
 from hive_orchestration.worker.engine import Engine
+from hive_orchestration.worker.session import Session
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -189,6 +190,19 @@ def test_a_refused_state_or_reply_is_recorded_by_a_replay(scene, monkeypatch, sp
     scene.work()
     assert counters.count_to(2).request("add", 1, timeout=SECONDS) == 3
     assert counters.seen["handled"] > 3
+
+
+@only_async
+def test_reports_that_are_repeated_after_a_lost_answer_change_nothing(scene, monkeypatch):
+    def report_twice(session, request, sent, report=Session.report):
+        first, second = report(session, request, sent), report(session, request, None)
+        return {**second, "tasks": [*first.get("tasks", ()), *second.get("tasks", ())]}
+
+    monkeypatch.setattr(Session, "report", report_twice)
+    counters = Counters(scene)
+    scene.work()
+    counters.count_to(4)
+    assert counters.seen == {"handled": 4, "live": 1}
 
 
 @only_async

@@ -34,8 +34,8 @@ from ..reports.failures import as_message, failure_report, printable, sendable, 
 from ..values.references import naming_files
 from . import sentry
 from .empty_results import missing_bytes, with_empty_bytes
+from .entity import KeptEntity
 from .hooks import Around, enter_hooks, enter_hooks_async
-from .kept_entities import KeptEntity
 from .path_arguments import check_paths
 from .remote_failures import pack_failure
 
