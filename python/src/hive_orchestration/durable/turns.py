@@ -83,6 +83,15 @@ class Turns:
 _turns: weakref.WeakValueDictionary[int, Turns] = weakref.WeakValueDictionary()
 
 
+def call_after_turns(loop: asyncio.AbstractEventLoop, callback: Callable[[], None]) -> None:
+    """``loop.call_soon``, but it saves a round of the loop if drivers are having their turns. Call it on that loop."""
+    turns = _turns.get(id(loop))
+    if turns is not None and turns._is_scheduled:
+        turns.add_start(callback)
+    else:
+        loop.call_soon(callback)
+
+
 def turns_of(loop: asyncio.AbstractEventLoop) -> Turns:
     """The turns of ``loop``. Call it on that loop."""
     turns = _turns.get(id(loop))

@@ -6,6 +6,7 @@ results travel on a thread and connection of their own, so that a slow upload do
 
 from __future__ import annotations
 
+import functools
 import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -13,6 +14,7 @@ from threading import Lock
 from typing import Any, Protocol
 
 from ..base.running_loop import running_loop
+from ..durable.turns import call_after_turns
 from ..errors import HiveError, InvalidArgumentError
 from ..messages.exchange import Request
 from ..reports.advice import DETAILS, SEND_AGAIN, SEND_WITHOUT, advice_for
@@ -77,7 +79,7 @@ class Sender:
         if loop is None:
             self.outbox.hand_over()
         else:
-            loop.call_soon(self._unless_busy, self._send_on_loop)
+            call_after_turns(loop, functools.partial(self._unless_busy, self._send_on_loop))
 
     def send_large_ends(self) -> None:
         """Sends large results until the worker stops. Call it on a thread of its own."""
