@@ -37,11 +37,13 @@ class Stalls:
         self._lock = threading.Lock()
         self._runs: dict[Any, _Watched | None] = {}
         self._has_thread = False
+        self._was_used = False  # since the last look; short attempts would otherwise keep starting new threads
 
     def watch(self, run: Any) -> None:
         """Call when the function of a ``worker.run.Run`` is about to start, or has started."""
         with self._lock:
             self._runs.setdefault(run, None)
+            self._was_used = True
             if self._has_thread:
                 return
             with suppress(RuntimeError):  # no more threads can start
@@ -59,12 +61,11 @@ class Stalls:
             with self._lock:
                 runs = [(run, watched or _Watched()) for run, watched in self._runs.items() if not run.has_ended]
                 self._runs = dict(runs)
-                self._has_thread = bool(runs)
-            if not runs:
-                return
-            for run, watched in runs:
-                self._look_at(run, watched)
-            del runs, run
+                self._has_thread, self._was_used = bool(runs) or self._was_used, False
+                if not self._has_thread:
+                    return
+            while runs:
+                self._look_at(*runs.pop())
 
     def _look_at(self, run: Any, watched: _Watched) -> None:
         journal = None if run._durable is None else run._durable.journal

@@ -456,7 +456,8 @@ class Run(Context):
         return entity.function
 
     def _latest(self) -> Run:
-        return self.entity.latest if self.entity is not None and self.entity.first is self else self
+        latest: Run = self.entity.latest if self.entity is not None and self.entity.first is self else self
+        return latest
 
     def can_keep_function(self) -> bool:
         """Whether a worker's cache can take the journal, and the function has got nothing that ends with the attempt."""

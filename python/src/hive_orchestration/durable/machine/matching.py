@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Iterable
 from typing import Callable
 
@@ -34,7 +33,8 @@ class _Namesakes:
         """All lower counts are used."""
         self.unasked: dict[int, Entry] = {}
         """Without markers."""
-        self.markers: deque[int] = deque()
+        self.markers: list[int] = []
+        """Not a deque, which is large even when empty: each message of an entity adds two names."""
         self.digests: dict[str, list[int]] = {}
 
     def new_count(self, own: int) -> int:
@@ -113,7 +113,7 @@ class Matcher:
         if not self._owner.policy.has_digests or not (call.fingerprint or call.is_marker):
             count = own
         elif call.is_marker:
-            count = name.markers.popleft() if name.markers else name.new_count(own)
+            count = name.markers.pop(0) if name.markers else name.new_count(own)
         else:
             earlier = name.equal.get(call.fingerprint, 0)
             name.equal[call.fingerprint] = earlier + 1
